@@ -1,14 +1,14 @@
-//! Which node is asked next: in turn, without those that do not answer.
+//! Balances requests across the nodes in round-robin order, avoiding nodes that recently timed out.
 
 use std::time::{Duration, Instant};
 
-/// A node that did not answer is asked again after this time.
+/// How long a node is avoided after a request to it timed out.
 const PASSED_OVER_FOR: Duration = Duration::from_secs(5);
 
-/// The nodes in turn.
+/// A round-robin load balancer.
 pub(super) struct Balancer {
     next: usize,
-    /// For each node until when it is passed over.
+    /// For each node, the time until which it is avoided.
     silent_until: Vec<Option<Instant>>,
 }
 
@@ -20,7 +20,7 @@ impl Balancer {
         }
     }
 
-    /// Returns the nodes that are alive, the first choice first. Those that did not answer lately are the last.
+    /// Returns the running nodes in order of preference. Nodes that recently timed out come last.
     pub fn turn(&mut self, now: Instant, is_alive: impl Fn(usize) -> bool) -> Vec<usize> {
         let count = self.silent_until.len();
         let order = (0..count).map(|offset| (self.next + offset) % count);
@@ -32,7 +32,7 @@ impl Balancer {
         turn
     }
 
-    /// Notes whether a node answered.
+    /// Records whether a node replied.
     pub fn note(&mut self, node: usize, has_answered: bool, now: Instant) {
         self.silent_until[node] = (!has_answered).then(|| now + PASSED_OVER_FOR);
     }

@@ -1,14 +1,15 @@
-//! The faults of a run that goes on, as pictures show them.
+//! Converts the faults of a running cluster to the form that the page draws.
 
 use std::time::Duration;
 
 use eddy_bench::trace::Faults;
 use serde_json::{Value as Json, json};
 
-/// The number of faults that are shown; older ones are forgotten.
+/// The maximum number of faults that are shown. Older faults are omitted.
 const SHOWN_MAX: usize = 100;
 
-/// Returns the faults so far. Times are in microseconds of the history; the end is `null` while a fault is in force.
+/// Returns the faults so far. Times are in microseconds since the history began. `to` is `null` while a fault is
+/// active.
 pub(super) fn to_json(faults: &Faults) -> Json {
     let mut all = faults.clone().intervals(Duration::MAX);
     all.sort_by_key(|fault| fault.index);
@@ -19,7 +20,7 @@ pub(super) fn to_json(faults: &Faults) -> Json {
             "name": fault.name,
             "from": micros(fault.from),
             "to": fault.repair.map(|_| micros(fault.to)),
-            // Those that it stops; a partition stops none.
+            // The nodes that the fault stops. A partition stops none.
             "nodes": if is_cut { &[][..] } else { &fault.nodes },
             "place": fault.place,
         });
@@ -31,7 +32,7 @@ pub(super) fn to_json(faults: &Faults) -> Json {
     shown.collect()
 }
 
-/// Returns `running`, `killed` or `paused`.
+/// Returns the state of a node: `running`, `killed` or `paused`.
 pub(super) fn state_of(faults: &Faults, node: &str) -> &'static str {
     let mut stops = faults.in_force();
     let stop = stops.find(|fault| {

@@ -1,15 +1,14 @@
-//! Who may talk to a live cluster: programs and pages that know its address.
+//! Access control for a live cluster. Only programs and pages that know its URL may use it.
 //!
-//! Any page that the user has open can send requests to this machine. So the address has a token that other
-//! pages do not know, requests that name another host are refused (a foreign name can be made to point here),
-//! and so are those that come from a page of another origin.
+//! Any web page that the user has open can send requests to localhost. The URL therefore contains a secret token.
+//! Requests for another host name are rejected, which prevents DNS rebinding, and so are requests from another origin.
 
 use std::net::SocketAddr;
 
 use crate::http::{Hosts, Request, Response};
 use crate::seed::Seed;
 
-/// What a request must show.
+/// The port and the token that a request must match.
 pub(super) struct Guard {
     port: u16,
     token: String,
@@ -25,20 +24,20 @@ impl Guard {
         }
     }
 
-    /// Returns the address to which those of all requests are relative, without a slash at its end.
+    /// Returns the base URL of all requests, without a trailing slash.
     pub fn base(&self) -> String {
         format!("http://127.0.0.1:{}/{}", self.port, self.token)
     }
 
-    /// Returns the part of a request's address behind the base.
+    /// Checks a request, and returns its path relative to the base URL.
     ///
     /// # Errors
     ///
-    /// The request may not be answered; the response says why.
+    /// Returns a response with the reason if the request is not allowed.
     pub fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
         let values = |name: &str| {
             let named = request.headers().get_all(name).into_iter();
-            // What is no text is no name of this server.
+            // A header value that is not valid text becomes empty, and so never matches this server.
             named.map(|value| value.to_str().unwrap_or_default())
         };
         let refuse = |why| Err(Response::refusal(403, why));

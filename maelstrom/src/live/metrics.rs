@@ -1,4 +1,4 @@
-//! The metrics of the last seconds.
+//! Computes throughput, latency and message counts over a sliding window.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -7,10 +7,10 @@ use serde_json::{Value as Json, json};
 
 use crate::history::{Kind, quantile};
 
-/// Rates are those of this time.
+/// The window over which the operation rate is computed.
 const RATE_WINDOW: Duration = Duration::from_secs(2);
 
-/// Latencies, and messages per operation, are those of this time.
+/// The window over which latencies and messages per operation are computed.
 const WINDOW: Duration = Duration::from_secs(10);
 
 /// The length of the intervals in which messages are counted.
@@ -22,11 +22,11 @@ pub(super) struct Metrics {
     begun: u64,
     ended: BTreeMap<Kind, u64>,
     messages: u64,
-    /// The times of the last invocations.
+    /// The times of recent invocations.
     recent_begun: VecDeque<Duration>,
-    /// The last completions, with the latency of those that ended ok.
+    /// The times of recent completions, with the latency if the operation succeeded.
     recent_ended: VecDeque<(Duration, Option<Duration>)>,
-    /// The last messages between servers, by interval.
+    /// The number of recent messages between servers, per interval.
     recent_messages: VecDeque<(Duration, u64)>,
 }
 
@@ -51,7 +51,7 @@ impl Metrics {
         }
     }
 
-    /// Returns all metrics at a time of the run.
+    /// Returns all metrics as of `now`, the elapsed time of the run.
     pub fn at(&mut self, now: Duration) -> Json {
         let begin = now.saturating_sub(WINDOW);
         forget(&mut self.recent_begun, |at| *at < begin);
@@ -87,14 +87,14 @@ impl Metrics {
     }
 }
 
-/// Removes the first entries, as long as they are old.
+/// Removes entries from the front while `is_old` accepts them.
 pub(super) fn forget<T>(recent: &mut VecDeque<T>, is_old: impl Fn(&T) -> bool) {
     while recent.front().is_some_and(&is_old) {
         recent.pop_front();
     }
 }
 
-/// Rounds to two decimals.
+/// Rounds to two decimal places.
 fn rounded(number: f64) -> f64 {
     (number * 100.0).round() / 100.0
 }

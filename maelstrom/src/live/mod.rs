@@ -1,6 +1,6 @@
-//! A cluster that people can watch, break and ask while it runs.
+//! A live cluster, which users can watch, send requests to, and inject faults into while it runs.
 //!
-//! The run is an ordinary one, which takes [commands](crate::steering) and reports what happens:
+//! It is an ordinary run that accepts [commands](crate::steering) and reports its events:
 //!
 //! ```text
 //! page, curl → server → commands → run → updates → state → stream → page
@@ -41,21 +41,21 @@ use guard::Guard;
 use state::State;
 use stream::Stream;
 
-/// The interval at which the page hears what is new.
+/// The interval between updates to the page.
 const TICK: Duration = Duration::from_millis(100);
 
-/// The longest wait for pages to hear the end.
+/// The maximum time to wait for pages to receive the final update.
 const GOODBYE: Duration = Duration::from_secs(1);
 
-/// A live cluster as its server sees it.
+/// The server's view of a live cluster.
 pub(crate) struct Live {
     workload: AnyWorkload,
     settings: Settings,
     guard: Guard,
     commands: Sender<Given>,
-    /// The run's end of the queue of updates.
+    /// The sending end of the update queue, for the run.
     pub reporter: Reporter,
-    /// The directory of the run, and how to wake it. Set as soon as the run has a host.
+    /// The run's directory, and a function that wakes the run. Set as soon as the run has a host.
     run: OnceLock<(PathBuf, Wake)>,
     state: Mutex<State>,
     stream: Arc<Stream>,
@@ -64,11 +64,11 @@ pub(crate) struct Live {
 type Wake = Box<dyn Fn() + Send + Sync>;
 
 impl Live {
-    /// Listens on this machine only. Returns also the source of the commands that people give.
+    /// Starts the server on localhost. Also returns the source from which the run reads the user's commands.
     ///
     /// # Errors
     ///
-    /// The port is taken.
+    /// Returns an error if the port is in use.
     pub fn start(
         workload: &AnyWorkload,
         settings: &Settings,
@@ -86,25 +86,25 @@ impl Live {
             state: Mutex::new(State::new(workload.clone(), settings.clone(), now())),
             stream: Arc::default(),
         });
-        // The threads end with the program.
+        // These threads run until the process exits.
         let (answering, watching) = (live.clone(), live.clone());
         thread::spawn(move || server.run(answering));
         thread::spawn(move || watching.watch());
         Ok((live, person))
     }
 
-    /// Returns the address of the page, which is the base of all others.
+    /// Returns the URL of the page, which is the base of all other URLs.
     pub fn address(&self) -> String {
         self.guard.base()
     }
 
-    /// Tells where the run is, and how to wake it.
+    /// Registers the run's directory, and a function that wakes the run.
     pub fn attach(&self, directory: &Path, wake: impl Fn() + Send + Sync + 'static) {
-        // There is one run.
+        // There is only one run, so the cell is still empty.
         let _ = self.run.set((directory.to_owned(), Box::new(wake)));
     }
 
-    /// Tells the pages the final verdict, and ends their streams.
+    /// Sends the final verdict to the pages, and closes their streams.
     pub fn end(&self, verdict: Json) {
         let mut state = self.state();
         state.verdict = verdict;
@@ -122,7 +122,7 @@ impl Live {
         self.state.lock().expect("the state takes any news")
     }
 
-    /// Takes the news again and again, for as long as the program runs.
+    /// Processes the run's updates once per tick, until the process exits.
     fn watch(self: Arc<Live>) {
         let (operations, judged) = channel();
         let judge = self.clone();
@@ -137,7 +137,7 @@ impl Live {
         loop {
             thread::sleep(TICK);
             let updates = self.reporter.take();
-            // The judge ends only if a checker panics outside of its guard.
+            // Sending fails only if the checker thread has died from an uncaught panic.
             if !updates.operations.is_empty() {
                 let _ = operations.send(updates.operations.clone());
             }
@@ -145,7 +145,7 @@ impl Live {
         }
     }
 
-    /// Brings the state up to date, and tells those who watch.
+    /// Applies updates to the state, and publishes the changes to the connected pages.
     fn tell(&self, updates: updates::Updates) {
         let mut state = self.state();
         let changes = state.take(updates);

@@ -1,4 +1,4 @@
-//! The page of a live cluster: a frame that its modules fill.
+//! The HTML skeleton of a live cluster's page. Its JavaScript modules fill in the content.
 
 use maud::{Markup, html};
 use serde_json::json;
@@ -14,7 +14,7 @@ const MODULES: [Module; 10] = files! {
         "clock.js";
 };
 
-/// The paces that the page offers: how much time passes in a second of real time.
+/// The speeds that the page offers, in seconds of cluster time per second of real time, with their labels.
 const PACES: [(&str, &str); 4] = [
     ("1", "real time"),
     ("0.1", "1/10"),
@@ -27,7 +27,8 @@ pub(super) fn page(live: &Live) -> String {
     let data = json!({
         "nodes": live.settings.nodes,
         "requests": workload.requests(),
-        // The load of jobs is a share of the capacity, and has names.
+        // Whether traffic is set by the option `load`, as in the jobs workload: a share of the capacity, with named
+        // levels.
         "load": live.settings.options.iter().any(|(name, _)| name == "load"),
     });
     let content = html! {

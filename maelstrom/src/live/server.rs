@@ -1,16 +1,16 @@
-//! The addresses of a live cluster.
+//! The HTTP API of a live cluster.
 //!
-//! | request | answer |
+//! | request | response |
 //! |---|---|
 //! | `GET /` | the page |
 //! | `POST /nodes/n3` with a request's body | the body of the node's reply |
-//! | `POST /nodes` | the same from the next node that is alive |
-//! | `POST /commands` with a [`Command`] | whether it was followed |
-//! | `GET /state` | everything that is known, as JSON |
-//! | `GET /events` | the same ten times a second with everything new, as server-sent events |
-//! | `GET /nodes/n3/log` | the end of what the node wrote to standard error |
+//! | `POST /nodes` | the reply of the next running node |
+//! | `POST /commands` with a [`Command`] | whether the command was executed |
+//! | `GET /state` | the state of the cluster, as JSON |
+//! | `GET /events` | the state and all new events, ten times per second, as server-sent events |
+//! | `GET /nodes/n3/log` | the end of the node's standard error |
 //! | `GET /requests` | the requests of the workload's protocol |
-//! | `GET /schedule` | the commands so far, as `eddy test --schedule` reads them |
+//! | `GET /schedule` | the commands so far, in the format of `eddy test --schedule` |
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -28,10 +28,11 @@ use crate::report::decoded;
 use crate::steering::{self, Command, Given};
 use eddy_bench::host::file_names;
 
-/// The part of a log that is shown, in bytes.
+/// The number of bytes that are shown from the end of a log.
 const LOG_BYTES: u64 = 64 * 1024;
 
-/// The longest time that a request waits for an answer. The clock of the clients may stand still.
+/// The maximum real time that a request waits for its outcome. The clients' own timeout is not enough, because their
+/// clock can be paused.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Site for Arc<Live> {
@@ -62,7 +63,7 @@ impl Site for Arc<Live> {
 }
 
 impl Live {
-    /// Returns what is at an address; `None` if there is no such address.
+    /// Handles a GET request. Returns `None` if the path does not exist.
     fn read(&self, parts: &[&str], request: &Request<()>) -> Option<Response> {
         Some(match parts {
             [] => Response::with_slash(&self.guard.base()),
@@ -82,8 +83,8 @@ impl Live {
         self.give(Command::Request { node, body })
     }
 
-    /// Sends a request to the next node that is alive. One that is refused, because its node has just
-    /// ended, goes to the node after it.
+    /// Sends a request to the next running node. If the request is rejected because that node has just stopped, tries
+    /// the following node.
     fn ask_next(&self, body: Json) -> Response {
         let nodes = &self.settings.nodes;
         let turn = self.state().turn(now());
@@ -108,13 +109,13 @@ impl Live {
         }
     }
 
-    /// Gives a command to the run, and returns its outcome.
+    /// Submits a command to the run, and returns its outcome.
     fn give(&self, command: Command) -> Response {
         if let Err(why) = command.validate(&self.settings.nodes) {
             return Response::problem(400, &why);
         }
         let (answer_to, answer) = channel();
-        // If the run takes no more commands, there is no answer either.
+        // If the run no longer accepts commands, this drops `answer_to`, and the receive below reports that.
         let _ = self.commands.send(Given {
             command,
             answer_to: Some(answer_to),
@@ -163,8 +164,8 @@ impl Live {
     }
 }
 
-/// Returns the number of the last event that a page has: its browser names it when it connects again, and a page
-/// that goes on for another one when it begins.
+/// Returns the ID of the last event that a page has received. A browser sends it in the `Last-Event-ID` header when it
+/// reconnects. A page that takes over the stream from another page sends it in the query parameter `after`.
 fn last_event(request: &Request<()>) -> Option<u64> {
     let named = request.headers().get("Last-Event-ID");
     let query = request.uri().query().unwrap_or_default();

@@ -1,5 +1,5 @@
-//! Simulated clusters to play with. A run follows from its seed and its commands, so nothing is kept alive: after each
-//! command the page asks for the whole run again.
+//! Interactive simulated clusters. A run is determined by its seed and its commands, so no cluster is kept running.
+//! After each command, the page requests the whole run again.
 
 use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -26,28 +26,28 @@ use eddy_bench::terminal::print;
 
 const MODULES: [Module; 2] = files! { "assets": "simulated.js" "ask.js"; };
 
-/// The length of a run at first, in seconds. The page asks for a longer one when it comes to the end.
+/// The initial length of a run, in seconds. The page requests a longer run when it reaches the end.
 const SECONDS: u64 = 20;
 
-/// The longest run, in seconds. No other question is answered while a run is computed.
+/// The maximum length of a run, in seconds. The server answers no other request while it computes a run.
 const MAX_SECONDS: u64 = 3600;
 
-/// The most operations a second that a command may ask for, unless the test has more.
+/// The maximum rate that a command may set, in operations per second, unless the test's own rate is higher.
 const MAX_RATE: f64 = 1000.0;
 
-/// What the page of a cluster knows before it asks.
+/// The initial data that is embedded in the page.
 #[derive(Serialize)]
 pub(crate) struct Setting {
     #[serde(skip)]
     pub title: String,
-    /// What stays the same in all questions, unless people change it.
+    /// The parameters that the page sends with every request, unless the user changes them.
     pub question: Json,
     pub requests: Vec<RequestSpec>,
-    /// The programs that can be chosen: objects with `name` and `summary`.
+    /// The programs that the user can choose from, as objects with `name` and `summary`.
     pub steps: Json,
 }
 
-/// A question that waits for its answer.
+/// The body of a pending request, and the channel for its response.
 type Asked = (String, Sender<String>);
 
 struct Api {
@@ -77,7 +77,7 @@ impl Site for Api {
 impl Api {
     fn ask(&self, question: String) -> Response {
         let (answer_to, answer) = channel();
-        // If the question is not taken, there will be no answer either.
+        // If the receiver is gone, this drops `answer_to`, and the receive below reports that.
         let _ = self.questions.send((question, answer_to));
         match answer.recv() {
             Ok(answer) => Response::of("application/json", answer),
@@ -86,11 +86,11 @@ impl Api {
     }
 }
 
-/// Shows a cluster on this machine, and answers the questions of its page on this thread, until Ctrl-C.
+/// Serves a cluster's page on localhost until Ctrl-C. The page's requests are answered on the calling thread.
 ///
 /// # Errors
 ///
-/// The port is taken.
+/// Returns an error if the port is in use.
 pub(crate) fn show(
     setting: &Setting,
     port: u16,
@@ -112,7 +112,7 @@ pub(crate) fn show(
     thread::spawn(move || server.run(api));
     while !interrupts.arrived() {
         match asked.recv_timeout(TICK) {
-            // The page may be gone.
+            // The page may have been closed.
             Ok((question, answer_to)) => drop(answer_to.send(answer(&question))),
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
@@ -127,7 +127,7 @@ fn page(setting: &Setting) -> String {
     player_page(&setting.title, &nav, &data, "simulated.js", &MODULES)
 }
 
-/// What the page asks: the commands as lines of a schedule, and what differs from the test.
+/// A request from the page: the commands as lines of a schedule, and the settings that differ from the test.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct Question {
@@ -137,10 +137,10 @@ pub(crate) struct Question {
     pub seconds: Option<u64>,
 }
 
-/// Shows Rust nodes as a cluster to play with, in simulated time: people break it at any moment, also an earlier one, and
-/// see what becomes of it. Returns after Ctrl-C, and leaves the last run in the store.
+/// Serves an interactive simulation of Rust nodes in the browser. Users can inject faults at any point in simulated
+/// time, including the past, and watch the consequences. Returns after Ctrl-C, and saves the last run in the store.
 ///
-/// `test` makes the test again for each run.
+/// `test` is called to create a fresh test for each run.
 ///
 /// ```no_run
 /// # use glomers::prelude::*;
@@ -165,7 +165,7 @@ pub(crate) struct Question {
 ///
 /// # Errors
 ///
-/// The test has no simulated nodes, or its workload cannot run with its settings.
+/// Returns an error if the test has no simulated nodes, or if its workload cannot run with its settings.
 pub fn play(test: impl Fn() -> Test) -> Result<()> {
     let (workload, settings) = test().setting();
     let played = play_with(&workload, &settings, 0, Question::default(), |variant| {
@@ -181,21 +181,21 @@ pub fn play(test: impl Fn() -> Test) -> Result<()> {
     Ok(())
 }
 
-/// A run that the page asks for.
+/// The parameters of a run that the page requested.
 pub(crate) struct Variant {
     pub commands: Schedule,
-    /// `None` for the seed of the test.
+    /// The seed, or `None` to use the test's seed.
     pub seed: Option<u64>,
     /// The length of the main phase.
     pub seconds: u64,
 }
 
-/// Shows a cluster on any deterministic host, starting with the run of `first`. `simulate` computes each run that the
-/// page asks for. Returns the last run after Ctrl-C.
+/// Serves an interactive cluster on any deterministic host, starting with the run that `first` describes. `simulate`
+/// computes each run that the page requests. Returns the last run after Ctrl-C.
 ///
 /// # Errors
 ///
-/// The first run fails, or the port is taken.
+/// Returns an error if the first run fails or the port is in use.
 pub(crate) fn play_with(
     workload: &AnyWorkload,
     settings: &Settings,
@@ -217,7 +217,7 @@ pub(crate) fn play_with(
         let run = simulate(&variant)?;
         Ok((variant, run))
     };
-    // Whatever cannot run is found before anybody opens the page.
+    // Run once up front, so that configuration errors appear before the user opens the page.
     let mut last = perform(&first)?;
     let setting = Setting {
         title: format!("{}, simulated", workload.name()),
@@ -241,7 +241,7 @@ pub(crate) fn play_with(
     Ok(last)
 }
 
-/// Returns a run as the page takes it.
+/// Converts a run to the JSON that the page expects.
 fn answer(run: &Run) -> Json {
     let table = run.message_table();
     let story = Explanation::of(run.results(), run.history(), Some(&table));

@@ -1,4 +1,4 @@
-//! The state of a running cluster, as it follows from the run's updates.
+//! The state of a running cluster, derived from the run's updates.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -20,20 +20,20 @@ use eddy_bench::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
 /// The number of warnings that are kept.
 const NOTES_MAX: usize = 50;
 
-/// The longest text of a body or a value in the stream, in characters.
+/// The maximum length of a message body or a value in the stream, in characters.
 const TEXT_CHARS_MAX: usize = 1000;
 
-/// More messages than this in one part of the stream are thinned out: every 2nd, 4th, 8th, … is kept.
+/// If one part of the stream has more messages than this, only every 2nd, 4th, 8th, etc. message is kept.
 const MESSAGES_MAX: u64 = 150;
 
-/// What is known about the run so far.
+/// The current state of the run.
 pub(super) struct State {
     settings: Settings,
     workload: AnyWorkload,
-    /// The beginning of the history: times in the log of messages count from the start of the network.
+    /// The time at which the history began. Times in the message log are relative to the start of the network instead.
     origin_us: Option<i64>,
     clock: (Duration, Instant),
-    /// The time of the last event: the clock may stand still just after it.
+    /// The time of the latest event. The clock may have been paused right after that event.
     latest: Duration,
     pace: f64,
     traffic: f64,
@@ -41,24 +41,24 @@ pub(super) struct State {
     metrics: Metrics,
     faults: Faults,
     tracker: Box<dyn Tracker>,
-    /// What each node said last of its state.
+    /// The last state that each node reported.
     said: BTreeMap<String, Json>,
     notes: Vec<String>,
     commands: Vec<ScheduledCommand>,
     pub balancer: Balancer,
-    /// The verdict so far, with the time up to which it holds.
+    /// The verdict so far, and the time up to which the history was checked.
     pub verdict: Json,
     pub is_over: bool,
 }
 
-/// What is new in a part of the stream.
+/// The events since the previous part of the stream.
 #[derive(Default)]
 pub(super) struct Changes {
     messages: Vec<Json>,
     ended: Vec<Json>,
     operations: Vec<Json>,
     commands: Vec<Json>,
-    /// One message in so many is told.
+    /// Only one in this many messages is included.
     stride: u64,
 }
 
@@ -85,14 +85,14 @@ impl State {
         }
     }
 
-    /// Returns the time of the run, which goes on between its updates.
+    /// Returns the elapsed time of the run, extrapolated from its last update.
     pub fn now(&self, now: Instant) -> Duration {
         let (time, at) = self.clock;
         let passed = now.saturating_duration_since(at).mul_f64(self.pace);
         self.latest.max(time + passed)
     }
 
-    /// Applies updates. Returns what is new for those who watch.
+    /// Applies updates, and returns the changes to send to the pages.
     pub fn take(&mut self, updates: Updates) -> Changes {
         let lines = String::from_utf8_lossy(&updates.messages);
         let mut changes = Changes {
@@ -103,7 +103,7 @@ impl State {
             changes.stride *= 2;
         }
         for line in lines.lines() {
-            // The log is Eddy's own, so each line can be read.
+            // Eddy wrote this log itself, so every line parses.
             if let Ok(Some(event)) = MessageEvent::parse(line) {
                 self.take_message(&event, &mut changes);
             }
@@ -122,7 +122,7 @@ impl State {
         }
         self.commands.extend(updates.commands);
         for NodeState { at_us, node, state } in updates.states {
-            // What is said is a JSON object.
+            // A reported state is always a JSON object.
             let state: Json = serde_json::from_str(&state).unwrap_or_default();
             self.said
                 .insert(node, json!({ "at": at_us, "state": state }));
@@ -154,7 +154,7 @@ impl State {
                         self.metrics.message(time);
                     }
                 }
-                // A client's request tells whose operation it is, so it is never left out.
+                // A client's request links an operation to its client and node, so it is never omitted.
                 if id % changes.stride == 0 || operation.is_some() {
                     let body = shortened(body, TEXT_CHARS_MAX);
                     changes
@@ -212,19 +212,19 @@ impl State {
         })
     }
 
-    /// Returns the numbers of the nodes to ask next, the first choice first.
+    /// Returns the indices of the nodes to try for the next request, in order of preference.
     pub fn turn(&mut self, now: Instant) -> Vec<usize> {
         let state = |node: usize| faults::state_of(&self.faults, &self.settings.nodes[node]);
         self.balancer.turn(now, |node| state(node) == "running")
     }
 
-    /// Returns the commands so far, a line for each.
+    /// Returns the commands so far, one per line.
     pub fn schedule(&self) -> String {
         let lines = self.commands.iter().map(ScheduledCommand::to_line);
         lines.map(|line| line + "\n").collect()
     }
 
-    /// Returns everything that is known, for people and programs.
+    /// Returns the whole state as JSON, for the page and for `GET /state`.
     pub fn summary(&mut self, now: Instant) -> Json {
         let now = self.now(now);
         let nodes = self.settings.nodes.iter().map(|node| {
@@ -239,7 +239,7 @@ impl State {
         let nodes: serde_json::Map<String, Json> = nodes.collect();
         json!({
             "workload": self.workload.name(),
-            // Exact, so that what has just happened is not in the future.
+            // Not rounded, so that the latest event does not appear to be in the future.
             "time": now.as_micros() as f64 / 1e6,
             "pace": self.pace,
             "traffic": self.traffic,
@@ -255,7 +255,7 @@ impl State {
 }
 
 impl Changes {
-    /// Returns a part of the stream: the whole state, and what is new.
+    /// Adds these changes to a summary of the state, which makes one part of the stream.
     pub fn with(self, mut summary: Json) -> Json {
         summary["messages"] = self.messages.into();
         summary["ended"] = self.ended.into();

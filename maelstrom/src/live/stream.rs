@@ -1,4 +1,4 @@
-//! The stream of events: parts that are made once and read by any number of pages.
+//! The stream of server-sent events. Each event, called a part, is serialized once and read by any number of pages.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -8,17 +8,17 @@ use std::time::{Duration, Instant};
 use super::updates::now;
 use crate::http::{Bytes, Events};
 
-/// The number of parts that are kept: half a minute. A page that is slower misses some.
+/// The number of parts that are kept, which covers half a minute. A page that falls further behind misses some.
 const PARTS_MAX: usize = 300;
 
-/// The time for which parts are made although nobody reads them: another page may go on after the last part of
-/// one that was closed.
+/// How long parts are still produced after the last reader left, so that another page can take over from a closed page
+/// without a gap.
 const HANDOVER_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 struct Parts {
     parts: VecDeque<Bytes>,
-    /// The number of the first part that is kept.
+    /// The ID of the oldest part that is kept.
     first: u64,
     readers: usize,
     left_at: Option<Instant>,
@@ -27,13 +27,13 @@ struct Parts {
 }
 
 impl Parts {
-    /// Returns the number that the next part will have.
+    /// Returns the ID of the next part.
     fn end(&self) -> u64 {
         self.first + self.parts.len() as u64
     }
 }
 
-/// The last parts of the stream.
+/// A buffer of the most recent parts of the stream.
 #[derive(Default)]
 pub(super) struct Stream(Mutex<Parts>);
 
@@ -46,14 +46,14 @@ impl Stream {
         self.parts().readers > 0
     }
 
-    /// Returns whether further parts will be read.
+    /// Returns whether the stream has a reader, or had one recently enough that another may take over.
     pub fn is_wanted(&self) -> bool {
         let parts = self.parts();
         let is_handed_over = |left_at| now() < left_at + HANDOVER_MAX;
         parts.readers > 0 || parts.left_at.is_some_and(is_handed_over)
     }
 
-    /// Adds a part, a JSON text without line breaks.
+    /// Appends a part, which must be JSON without line breaks.
     pub fn push(&self, part: &str) {
         let mut parts = self.parts();
         let event = format!("id: {}\ndata: {part}\n\n", parts.end());
@@ -65,14 +65,14 @@ impl Stream {
         parts.waiting.drain(..).for_each(Waker::wake);
     }
 
-    /// Ends the stream after the parts that it has.
+    /// Ends the stream. Readers still receive the buffered parts.
     pub fn end(&self) {
         let mut parts = self.parts();
         parts.is_over = true;
         parts.waiting.drain(..).for_each(Waker::wake);
     }
 
-    /// Returns a reader of all further parts, or of those after the one with the number `last`.
+    /// Returns a reader that starts after the part with the ID `last`, or at the next new part if `last` is `None`.
     pub fn follow(self: &Arc<Stream>, last: Option<u64>) -> Reader {
         let mut parts = self.parts();
         parts.readers += 1;

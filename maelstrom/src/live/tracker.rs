@@ -1,4 +1,4 @@
-//! What each node knows, as its answers to clients show: the part of the state that people look for first.
+//! Infers each node's state from its replies to clients. This workload-specific summary is what users look at first.
 
 mod jobs;
 mod kv;
@@ -13,14 +13,14 @@ use serde::Serialize;
 use crate::history::Operation;
 use crate::workload::Settings;
 
-/// What a node knows.
+/// A summary of a node's state.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Knowledge {
-    /// The share that it has, from 0 to 1.
+    /// The fraction of the data that the node has, from 0 to 1.
     pub has: f64,
-    /// The share that it should have by now and has not.
+    /// The fraction of the data that the node should have by now but lacks.
     pub lacks: f64,
-    /// A word or two.
+    /// A label of one or two words.
     pub text: String,
 }
 
@@ -34,7 +34,7 @@ impl Knowledge {
     }
 }
 
-/// A table of what the workload is about.
+/// A workload-specific table, such as the registers or the stock.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Table {
     pub title: String,
@@ -45,7 +45,7 @@ pub(super) struct Table {
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Row {
     pub cells: Vec<String>,
-    /// Whether the row shows something that must not be.
+    /// Whether the row shows a violation.
     pub is_wrong: bool,
 }
 
@@ -58,26 +58,26 @@ impl Row {
     }
 }
 
-/// Learns from operations what nodes know.
+/// Infers the state of the nodes from client operations.
 pub(super) trait Tracker: Send {
-    /// An operation begins.
+    /// Records the invocation of an operation on a node.
     fn begin(&mut self, _node: &str, _f: &str) {}
 
-    /// An operation has ended, for which this node was asked.
+    /// Records the completion of an operation on a node.
     fn end(&mut self, _node: &str, _invocation: &Operation, _completion: &Operation) {}
 
-    /// Returns what a node knows, if it has shown anything.
+    /// Returns a summary of a node's state, if its replies have revealed any.
     fn of_node(&self, _node: &str) -> Option<Knowledge> {
         None
     }
 
-    /// Returns what the workload is about, at a time of the run.
+    /// Returns the workload's table as of `now`, the elapsed time of the run.
     fn table(&mut self, _now: Duration) -> Option<Table> {
         None
     }
 }
 
-/// Returns what can be learned about a workload; nothing about those that Eddy does not know.
+/// Returns the tracker for a workload. Other workloads get a tracker that reports nothing.
 pub(super) fn of(workload: &str, settings: &Settings) -> Box<dyn Tracker> {
     match workload {
         "broadcast" | "g-set" => Box::<values::Values>::default(),
@@ -92,7 +92,7 @@ pub(super) fn of(workload: &str, settings: &Settings) -> Box<dyn Tracker> {
 
 impl Tracker for () {}
 
-/// Returns how long ago something was, such as `0.3 s ago`.
+/// Formats the time since `at`, such as `0.3 s ago`.
 fn ago(now: Duration, at: Duration) -> String {
     format!("{:.1} s ago", now.saturating_sub(at).as_secs_f64())
 }

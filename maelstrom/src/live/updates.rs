@@ -1,5 +1,5 @@
-//! What a run reports to whoever watches it. The run only appends to a queue, so that watching it hardly
-//! delays it.
+//! The queue through which a run reports its events to the live server. The run only appends to the queue, so watching
+//! barely slows it down.
 
 use std::io::{self, BufWriter, Write};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -10,25 +10,25 @@ use crate::steering::{Command, ScheduledCommand};
 use eddy_bench::runner::Observer;
 use eddy_bench::trace::NodeState;
 
-/// The interval at which messages are handed to the operating system.
+/// The minimum interval between flushes of the message log to its file.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 
-/// What has happened since somebody last looked.
+/// The events since the queue was last drained.
 #[derive(Default)]
 pub(super) struct Updates {
-    /// Lines of the log of messages.
+    /// Lines of the message log.
     pub messages: Vec<u8>,
     pub operations: Vec<Operation>,
     pub commands: Vec<ScheduledCommand>,
-    /// What nodes said of their state.
+    /// The states that nodes reported.
     pub states: Vec<NodeState>,
-    /// Warnings, and the steps of the run.
+    /// Warnings and progress messages.
     pub notes: Vec<String>,
-    /// The time of the run, and when it was that late.
+    /// The elapsed time of the run, and the real time at which it was reported.
     pub clock: Option<(Duration, Instant)>,
 }
 
-/// The run's end of the queue. Clones share it.
+/// The sending end of the queue. Clones share the same queue.
 #[derive(Clone, Default)]
 pub(crate) struct Reporter(Arc<Mutex<Updates>>);
 
@@ -42,7 +42,7 @@ impl Reporter {
         std::mem::take(&mut *self.updates())
     }
 
-    /// Returns a file of messages whose lines are reported, too.
+    /// Wraps the file of the message log, so that everything written to it is also added to the queue.
     pub fn with_messages(&self, file: impl Write + 'static) -> impl Write + 'static {
         Messages {
             file: BufWriter::new(file),
@@ -100,7 +100,8 @@ impl<W: Write> Write for Messages<W> {
         Ok(written)
     }
 
-    /// The log flushes every line, for those who watch. The file can wait a little.
+    /// Flushes the file at most once per `FLUSH_INTERVAL`. The message log calls this after every line for the sake of
+    /// live viewers, but the file is not urgent.
     fn flush(&mut self) -> io::Result<()> {
         let now = now();
         if now < self.flushed_at + FLUSH_INTERVAL {

@@ -1,4 +1,4 @@
-//! The checkers' verdict so far.
+//! Periodically checks the history of a running cluster, to give a provisional verdict.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
@@ -11,17 +11,17 @@ use crate::edn::Value;
 use crate::history::{History, Operation};
 use crate::workload::{AnyWorkload, Settings};
 
-/// The shortest time between two checks.
+/// The minimum time between two checks.
 const INTERVAL: Duration = Duration::from_secs(3);
 
-/// Checks take one part in so many of the time, at most.
+/// The pause after a check is at least this many times as long as the check, which limits the CPU time for checking.
 const PARTS: u32 = 20;
 
-/// The verdict on a history that goes on, and that proves no anomaly so far.
+/// The verdict for an unfinished history that proves no anomaly so far.
 const NOTHING_WRONG: &str = "nothing wrong";
 
-/// Judges the history so far again and again, and hands each verdict over, until the sender of the
-/// operations is gone.
+/// Repeatedly checks the history so far, and passes each verdict to `tell`. Returns when the sender of `operations` is
+/// dropped.
 pub(super) fn judge(
     workload: &AnyWorkload,
     settings: &Settings,
@@ -39,7 +39,7 @@ pub(super) fn judge(
                 let begun: Instant = now();
                 let mut results = check(&history, &**workload, settings, None);
                 let until = history.end();
-                // What is missing now may be on its way.
+                // Treat the run as interrupted, because values that are missing now may still be in flight.
                 results.interrupt(until);
                 tell(summary(&results, until));
                 next_at = now() + INTERVAL.max(begun.elapsed() * PARTS);
@@ -54,7 +54,8 @@ fn summary(results: &Results, until: Duration) -> Json {
     let headline = results.explained().map(|story| story.headline() + "\n");
     let explanation = results.reasons_so_far().filter(|_| is_wrong);
     let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);
-    // A checker that gave up will not judge what follows either, such as when an element was appended twice to a list.
+    // A checker that gave up, for example because an element was appended to a list twice, will also give up on every
+    // longer history.
     let analysis = results.workload().to_edn();
     let gave_up = analysis.get("error").and_then(Value::as_str);
     let explanation = explanation.or(gave_up.map(str::to_owned));

@@ -1,4 +1,4 @@
-//! The queues and the load of workers.
+//! Tracks the queue length and the load of each worker in the jobs workload.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -9,19 +9,19 @@ use crate::history::{Kind, Operation};
 use crate::live::metrics::forget;
 use crate::workload::{Capacity, Settings};
 
-/// The load is that of this time.
+/// The window over which the load is computed.
 const WINDOW: Duration = Duration::from_secs(3);
 
 pub(super) struct WorkerLoad {
     workers: Vec<Worker>,
-    /// The jobs that have run lately: when they ended, the worker, and the time in a slot.
+    /// The completion time, the worker and the service time of each recent job.
     recent: VecDeque<(Duration, usize, Duration)>,
 }
 
 struct Worker {
     name: String,
     capacity: Capacity,
-    /// Jobs that clients gave to this node and that have no answer yet.
+    /// The number of jobs that clients submitted to this node and that have not completed.
     waiting: u64,
     ran: u64,
 }
@@ -40,7 +40,7 @@ impl WorkerLoad {
         }
     }
 
-    /// Returns the number of a worker.
+    /// Returns the index of a worker.
     fn place(&self, name: &str) -> Option<usize> {
         self.workers.iter().position(|worker| worker.name == name)
     }
@@ -50,7 +50,7 @@ impl WorkerLoad {
         forget(&mut self.recent, |(at, ..)| *at < begin);
     }
 
-    /// Returns the share of a worker's slots that was in use.
+    /// Returns the fraction of a worker's slots that were in use during the window.
     fn load(&self, at: usize) -> f64 {
         let busy = self.recent.iter().filter(|(_, worker, _)| *worker == at);
         let busy: Duration = busy.map(|(.., time)| *time).sum();

@@ -1,4 +1,4 @@
-//! Registers, and the last answer about each.
+//! Tracks the last successful operation on each register.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use super::{Row, Table, Tracker, ago};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The number of registers that are shown: those used last.
+/// The maximum number of registers that are shown. The most recently used ones are kept.
 const SHOWN_MAX: usize = 8;
 
 #[derive(Default)]

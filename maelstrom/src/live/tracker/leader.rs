@@ -1,4 +1,4 @@
-//! Which node leads, as each node says.
+//! Tracks the leader that each node reports.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use super::{Knowledge, Row, Table, Tracker, ago};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// An answer that is older does not say who leads now.
+/// Replies older than this are ignored when determining the current leader.
 const CURRENT: Duration = Duration::from_secs(3);
 
 pub(super) struct Leader {
@@ -17,7 +17,7 @@ pub(super) struct Leader {
 
 struct Answer {
     at: Duration,
-    /// The leader and its term; `None` if the node knows none.
+    /// The reported leader and its term, or `None` if the node reported no leader.
     named: Option<(String, i64)>,
 }
 

@@ -1,4 +1,4 @@
-//! The stock of a shop: what nodes say, and what is left by all answers.
+//! Tracks the stock of each product, both as read from the nodes and as computed from acknowledged operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,13 +7,13 @@ use super::{Row, Table, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The number of products that are shown.
+/// The maximum number of products that are shown.
 const SHOWN_MAX: usize = 12;
 
 #[derive(Default)]
 pub(super) struct Stock {
     products: BTreeMap<String, Product>,
-    /// Restocks and orders count once, however often they are repeated.
+    /// The restocks and orders that have been counted, so that retries count only once.
     counted: BTreeSet<String>,
 }
 
@@ -21,7 +21,7 @@ pub(super) struct Stock {
 struct Product {
     restocked: i64,
     sold: i64,
-    /// The last reading, with its node.
+    /// The last stock level that was read, and the node that returned it.
     read: Option<(i64, String)>,
 }
 

@@ -1,4 +1,4 @@
-//! Values that must reach all nodes, and sums.
+//! Tracks how much of a set or a counter each node has seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,18 +7,18 @@ use super::{Knowledge, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// A value that a node does not have this long after it was acknowledged is missing.
+/// A value counts as missing if a node still lacks it this long after it was acknowledged.
 const LATE_AFTER: Duration = Duration::from_secs(1);
 
-/// Long answers of one node are looked at this often.
+/// The minimum interval between the reads of one node that are examined, because reads can be long.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The values of a set, and which of them each node showed last.
+/// The acknowledged values of a set, and how many of them each node last returned.
 #[derive(Default)]
 pub(super) struct Values {
-    /// The values with the time at which they were acknowledged.
+    /// Each acknowledged value, with the time of its acknowledgement.
     acknowledged: Vec<(Duration, Value)>,
-    /// What each node knew, and when that was.
+    /// For each node, the time and the summary of its last examined read.
     nodes: BTreeMap<String, (Duration, Knowledge)>,
 }
 
@@ -61,7 +61,7 @@ impl Tracker for Values {
     }
 }
 
-/// A sum, and what each node read last.
+/// The sum of the acknowledged additions to a counter, and each node's last read.
 #[derive(Default)]
 pub(super) struct Sum {
     all: i64,

@@ -1,4 +1,4 @@
-//! What nodes read from and wrote to the key-value services.
+//! Extracts the nodes' reads and writes of the key-value services from the messages of a run.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,10 @@ use super::records::{Records, time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
 
-/// The code of the error with which services answer a read of a key that does not exist.
+/// The error code that a service returns for a read of a key that does not exist.
 const NO_KEY: i64 = 20;
 
-/// A request to a service that was answered.
+/// A completed read or write of a key in a service.
 pub(super) struct Access {
     pub node: usize,
     pub request: usize,
@@ -22,7 +22,7 @@ pub(super) struct Access {
 }
 
 impl Access {
-    /// Returns whether the node of an operation made this access while it handled the operation.
+    /// Returns whether this access was made by the node of `operation` while that operation was in progress.
     pub fn is_of(&self, records: &Records<'_>, operation: &Operation) -> bool {
         let (invocation, Some(done)) = records.whole(operation) else {
             return false;

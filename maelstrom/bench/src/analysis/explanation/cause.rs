@@ -1,7 +1,7 @@
-//! The causes that Eddy can name, as data.
+//! The causes of anomalies that Eddy can identify, represented as data.
 //!
-//! A cause refers to the records that show it: a `Row` of the message table, an operation by its index in the history,
-//! or a fault by its position in [`Records::faults`].
+//! A cause refers to its evidence by index: to a message by its `Row` in the message table, to an operation by its
+//! index in the history, and to a fault by its position in [`Records::faults`].
 
 use std::time::Duration;
 
@@ -12,28 +12,28 @@ use crate::net::{Fate, Intervention};
 /// A row of the message table.
 pub(super) type Row = usize;
 
-/// A cause of an anomaly. Where several apply, the first in this order is stated, so the more specific ones come first.
-/// Within a variant the first field decides, which is the length of the explanation where that varies.
+/// A cause of an anomaly. If several apply, the smallest is reported, so the more specific variants come first. Within
+/// a variant, the first field breaks ties. If explanations of a variant vary in length, that field reflects the length.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Cause {
-    /// No poll ever returns the message at the offset that it asks for.
+    /// No poll ever returns the message at the requested offset.
     PollsSkipRequestedOffset { poll: PollStart },
-    /// The messages of one poll are not in the order of their offsets.
+    /// The messages of one poll are not sorted by offset.
     PollOutOfOrder { poll: usize, order: PollOrder },
-    /// A node returned a definite error for an operation after it had passed the write on in `message`.
+    /// A node returned a definite error for an operation after it had forwarded the write in `message`.
     PrematureError {
         operation: usize,
         message: Row,
         error: Row,
     },
-    /// A node wrote to a service over a value that it had not read. The rows are those of the requests.
+    /// A node overwrote a value in a service without having read that value. The rows refer to the requests.
     LostUpdate {
         same_read: Option<Row>,
         read: Row,
         lost: Row,
         write: Row,
     },
-    /// A node turned a client's compare-and-set into a plain write, when the service held another value.
+    /// A node executed a client's compare-and-set as a plain write, while the service held an unexpected value.
     UncheckedWrite {
         held: Row,
         write: Row,
@@ -45,17 +45,18 @@ pub(super) enum Cause {
     OverwroteAfterRestart { old: Row, new: Row, kill: usize },
     /// A node applied one addition to a service twice.
     StoredTwice { add: usize, first: Row, again: Row },
-    /// A service answered with a value that had been replaced.
+    /// A service returned a value that had already been overwritten.
     StaleServiceRead { newer: Row, read: Row },
-    /// A node merged a received count wrongly.
+    /// A node merged a received count incorrectly.
     WrongMerge(Merge),
-    /// A node counted an addition once for each copy that it received. `again` is `first` if the network duplicated it.
+    /// A node counted an addition once for each copy that it received. `again` equals `first` if the network duplicated
+    /// the message.
     CountedTwice {
         amount: i128,
         first: Row,
         again: Row,
     },
-    /// Additions were dropped on their way to a node, and they are exactly what it lacks.
+    /// Messages with additions to a node were dropped, and they account for the amount that the node lacks.
     AdditionsDropped {
         amount: i128,
         message: Row,
@@ -75,7 +76,7 @@ pub(super) enum Cause {
         nodes: [String; 2],
         messages: Vec<(Row, Value)>,
     },
-    /// A node answered from its own state while a partition separated it from the node that decided a write.
+    /// A node answered from its local state while it was partitioned from the node that decided a write.
     IsolatedAnswer {
         partition: usize,
         decision: Decision,
@@ -89,7 +90,7 @@ pub(super) enum Cause {
     },
     /// A node was killed between two operations that it decided.
     Killed { kill: usize, node: String },
-    /// A node answered from its own state before an update arrived, or the update was dropped.
+    /// A node answered from its local state before an update arrived, or the update was dropped.
     MissedUpdate {
         message: Row,
         key: Value,
@@ -109,43 +110,43 @@ pub(super) enum Cause {
         way: DeliveryPath,
         attempts: Vec<Row>,
     },
-    /// A node received an element and does not show it.
+    /// A node received an element but does not return it in reads.
     Discarded {
         way: DeliveryPath,
         received: Duration,
         was_shown: bool,
     },
-    /// A neighbour had an element and never sent it to a node.
+    /// A neighbor had an element and never sent it to the node that lacks it.
     NotForwarded {
         is_only_in_topology: bool,
         way: DeliveryPath,
         neighbour: String,
         shown_by: usize,
     },
-    /// An element reached a node after its last read.
+    /// An element reached a node after that node's last read.
     ArrivedLate {
         way: DeliveryPath,
         received: Duration,
     },
-    /// No node sent an element to a node.
+    /// No node ever sent the element to the node that lacks it.
     NeverSent,
     /// A poll returned a later offset while the send of an earlier one was still in progress.
     PollOvertookSend { poll: PollStart, send: usize },
     /// A poll returned the messages before and after an offset whose send was still in progress.
     PollPassedSend { send: usize, offset: i64 },
-    /// A poll started before the offset that it asked for, or after a message that its node had already returned.
+    /// A poll's result started before the requested offset, or skipped a message that the node had returned earlier.
     PollFromWrongOffset { poll: PollStart },
     /// The nodes sent each other no messages.
     NoMessages,
-    /// A node answered from its own state.
+    /// A node answered from its local state.
     LocalAnswer { decision: Decision },
     /// One node handled two conflicting operations at the same time.
     Interleaved { node: String },
-    /// Identifiers are the time, in this unit.
+    /// The IDs are timestamps in this unit.
     ClockIds { unit: &'static str },
-    /// Identifiers are too large for doubles, and have been rounded to them.
+    /// The IDs exceed the precision of a double, and have been rounded.
     RoundedIds,
-    /// Two nodes hand out the same sequence of identifiers, which starts with these.
+    /// Two nodes generate the same sequence of IDs, which begins with `start`.
     SameIdSequence { start: Vec<Value> },
     /// The run fails only if this message is dropped. Only a replay can show that.
     NeededDrop { message: Row },
@@ -153,7 +154,7 @@ pub(super) enum Cause {
     NeededFault { fault: usize },
 }
 
-/// The messages that carried an element to a node. A shorter way sorts first.
+/// The messages that carried an element to a node. Shorter paths sort first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct DeliveryPath {
     pub length: usize,
@@ -169,19 +170,19 @@ impl From<Vec<Row>> for DeliveryPath {
     }
 }
 
-/// Where an operation was decided: at the node that answered it without waiting for another server.
+/// The node that decided an operation, which means that it replied without waiting for another server.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Decision {
     pub operation: usize,
     pub node: String,
-    /// The requests by which other nodes forwarded the operation there.
+    /// The requests that forwarded the operation to that node.
     pub hops: Vec<Row>,
-    /// When the request arrived there, and when it was answered.
+    /// When the request arrived at that node, and when the node replied.
     pub arrived: Duration,
     pub answered: Duration,
 }
 
-/// The offset that a poll asked for, and the first one that it got.
+/// The offset that a poll requested, and the first offset that it returned.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct PollStart {
     pub operation: usize,
@@ -198,20 +199,20 @@ pub(super) enum PollOrder {
     Other,
 }
 
-/// The message after which a node's count was wrong for the first time.
+/// The first merge that left a node with a wrong count.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Merge {
     pub message: Row,
-    /// What the receiver counted before, what it received, what it counted then, and what it should have counted.
+    /// The receiver's count before the merge, the received count, the count after the merge, and the correct count.
     pub before: i128,
     pub received: i128,
     pub after: i128,
     pub right: i128,
-    /// The additions that the sender or the receiver knew.
+    /// The additions known to the sender or the receiver.
     pub adds: Vec<usize>,
-    /// How the node merges, if only one rule explains the run.
+    /// The node's merge rule, if exactly one rule explains the run.
     pub rule: Option<Rule>,
-    /// Whether messages have a count for each node rather than one sum.
+    /// Whether messages carry a count per node rather than a single sum.
     pub by_node: bool,
 }
 
@@ -224,7 +225,7 @@ pub(super) enum Rule {
 }
 
 impl Cause {
-    /// Returns the name for programs, as `results.json` has it.
+    /// Returns the machine-readable name that appears in `results.json`.
     pub fn name(&self) -> &'static str {
         match self {
             Cause::PollsSkipRequestedOffset { .. } => "polls-skip-requested-offset",
@@ -265,15 +266,16 @@ impl Cause {
         }
     }
 
-    /// Returns whether the records alone are too little evidence for it.
+    /// Returns whether only a replay can confirm this cause.
     pub fn needs_replay(&self) -> bool {
         matches!(self, Cause::NeededDrop { .. } | Cause::NeededFault { .. })
     }
 
-    /// Returns the change to the run that removes what it blames; `None` if it blames no fault or dropped message.
+    /// Returns the intervention that removes the fault or message drop that this cause blames, or `None` if it blames
+    /// neither.
     pub fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
         let remove = |fault: &crate::trace::FaultInterval| match &*fault.name {
-            // A kill acts at one moment, and other faults may go on while the node is down.
+            // A kill or a pause is injected at one instant, and other faults may continue while the node is down.
             "kill" | "pause" => Intervention::SuspendFaults(fault.from, fault.from),
             _ => Intervention::SuspendFaults(
                 fault.from,

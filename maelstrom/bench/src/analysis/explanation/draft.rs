@@ -1,4 +1,4 @@
-//! An explanation of nodes over time, under construction.
+//! The builder of an explanation, which collects its events and the marks of its timeline.
 
 use std::time::Duration;
 
@@ -8,13 +8,13 @@ use super::{EVENTS_MAX, Event, Explanation, Mark, Picture, Record, Shape, Timeli
 use crate::history::Operation;
 use crate::trace::{FaultInterval, MessageRow};
 
-/// An explanation of nodes over time. Events may be added in any order.
+/// An explanation under construction. Events may be added in any order.
 #[derive(Clone)]
 pub(super) struct Draft<'a> {
     pub records: &'a Records<'a>,
     pub subject: Subject<'a>,
     pub events: Vec<Event>,
-    /// A grid or a cycle to show instead of the timeline. It refers to the events by their numbers.
+    /// A grid or a cycle to show instead of the timeline. It refers to events by index.
     pub picture: Option<Picture>,
     timeline: Timeline,
 }
@@ -30,7 +30,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Adds an event, and returns its number for the marks that belong to it.
+    /// Adds an event, and returns its index for use in marks.
     pub fn event(&mut self, at: Duration, place: &str, text: String, record: Record) -> usize {
         self.events.push(Event {
             at,
@@ -41,13 +41,14 @@ impl<'a> Draft<'a> {
         self.events.len() - 1
     }
 
-    /// Adds to the sentence of an event.
+    /// Appends `text` to the sentence of an event, before the final period.
     pub fn add_to(&mut self, event: usize, text: &str) {
         let sentence = &mut self.events[event].text;
         sentence.insert_str(sentence.len() - 1, text);
     }
 
-    /// Returns the lane of a node; a new one below the others if it has none. What hits all nodes has the first one.
+    /// Returns the lane of a node, adding a lane at the bottom if necessary. The empty name stands for all nodes, and
+    /// maps to the first lane.
     pub fn lane(&mut self, node: &str) -> usize {
         let lanes = &mut self.timeline.lanes;
         if node.is_empty() {
@@ -60,7 +61,7 @@ impl<'a> Draft<'a> {
         })
     }
 
-    /// Marks something that belongs to an event, from one node to another and from one time to another.
+    /// Adds a mark for an event. The mark extends between two nodes and over a time range.
     pub fn mark(
         &mut self,
         (event, tone, label): (usize, Tone, &str),
@@ -82,13 +83,13 @@ impl<'a> Draft<'a> {
         });
     }
 
-    /// Marks something on the lane of a node from the time of an event on.
+    /// Adds a mark on the lane of `node` that starts at the time of `event`.
     pub fn note(&mut self, event: usize, shape: Shape, tone: Tone, label: &str, node: &str) {
         let time = (self.events[event].at, None);
         self.mark((event, tone, label), shape, [node; 2], time);
     }
 
-    /// Ends the states of a node.
+    /// Ends all spans on the lane of `node` at time `at`.
     pub fn end_states(&mut self, node: &str, at: Duration) {
         let lane = self.lane(node);
         let marks = self.timeline.marks.iter_mut();
@@ -96,7 +97,7 @@ impl<'a> Draft<'a> {
         states.for_each(|state| state.to = Some(at));
     }
 
-    /// Adds a message between servers, at the time at which it arrived, or else at which it was sent.
+    /// Adds a message between servers. The event has the time of arrival, or the time of sending if it never arrived.
     pub fn message(
         &mut self,
         message: &MessageRow,
@@ -113,7 +114,7 @@ impl<'a> Draft<'a> {
         event
     }
 
-    /// Adds a message between servers, with what it brought or should have brought.
+    /// Adds a message between servers with a standard sentence. `what` describes the content of the message.
     pub fn delivery(&mut self, message: &MessageRow, tone: Tone, label: &str, what: &str) -> usize {
         let table = self.records.table;
         let [from, to] = table.ends(message);
@@ -124,17 +125,17 @@ impl<'a> Draft<'a> {
         self.message(message, tone, label, text)
     }
 
-    /// Returns the operations among the events.
+    /// Returns the history indices of the operations among the events.
     pub fn operations(&self) -> Vec<usize> {
         self.events.iter().filter_map(Event::operation).collect()
     }
 
-    /// Adds the operation with this index, as [`tell`](Draft::tell) does.
+    /// Adds the operation with this history index, like [`tell`](Draft::tell).
     pub fn tell_index(&mut self, index: usize, tone: Tone) -> usize {
         self.tell(self.records.operation(index), tone)
     }
 
-    /// Adds an operation at its node, in the words that all explanations have for it, unless it is an event already.
+    /// Adds an operation with its standard wording, unless it is already an event. Returns the index of the event.
     pub fn tell(&mut self, operation: &Operation, tone: Tone) -> usize {
         let (invocation, completion) = self.records.whole(operation);
         let index = completion.unwrap_or(invocation).index;
@@ -149,7 +150,7 @@ impl<'a> Draft<'a> {
         self.operation(operation, at, tone, words)
     }
 
-    /// Adds an operation at its node, with its label and its sentence.
+    /// Adds an operation on the lane of its node, with the given label and sentence.
     pub fn operation(
         &mut self,
         operation: &Operation,
@@ -173,7 +174,7 @@ impl<'a> Draft<'a> {
         event
     }
 
-    /// Adds a fault. A partition or a kill may have kept the messages of one node from another.
+    /// Adds a fault. `between` names a sender and a receiver whose messages a partition or a kill blocked.
     pub fn fault(&mut self, fault: &FaultInterval, between: Option<[&str; 2]>) {
         let (text, nodes) = match (&*fault.name, between) {
             ("partition", Some([a, b])) => {
@@ -208,20 +209,20 @@ impl<'a> Draft<'a> {
         self.mark((event, Tone::Plain, &fault.name), shape, nodes, time);
     }
 
-    /// Adds the fault that dropped a message, and returns it.
+    /// Adds the fault that dropped a message, and returns that fault.
     pub fn culprit(&mut self, message: &MessageRow) -> Option<&'a FaultInterval> {
         let fault = self.records.culprit(message)?;
         self.fault(fault, Some(self.records.table.ends(message)));
         Some(fault)
     }
 
-    /// States which two events contradict each other.
+    /// Records which two events contradict each other.
     pub fn clash(&mut self, holds: usize, wrong: usize) {
         self.timeline.clash = Some((holds, wrong));
     }
 
-    /// Adds the messages between servers up to the last operation, if all those of the run fit into the explanation: then
-    /// their order usually matters.
+    /// Adds the messages between servers that were sent before the last operation, but only if all messages of the run
+    /// fit into the explanation. In such a small run, their order usually matters.
     fn add_messages(&mut self) {
         let records = self.records;
         let told: Vec<Record> = self.events.iter().map(|event| event.record).collect();
@@ -248,7 +249,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Puts the events in the order of time; those of a cycle stay in its order.
+    /// Builds the explanation. Events are sorted by time, except that the events of a cycle keep their order.
     pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Explanation {
         if self.picture.is_none() {
             self.add_messages();

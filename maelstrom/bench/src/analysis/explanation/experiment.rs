@@ -1,8 +1,8 @@
-//! Tests of causes: a deterministic run is replayed without what a cause blames.
+//! Tests a cause by replaying a deterministic run without the fault or message drop that the cause blames.
 //!
-//! A run may fail in several places, so one change need not make it pass. A cause also holds if its own anomaly
-//! disappears and the run passes without any fault. The second replay guards against an anomaly that merely moved,
-//! because every change alters the timing of what follows.
+//! A run may fail in several places, so a single intervention does not always make it pass. A cause is therefore also
+//! confirmed if its own anomaly disappears and a second replay without any faults passes. The second replay guards
+//! against an anomaly that merely moved, because every intervention changes the timing of later events.
 
 use std::time::Duration;
 
@@ -15,13 +15,13 @@ use crate::check::{Results, Verdict};
 use crate::history::{History, Kind, Operation};
 use crate::net::Intervention;
 
-/// The most replays that test causes, not counting the one without faults. A replay of a Python node takes about a
-/// second, and the user is waiting.
+/// The maximum number of replays that test causes, not counting the replay without faults. A replay of a Python node
+/// takes about a second, and the user is waiting.
 const REPLAYS_MAX: usize = 4;
 
 const NO_FAULTS: Intervention = Intervention::SuspendFaults(Duration::ZERO, Duration::MAX);
 
-/// Performs a run again with one change, and returns its results and history; `None` if the replay aborted.
+/// Replays a run with one intervention. Returns its results and history, or `None` if the replay aborted.
 pub type Replay<'a> = &'a dyn Fn(Intervention) -> Option<(Results, History)>;
 
 /// The replays of one run.
@@ -40,7 +40,7 @@ impl<'a> Experiments<'a> {
         }
     }
 
-    /// Returns the evidence for a cause; `None` if a replay refutes it, or it cannot be tested any more.
+    /// Returns the evidence for a cause, or `None` if a replay refutes it, aborts, or would exceed the budget.
     pub fn test(&mut self, anomaly: &Anomaly<'_>, cause: &Cause) -> Option<Evidence> {
         let records = self.records;
         let Some(intervention) = cause.intervention(records) else {
@@ -56,7 +56,8 @@ impl<'a> Experiments<'a> {
             .then_some(Evidence::ReplayCures(intervention))
     }
 
-    /// Returns whether the failure needs faults; `None` if the run had none, or the replay is inconclusive.
+    /// Tests whether the failure depends on faults. Returns `None` if the run had no faults or the replay is
+    /// inconclusive.
     pub fn without_faults(&mut self) -> Option<Evidence> {
         if self.records.faults.is_empty() {
             return None;

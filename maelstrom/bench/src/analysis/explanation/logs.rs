@@ -1,4 +1,4 @@
-//! The last lines that the nodes involved in a failure logged before it.
+//! Quotes the last log lines of the nodes that are involved in a failure.
 
 use std::time::Duration;
 
@@ -10,17 +10,18 @@ use crate::history::{History, Kind, Operation, Process};
 use crate::text::{cut_off, repeats_message};
 use crate::trace::{Log, LogLine};
 
-/// The most nodes that are quoted. With [`LINES_PER_NODE`], the excerpt fits on one screen with the explanation.
+/// The maximum number of nodes that are quoted. Together with [`LINES_PER_NODE`], this keeps the excerpt and the
+/// explanation on one screen.
 const NODES_MAX: usize = 3;
 
 const LINES_PER_NODE: usize = 3;
 
-/// The number of characters that the console shows of a line.
+/// The maximum number of characters per line that the console shows.
 const LINE_CHARS_MAX: usize = 160;
 
 impl Results {
-    /// Adds the last lines that each node involved in the failure logged before its part in it. Call it after the
-    /// explanation was derived.
+    /// Stores the last lines that each involved node logged up to its last event in the failure. Call this after the
+    /// explanation has been derived.
     #[doc(hidden)]
     pub fn quote_log(&mut self, history: &History, log: &Log) {
         let mut positions: Vec<usize> = Vec::new();
@@ -28,7 +29,7 @@ impl Results {
             let end = log
                 .lines
                 .partition_point(|line| line.at_us <= at.as_micros() as i64);
-            // The lines that led up to this moment are missing.
+            // The log was truncated before this time, so the relevant lines are missing.
             if end == log.lines.len() && log.is_truncated {
                 continue;
             }
@@ -45,8 +46,8 @@ impl Results {
             .collect();
     }
 
-    /// Returns the [excerpt](Results::log_excerpt) under a heading, in the columns of the explanation's events. It is
-    /// empty if the nodes logged nothing.
+    /// Formats the [excerpt](Results::log_excerpt) under a heading, aligned with the explanation's events. Returns no
+    /// lines if the nodes logged nothing.
     #[doc(hidden)]
     pub fn log_lines(&self) -> Vec<String> {
         let heading = self
@@ -67,8 +68,8 @@ impl Results {
         heading.into_iter().chain(lines).collect()
     }
 
-    /// Returns the nodes that take part in the failure, each with the time of its last part. The node whose answer was
-    /// wrong comes first.
+    /// Returns the nodes that are involved in the failure, each with the time of its last event. The node that gave the
+    /// wrong reply comes first.
     fn involved(&self, history: &History) -> Vec<(String, Duration)> {
         let nodes = &self.settings().nodes;
         let end_of =

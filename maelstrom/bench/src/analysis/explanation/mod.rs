@@ -1,12 +1,13 @@
-//! What went wrong in a run, as an explanation: one sentence that names the node, and the few events that matter.
+//! Explains what went wrong in a run, with a headline that names the node at fault and the few events that matter.
 //!
 //! ```text
 //! anomaly  →  detect  →  experiment  →  render
 //! ```
 //!
-//! `anomaly` finds the contradicting operations. The detectors read the records and return possible causes as data. In a
-//! simulated run, an experiment tests each cause that blames a fault. The renderer words the first cause that holds.
-//! Console, pages, `results.json` and shrunk runs all print the same [`Explanation`]; a [`Picture`] says how to draw it.
+//! `anomaly` finds the contradicting operations. The detectors examine the records and return possible causes as data.
+//! In a simulated run, an experiment tests each cause that blames a fault. The renderer turns the first confirmed cause
+//! into text. The console, the HTML pages, `results.json` and shrunk runs all show the same [`Explanation`], and its
+//! [`Picture`] describes how to draw it.
 
 mod access;
 mod anomaly;
@@ -43,12 +44,12 @@ use crate::edn::Value;
 use crate::history::History;
 use crate::trace::{MessageTable, fault_intervals};
 
-/// The greatest number of events of an explanation. With its headline it has at most 12 lines.
+/// The maximum number of events in an explanation. Including the headline, an explanation has at most 12 lines.
 pub const EVENTS_MAX: usize = 11;
 
 impl Explanation {
-    /// Tells what the workload's checker found first; `None` if it found nothing wrong. Without messages
-    /// the explanation has operations and faults only.
+    /// Explains the first anomaly that the workload's checker found, or returns `None` if it found none. Without
+    /// `messages`, the explanation contains only operations and faults.
     pub fn of(
         results: &Results,
         history: &History,
@@ -61,7 +62,7 @@ impl Explanation {
         tested.or_else(|| Explanation::explain(results, history, messages, None))
     }
 
-    /// Tells the same about a deterministic run, and tests causes by replaying it.
+    /// Explains the first anomaly of a deterministic run, and tests the possible causes by replaying the run.
     pub fn tested(
         results: &Results,
         history: &History,
@@ -98,8 +99,8 @@ impl Explanation {
         Some(render::explanation(clearest.clone(), None, evidence))
     }
 
-    /// Tells what the explanation of a run leaves out: a cycle of transactions for each anomaly that has one, or the log of
-    /// each further anomaly.
+    /// Explains the anomalies that the run's main explanation omits: one for each other transaction cycle or log
+    /// anomaly.
     pub fn further(results: &Results, history: &History) -> Vec<Explanation> {
         let records = Records::new(results, history, None);
         let told = results.explained().map(|explanation| &*explanation.anomaly);
@@ -110,7 +111,7 @@ impl Explanation {
             .collect()
     }
 
-    /// Tells the first operations and the faults of a run, in which no checker of a workload found an anomaly.
+    /// Lists the first operations and faults of a run in which the workload's checker found no anomaly.
     pub fn of_operations(
         results: &Results,
         history: &History,
@@ -135,8 +136,8 @@ impl Explanation {
     }
 }
 
-/// Describes the way of each value from node to node in a line, and why it did not reach the others. Values
-/// that reached every node, or whose way the messages do not show, are left out.
+/// Returns one line per value that describes how it spread between nodes, and why it did not reach the rest. Omits
+/// values that reached every node, and values that cannot be traced in the messages.
 pub fn paths(history: &History, table: &MessageTable, values: &[Value]) -> Vec<String> {
     let values: Vec<String> = values.iter().filter_map(element).collect();
     let learn = || ValueFields::learn(history, table, Facts::Elements, &values);

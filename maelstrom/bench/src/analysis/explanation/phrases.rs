@@ -1,4 +1,4 @@
-//! Operations in words: what a client asked, and what came of it.
+//! Describes client operations and their outcomes in words.
 
 use std::time::Duration;
 
@@ -9,30 +9,30 @@ use crate::history::{Kind, Operation};
 pub(super) use crate::text::list;
 use crate::text::shortened;
 
-/// The greatest length of a value in a sentence and in a picture, in characters.
+/// The maximum length of a value in a sentence, and of a label in a picture, in characters.
 const VALUE_CHARS_MAX: usize = 60;
 const LABEL_CHARS_MAX: usize = 22;
 
-/// The number of elements at the end of a list that are shown.
+/// The number of trailing list elements that are shown.
 const ELEMENTS_SHOWN: usize = 5;
 
-/// The number of elements that are shown before and after the one in question.
+/// The number of elements that are shown on each side of the element in question.
 const AROUND: usize = 2;
 
-/// What an explanation is about. Its sentences say of an operation only what it did to the key, or whether it saw the member
-/// of a set.
+/// The key or set member that an explanation is about. The description of an operation mentions only what it did to
+/// that key, or whether it saw that member.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Subject<'a> {
     pub key: Option<&'a Value>,
     pub member: Option<&'a Value>,
 }
 
-/// What an operation did to a key of a register, or in a transaction.
+/// What a register operation or a transaction did to one key.
 #[derive(Clone, Copy)]
 pub(super) struct Use<'a> {
-    /// The value that it found there, or that a compare-and-set demanded.
+    /// The value that the operation read, or that a compare-and-set expected.
     pub found: Option<&'a Value>,
-    /// The value that it set or appended.
+    /// The value that the operation wrote or appended.
     pub set: Option<&'a Value>,
 }
 
@@ -61,7 +61,7 @@ impl<'a> Use<'a> {
         (found.is_some() || set.is_some()).then_some(Use { found, set })
     }
 
-    /// Returns what it did, in a few words and in a part of a sentence.
+    /// Describes the access as a short label and as a verb phrase.
     fn words(&self, key: &Value) -> (String, String) {
         let key = key.words();
         match [self.found, self.set].map(|value| value.map(|value| excerpt(value, None))) {
@@ -84,7 +84,7 @@ impl<'a> Use<'a> {
     }
 }
 
-/// Returns a value in words; of a list the part around an element, or else the last elements: `… 3 2 5 …`.
+/// Formats a value. A list is cut down to the part around `element`, or else to its last elements: `… 3 2 5 …`.
 pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
     let list = match value.as_seq() {
         Some(list @ [_, ..]) => list,
@@ -100,8 +100,8 @@ pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
     format!("{before}{}{after}", shown.join(" "))
 }
 
-/// Tells an operation in a few words for a picture, and in a sentence. The time is that of the answer if it is about what a
-/// client saw, or else that of the request.
+/// Returns the time of an operation, a short label for a picture, and a sentence. The time is the completion time if
+/// the operation only observes state, and the invocation time otherwise.
 pub(super) fn told(
     records: &Records<'_>,
     operation: &Operation,
@@ -187,7 +187,7 @@ pub(super) fn told(
     (at, [shortened(&label, LABEL_CHARS_MAX), text])
 }
 
-/// Returns what came back for an echo.
+/// Describes the reply to an echo request.
 pub(super) fn echoed(completion: &Operation) -> String {
     let echo = completion.value.get("echo").map(ToString::to_string);
     let text = match &completion.error {
@@ -197,8 +197,9 @@ pub(super) fn echoed(completion: &Operation) -> String {
     shortened(&text, VALUE_CHARS_MAX)
 }
 
-/// Returns the value of an operation as it follows the name of its function: `write` `4 to key 0`, `poll`
-/// `{k1: [[3, 7]]}`. It is empty for `nil`. Of lists in transactions the last `elements_max` elements are shown.
+/// Formats the value of an operation so that it can follow the function name, such as `4 to key 0` after `write`, or
+/// `{k1: [[3, 7]]}` after `poll`. Returns an empty string for `nil`. Lists in transactions are cut down to their last
+/// `elements_max` elements.
 pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usize) -> String {
     let register = (workload == "lin-kv").then(|| value.as_seq()).flatten();
     let after_f = |text: String| match text.strip_prefix(f) {
@@ -222,7 +223,7 @@ pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usiz
     }
 }
 
-/// Returns the steps of a transaction, or of an operation on logs, in a sentence; `None` for any other value.
+/// Describes the micro-operations of a transaction or a log operation. Returns `None` for any other value.
 fn steps(value: &Value) -> Option<String> {
     all_steps(value, ELEMENTS_SHOWN).map(|steps| shortened(&steps, VALUE_CHARS_MAX))
 }
@@ -234,7 +235,7 @@ fn all_steps(value: &Value, elements_max: usize) -> Option<String> {
         return None;
     }
     let words = steps.iter().map(|step| match step.as_seq() {
-        // What a read finds is not known when it is asked for.
+        // An invocation does not contain the result of a read yet.
         Some([name, key, Value::Nil]) if name.as_keyword() == Some("r") => {
             format!("read key {}", key.words())
         }
@@ -244,7 +245,7 @@ fn all_steps(value: &Value, elements_max: usize) -> Option<String> {
     Some(words.join(", "))
 }
 
-/// Returns what a client asked for.
+/// Describes a client's request.
 fn request(invocation: &Operation) -> String {
     let value = &invocation.value;
     let field = |name: &str| value.get(name).map(Value::words).unwrap_or_default();
@@ -269,7 +270,7 @@ fn request(invocation: &Operation) -> String {
     }
 }
 
-/// Returns what came of a request, and after how long.
+/// Describes the outcome and the latency of a request.
 fn result(invocation: &Operation, completion: Option<&Operation>) -> String {
     let Some(done) = completion else {
         return "no reply".to_owned();

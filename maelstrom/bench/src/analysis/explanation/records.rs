@@ -1,4 +1,4 @@
-//! The records of a run, and the questions that explanations ask of them.
+//! The records of a run, with the queries that explanations need.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use crate::net::Fate;
 use crate::service::NAMES;
 use crate::trace::{FaultInterval, MessageRow, MessageTable, fault_intervals};
 
-/// The messages of a run that recorded none.
+/// The empty message table, for runs that recorded no messages.
 static NO_MESSAGES: LazyLock<MessageTable> = LazyLock::new(MessageTable::default);
 
 /// The records of a run that failed.
@@ -25,15 +25,15 @@ pub(super) struct Records<'a> {
     pub table: &'a MessageTable,
     pub faults: Vec<FaultInterval>,
     pub contradictions: Vec<Contradiction>,
-    /// The row of the request of each operation, by the index of its invocation.
+    /// The message row of each operation's request, keyed by the index of the invocation.
     requests: OnceCell<BTreeMap<usize, usize>>,
     accesses: OnceCell<Vec<Vec<Access>>>,
 }
 
-/// The number of reads among which those that show an element are looked for.
+/// The maximum number of recent reads that are searched for an element.
 const READS_SEARCHED: usize = 1000;
 
-/// A read of a set, which shows an element or misses it.
+/// A read of a set, and whether it contains a particular element.
 pub(super) struct Sighting<'a> {
     pub read: &'a Operation,
     pub node: String,
@@ -57,14 +57,14 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Returns the entry of the history that a cause refers to.
+    /// Returns the history entry at `index`, which must exist.
     pub fn operation(&self, index: usize) -> &'a Operation {
         self.history
             .get(index)
             .expect("the index is that of an entry")
     }
 
-    /// Returns the number of a node in the message table.
+    /// Returns the index of an endpoint in the message table.
     pub fn endpoint(&self, name: &str) -> Option<usize> {
         self.table
             .endpoints
@@ -72,7 +72,7 @@ impl<'a> Records<'a> {
             .position(|endpoint| endpoint == name)
     }
 
-    /// Returns the position among the faults of a node's last kill between two times.
+    /// Returns the index in `faults` of the last kill of `node` between `from` and `to`.
     pub fn last_kill(&self, node: &str, from: Duration, to: Duration) -> Option<usize> {
         let mut faults = self.faults.iter();
         faults.rposition(|fault| {
@@ -102,7 +102,7 @@ impl<'a> Records<'a> {
         })
     }
 
-    /// Returns the last reads of a set, the latest first.
+    /// Returns the most recent reads of a set, latest first, and whether each contains `element`.
     pub fn sightings(&self, element: &Value) -> Vec<Sighting<'a>> {
         let reads = self
             .history
@@ -117,7 +117,7 @@ impl<'a> Records<'a> {
         sightings.collect()
     }
 
-    /// Returns a sentence with a capital letter, unless it begins with the name of a node or service.
+    /// Capitalizes a sentence, unless it begins with the name of a node or service.
     pub fn capitalized(&self, text: &str) -> String {
         let word = text.split([' ', ',']).next().unwrap_or_default();
         let named_by = |op: &Operation| op.value.get("node").and_then(Value::as_str) == Some(word);
@@ -143,7 +143,7 @@ impl<'a> Records<'a> {
         operations.collect()
     }
 
-    /// Returns the invocation and the completion of an operation, either of which may be given.
+    /// Returns the invocation and the completion of an operation, given either one.
     pub fn whole(&self, operation: &Operation) -> (&'a Operation, Option<&'a Operation>) {
         let entry = self.history.get(operation.index);
         let entry = entry.expect("the operation is an entry of the history");
@@ -153,19 +153,19 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Returns the completion of an operation that took effect.
+    /// Returns the completion of an operation if it succeeded.
     pub fn answer(&self, operation: &Operation) -> Option<&'a Operation> {
         self.whole(operation).1.filter(|done| done.kind == Kind::Ok)
     }
 
-    /// Returns the node of an operation; the client itself where it is not known.
+    /// Returns the node of an operation, or the name of the client if the node is unknown.
     pub fn node(&self, operation: &Operation) -> String {
         let node = self.known_node(operation);
         node.unwrap_or_else(|| self.client(operation))
     }
 
-    /// Returns the node that an operation was sent to: as the messages show it, or else as its value names it, or as
-    /// clients are assigned to nodes.
+    /// Returns the node that an operation was sent to. The sources, in order of preference, are the messages, the
+    /// operation's value, and the assignment of clients to nodes.
     pub fn known_node(&self, operation: &Operation) -> Option<String> {
         let asked = self.ends(operation).map(|[_, node]| node);
         let named = operation.value.get("node").and_then(Value::as_str);
@@ -182,7 +182,8 @@ impl<'a> Records<'a> {
         Some(self.table.ends(&self.table.rows[request]))
     }
 
-    /// Returns the client of an operation: `client c13` as messages call it, or else `client 3` by its process.
+    /// Returns the name of an operation's client: `client c13` if messages were recorded, or else its process, as in
+    /// `client 3`.
     pub fn client(&self, operation: &Operation) -> String {
         match self.ends(operation) {
             Some([name, _]) => format!("client {name}"),
@@ -190,19 +191,20 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Returns what a client did, and where if the node is known: `client c3 read 5 from n1`.
+    /// Describes a client's action, including the node if it is known: `client c3 read 5 from n1`.
     pub fn deed(&self, operation: &Operation, deed: &str, before_node: &str) -> String {
         let (client, place) = (self.client(operation), self.place(operation, before_node));
         format!("{client} {deed}{place}")
     }
 
-    /// Returns the node of an operation with the words before it; nothing if it is not known.
+    /// Returns `before_node` followed by the node of an operation, or an empty string if the node is unknown.
     pub fn place(&self, operation: &Operation, before_node: &str) -> String {
         let node = self.known_node(operation);
         node.map_or_else(String::new, |node| format!("{before_node}{node}"))
     }
 
-    /// Returns what nodes did: `n1 and n2 had`. Where they are not known, it is what their clients did: `client 3 found`.
+    /// Returns the nodes of `operations` followed by the verb `of_nodes`, as in `n1 and n2 had`. If the nodes are
+    /// unknown, uses the clients and `of_clients` instead, as in `client 3 found`.
     pub fn who(&self, operations: &[&Operation], [of_nodes, of_clients]: [&str; 2]) -> String {
         let mut names: Vec<String> = Vec::new();
         for name in operations.iter().map(|operation| self.node(operation)) {
@@ -215,14 +217,14 @@ impl<'a> Records<'a> {
         format!("{} {did}", list(names))
     }
 
-    /// Returns whether the nodes of operations are known.
+    /// Returns whether the nodes of all these operations are known.
     pub fn knows_nodes(&self, operations: &[&Operation]) -> bool {
         operations
             .iter()
             .all(|operation| self.known_node(operation).is_some())
     }
 
-    /// Returns what nodes read and wrote at services, by service and key.
+    /// Returns the nodes' reads and writes of the services, grouped by service and key.
     pub fn accesses(&self) -> &[Vec<Access>] {
         self.accesses.get_or_init(|| access::all(self.table))
     }
@@ -238,7 +240,7 @@ impl<'a> Records<'a> {
         requests.get(&invocation.index).copied()
     }
 
-    /// Returns the order of an event among those of the same time: that of its message.
+    /// Returns the message row of an event, which breaks ties between simultaneous events.
     pub fn rank(&self, record: Record) -> Option<usize> {
         match record {
             Record::Operation(index) => self.request(self.history.get(index)?),
@@ -247,8 +249,8 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Returns the fault that dropped a message: one that drops messages in this way, and was in force while the message
-    /// was on its way.
+    /// Returns the fault that dropped a message. The fault must match the message's fate, and must have been active
+    /// while the message was in flight.
     pub fn culprit(&self, message: &MessageRow) -> Option<&FaultInterval> {
         let kind = match message.fate? {
             Fate::Partitioned => "partition",
@@ -263,17 +265,17 @@ impl<'a> Records<'a> {
     }
 }
 
-/// Returns what an operation on a counter added or read.
+/// Returns the amount that a counter operation added or read.
 pub(super) fn amount(operation: &Operation) -> i128 {
     operation.value.as_int().unwrap_or_default().into()
 }
 
-/// Returns the time of a message, which is zero before the history began.
+/// Converts a message timestamp to a time in the history. Times before the start of the history become zero.
 pub(super) fn time(micros: i64) -> Duration {
     Duration::from_micros(u64::try_from(micros).unwrap_or(0))
 }
 
-/// Returns an interval in words: `27 ms`, `1.3 s`.
+/// Formats a duration, such as `27 ms` or `1.3 s`.
 pub(super) fn interval(time: Duration) -> String {
     let ms = time.as_secs_f64() * 1000.0;
     match ms {

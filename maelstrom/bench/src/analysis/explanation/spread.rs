@@ -1,4 +1,4 @@
-//! How a value spread from node to node, according to the messages that can carry it.
+//! Traces how a value spread from node to node, based on the messages that can carry it.
 
 use std::collections::BTreeMap;
 
@@ -9,29 +9,29 @@ use crate::values::ValueFields;
 /// The maximum number of steps that a description lists.
 const STEPS_MAX: usize = 6;
 
-/// The number of nodes that are named of a large group.
+/// The number of nodes that are named when a group is too large to list.
 const NAMES_MAX: usize = 3;
 
-/// How a value first came to a node.
+/// The first arrival of a value at a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Receipt {
     /// The time, in microseconds since the history began.
     pub at_us: i64,
-    /// The row of the message from another server; `None` if a client sent the value.
+    /// The row of the message from another server, or `None` if a client sent the value.
     pub row: Option<usize>,
 }
 
-/// The nodes that a value reached, and the messages with it that did not arrive.
+/// The nodes that a value reached, and the messages carrying the value that did not arrive.
 pub struct Spread<'a> {
     table: &'a MessageTable,
-    /// The first receipt of each node and service, by endpoint.
+    /// The first arrival at each node and service, by endpoint.
     pub received: BTreeMap<usize, Receipt>,
-    /// The rows of the messages that did not arrive, in the order of sending.
+    /// The rows of the messages that did not arrive, in the order in which they were sent.
     pub missing: Vec<usize>,
 }
 
 impl<'a> ValueFields<'a> {
-    /// Returns how one of the values spread that [`learn`](ValueFields::learn) was called with.
+    /// Returns how `value` spread. It must be one of the values that were passed to [`learn`](ValueFields::learn).
     pub fn spread(&self, value: &str) -> Option<Spread<'a>> {
         Some(Spread::new(
             self.table,
@@ -42,7 +42,7 @@ impl<'a> ValueFields<'a> {
 }
 
 impl<'a> Spread<'a> {
-    /// Follows the messages of these rows, which carry the value.
+    /// Follows the messages in `rows`, which carry the value.
     fn new(table: &'a MessageTable, origins: &BTreeMap<usize, i64>, rows: &[usize]) -> Spread<'a> {
         let given = origins.iter().map(|(&node, &at_us)| (node, at_us, None));
         let brought = rows.iter().filter_map(|&row| {
@@ -64,8 +64,8 @@ impl<'a> Spread<'a> {
         }
     }
 
-    /// Returns the rows of the messages that brought the value to a node, from the node that a client sent
-    /// it to on; `None` if it did not reach the node.
+    /// Returns the rows of the messages that brought the value to `endpoint`, starting at the node that received it
+    /// from a client. Returns `None` if the value did not reach `endpoint`.
     pub fn way_to(&self, endpoint: usize) -> Option<Vec<usize>> {
         let mut way = Vec::new();
         let mut at = endpoint;
@@ -77,14 +77,14 @@ impl<'a> Spread<'a> {
         Some(way)
     }
 
-    /// Returns the rows of the messages with the value to an endpoint that did not arrive.
+    /// Returns the rows of the messages to `endpoint` that carried the value but did not arrive.
     pub fn missing_to(&self, endpoint: usize) -> Vec<usize> {
         let rows = self.missing.iter().copied();
         rows.filter(|&row| self.table.rows[row].dest == endpoint)
             .collect()
     }
 
-    /// Describes the way of the value in one line, and why it did not reach the other nodes; `None` if it
+    /// Describes in one line how the value spread, and why it did not reach the remaining nodes. Returns `None` if it
     /// reached every node.
     pub fn describe(&self, value: &str) -> Option<String> {
         let table = self.table;
@@ -117,7 +117,7 @@ impl<'a> Spread<'a> {
         (!missed.is_empty()).then_some(text + ".")
     }
 
-    /// Says in half a sentence why the value did not come to a node.
+    /// Returns a clause that explains why the value did not reach `node`.
     pub fn attempts(&self, node: usize) -> String {
         failed_attempts(self.table, &self.missing_to(node))
     }
@@ -132,7 +132,7 @@ fn first_of(mut nodes: Vec<String>) -> String {
     list(nodes)
 }
 
-/// Says in half a sentence what became of the messages that should have brought a value to a node.
+/// Returns a clause that describes what happened to the messages that should have brought a value to a node.
 pub(super) fn failed_attempts(table: &MessageTable, attempts: &[usize]) -> String {
     let Some(last) = attempts.last().map(|&row| &table.rows[row]) else {
         return "no node sent it there".to_owned();

@@ -1,4 +1,4 @@
-//! Transactions that form a cycle: each must come before the next, and the last before the first.
+//! Finds dependency cycles: each transaction must precede the next, and the last must precede the first.
 
 use std::collections::BTreeSet;
 
@@ -12,19 +12,19 @@ use crate::explanation::{Part, Picture, Record, Transaction};
 use crate::history::{Kind, Operation};
 use crate::text::shortened;
 
-/// The greatest number of transactions in an explanation.
+/// The maximum number of transactions in an explanation.
 const TRANSACTIONS_MAX: usize = 6;
 
-/// The greatest number of operations that a picture shows of a transaction.
+/// The maximum number of micro-operations per transaction in a picture.
 const PARTS_MAX: usize = 5;
 
-/// The number of elements at the end of a list that a picture shows.
+/// The number of trailing list elements that a picture shows.
 const ELEMENTS_SHOWN: usize = 5;
 
-/// The greatest length of an operation in a picture, in characters.
+/// The maximum length of a micro-operation in a picture, in characters.
 const PART_CHARS_MAX: usize = 34;
 
-/// Tells a cycle of each anomaly that counts, the shortest first.
+/// Returns one cycle for each anomaly that the checker reported, shortest first.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let analysis = records.results.workload_as::<TxnAnalysis>();
     let mut cycles = analysis.map_or_else(Vec::new, TxnAnalysis::cycles);
@@ -38,7 +38,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     told.collect()
 }
 
-/// A cycle, and for each transaction why it comes before the next.
+/// A cycle of transactions, with the dependency from each transaction to the next.
 struct Cycle<'a> {
     operations: Vec<&'a Operation>,
     links: &'a [Dependency],
@@ -48,7 +48,7 @@ fn words(value: &Option<Value>) -> String {
     value.as_ref().unwrap_or(&Value::Nil).words()
 }
 
-/// Returns why a transaction comes before another: in a whole part of a sentence, and in a few words.
+/// Returns the reason why `first` precedes `second`, as a clause and as a short label.
 fn reason(link: &Dependency, first: &str, second: &str) -> [String; 2] {
     let [key, version, next] = [&link.key, &link.version, &link.next].map(words);
     match link.relation {
@@ -75,7 +75,8 @@ fn reason(link: &Dependency, first: &str, second: &str) -> [String; 2] {
     }
 }
 
-/// Returns the position of the first transaction if the second one saw a part of what it wrote, and missed another part.
+/// Returns the position of the writer if the cycle is a fractured read: one transaction saw only some of the other's
+/// writes.
 fn half_seen(links: &[Dependency]) -> Option<usize> {
     match [links.first()?.relation, links.get(1)?.relation] {
         ["wr", "rw"] if links.len() == 2 => Some(0),
@@ -85,7 +86,7 @@ fn half_seen(links: &[Dependency]) -> Option<usize> {
 }
 
 impl<'a> Cycle<'a> {
-    /// Returns what is wrong, and why, in two halves of a sentence. `reasons` say why each transaction comes before the next.
+    /// Returns the two halves of the headline: what is wrong, and why. `reasons` has one clause per dependency.
     fn claim(&self, records: &Records<'_>, reasons: &[String]) -> (String, String) {
         let (count, links) = (self.operations.len(), self.links);
         let how_many = ["Two", "Three", "Four", "Five", "Six"][count - 2];
@@ -131,7 +132,7 @@ impl<'a> Cycle<'a> {
         }
     }
 
-    /// Returns the claim that the transaction at this position missed a write that had already been acknowledged.
+    /// Returns the claim that the transaction at position `reader` missed a write that had already been acknowledged.
     fn stale(&self, records: &Records<'_>, reader: usize) -> String {
         let link = &self.links[reader];
         let read = records.who(&[self.operations[reader]], ["returned", "read"]);
@@ -176,8 +177,8 @@ impl<'a> Cycle<'a> {
         }
     }
 
-    /// Returns each write that a transaction had to see and missed: in a stale read, and in write skew. In other
-    /// cycles, missing a write is allowed by itself, so the reason for missing it is not the cause.
+    /// Returns the missed writes of a stale read or of write skew. In other cycles, missing a write is not an error by
+    /// itself, so the reason for the miss is not the cause of the anomaly.
     fn missed_writes(&self) -> Vec<Symptom<'a>> {
         let ([first, second], [a, b]) = (self.links, &self.operations[..]) else {
             return Vec::new();
@@ -199,7 +200,7 @@ impl<'a> Cycle<'a> {
             .collect()
     }
 
-    /// Returns the operations of a transaction; of many those that prove a link.
+    /// Returns up to `PARTS_MAX` micro-operations of a transaction, preferring those that prove a dependency.
     fn parts(&self, transaction: usize) -> Vec<Part> {
         let before = (transaction + self.links.len() - 1) % self.links.len();
         let (link, other) = (&self.links[transaction], &self.links[before]);
@@ -225,7 +226,7 @@ impl<'a> Cycle<'a> {
     }
 }
 
-/// Returns a read that shows the two versions one after the other, which proves their order.
+/// Returns a read of a list in which the two versions are adjacent, which proves their order.
 fn proof<'a>(records: &Records<'a>, link: &Dependency) -> Option<&'a Operation> {
     let (version, next) = (link.version.as_ref()?, link.next.as_ref()?);
     let mut reads = records.history.clients().filter(|op| op.kind == Kind::Ok);

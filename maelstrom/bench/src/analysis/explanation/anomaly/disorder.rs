@@ -1,4 +1,4 @@
-//! Lists that nodes hold in different orders, and transactions that replaced the same version.
+//! Finds lists whose order differs between reads, and transactions that overwrote the same version.
 
 use std::collections::BTreeSet;
 
@@ -12,11 +12,11 @@ use crate::explanation::phrases::{Use, excerpt};
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
-/// The number of keys and of lists of a key among which the clearest example is looked for.
+/// The maximum number of keys, and of lists per key, that are searched for the clearest example.
 const KEYS_MAX: usize = 8;
 const LISTS_MAX: usize = 60;
 
-/// The number of transactions that replaced the same version and are shown.
+/// The maximum number of transactions that are shown overwriting the same version.
 const UPDATES_MAX: usize = 3;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
@@ -34,14 +34,14 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     examples
 }
 
-/// A read of a list.
+/// A transaction and the list that it read.
 type Read<'a> = (&'a Operation, &'a Value);
 
 fn elements(list: &Value) -> &[Value] {
     list.as_seq().unwrap_or_default()
 }
 
-/// Tells of the two shortest lists of a key that contradict each other.
+/// Describes the two shortest reads of a key whose lists contradict each other.
 fn tell_dispute<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
     let key = found.key.as_ref()?;
     let answers = records.history.clients().filter(|op| op.kind == Kind::Ok);
@@ -62,7 +62,7 @@ fn tell_dispute<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Optio
     let disputes = pairs.filter_map(|mut pair| {
         pair.sort_by_key(|(read, _)| read.index);
         let [a, b] = pair.map(|(_, list)| elements(list));
-        // The elements at which the lists part. Lists that both have them show most, and short ones.
+        // Find where the lists diverge. Prefer pairs in which both lists have both elements, and then short lists.
         let at = a.iter().zip(b).position(|(a, b)| a != b)?;
         let is_reversed = a.contains(&b[at]) && b.contains(&a[at]);
         Some(((!is_reversed, a.len() + b.len()), pair, [&a[at], &b[at]]))
@@ -122,7 +122,7 @@ fn tell_dispute<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Optio
     })
 }
 
-/// Returns the transaction that appended an element, or wrote a value.
+/// Returns the transaction that appended or wrote `element` to `key`.
 fn appended<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Option<&'a Operation> {
     let mut invocations = records
         .history
@@ -136,7 +136,7 @@ fn appended<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Option<&
     })
 }
 
-/// Tells of transactions that read one version of a key, and then replaced it.
+/// Describes transactions that read the same version of a key and then overwrote it.
 fn tell_replaced<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
     let (key, version) = (found.key.as_ref()?, found.values.first()?);
     let mut operations = records.operations(&found.operations);

@@ -1,5 +1,5 @@
-//! An explanation without a plot of its own: the operations that prove a finding, or all operations of a small
-//! run, in the order of time.
+//! The fallback for anomalies that have no dedicated module. It lists, in chronological order, the operations that
+//! prove the anomaly, or all operations of a small run.
 
 use super::{Anomaly, Symptom};
 use crate::edn::Value;
@@ -10,16 +10,16 @@ use crate::explanation::{EVENTS_MAX, Shape, Tone};
 use crate::history::{Kind, Operation};
 use crate::text::shortened;
 
-/// The greatest length of a claim, in characters.
+/// The maximum length of a claim, in characters.
 const CLAIM_CHARS_MAX: usize = 220;
 
-/// The greatest length of a value in a claim, in characters.
+/// The maximum length of a value in a claim, in characters.
 const VALUE_CHARS_MAX: usize = 80;
 
-/// The most operations of a contradiction. The rest of the events are left for a cause.
+/// The maximum number of operations shown for a contradiction. The remaining events are reserved for the cause.
 const OPERATIONS_MAX: usize = EVENTS_MAX - 2;
 
-/// Tells the operations of the first contradiction.
+/// Describes the first contradiction by listing its operations.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let found = records.contradictions.first()?;
     let entries = records.operations(&found.operations);
@@ -72,7 +72,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     })
 }
 
-/// Returns the symptom of a failed transaction that is part of a contradiction, with the first value that it writes.
+/// Returns a [`Symptom::Refused`] for the first write of `operation`, if that is a failed transaction.
 fn refused_write(operation: &Operation) -> Option<Symptom<'_>> {
     let steps = operation
         .value
@@ -86,7 +86,7 @@ fn refused_write(operation: &Operation) -> Option<Symptom<'_>> {
     })
 }
 
-/// Tells the first operations of a run and its faults, whatever the verdict is.
+/// Returns a draft with the first operations and faults of a run, regardless of the verdict.
 pub(in crate::analysis::explanation) fn first_operations<'a>(
     records: &'a Records<'a>,
 ) -> Draft<'a> {
@@ -101,7 +101,7 @@ pub(in crate::analysis::explanation) fn first_operations<'a>(
     draft
 }
 
-/// Two answers that cannot both be right.
+/// Two replies that cannot both be correct.
 struct Clash<'a> {
     operations: [&'a Operation; 2],
     claim: String,
@@ -109,7 +109,7 @@ struct Clash<'a> {
     symptom: Option<Symptom<'a>>,
 }
 
-/// An identifier was handed out twice.
+/// Describes an ID that was generated twice.
 fn duplicate<'a>(
     records: &Records<'_>,
     id: &Value,
@@ -117,7 +117,7 @@ fn duplicate<'a>(
 ) -> Option<Clash<'a>> {
     let first = *receivers.first()?;
     let id = shortened(&id.words(), VALUE_CHARS_MAX);
-    // Two nodes that clash show more than one that repeats itself.
+    // A collision between two nodes is more informative than a repetition on one node.
     let mut others = receivers.iter();
     let other = others.find(|op| records.node(op) != records.node(first));
     let both = [first, *other.or(receivers.get(1))?];
@@ -136,14 +136,14 @@ fn duplicate<'a>(
     })
 }
 
-/// Returns the node that answered the question who leads, the one that it named, and the term.
+/// Returns the responding node, the reported leader and the term of a `leader` operation.
 fn named(records: &Records<'_>, operation: &Operation) -> Option<[String; 3]> {
     let answer = records.answer(operation)?;
     let field = |name: &str| answer.value.get(name).map(Value::words);
     Some([field("node")?, field("leader")?, field("term")?])
 }
 
-/// Two nodes were leader of one term.
+/// Describes two nodes that were leaders in the same term.
 fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
     let operations = *replies.first_chunk()?;
     let [first, second] = operations.map(|reply| named(records, reply));
@@ -162,7 +162,7 @@ fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<C
     })
 }
 
-/// Two reigns overlap, each from its first claim to its last.
+/// Describes two overlapping periods of leadership. Each lasts from a node's first claim to its last.
 fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
     let records = draft.records;
     let [a_first, a_last, b_first, b_last] = *replies.first_chunk()?;
@@ -193,7 +193,7 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
     })
 }
 
-/// A node answered with a smaller term than before.
+/// Describes a node that reported a lower term than before.
 fn term_went_back<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
     let operations = *replies.first_chunk()?;
     let [old, new] = operations.map(|reply| named(records, reply));
@@ -207,8 +207,8 @@ fn term_went_back<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Optio
     })
 }
 
-/// Returns the first example of a text, or else its first line, without the references to operations in brackets,
-/// which the events have.
+/// Extracts a claim from a checker's message: its first example, or else its first line. Parenthesized references to
+/// operations are removed, because the events already show them.
 fn claim(text: &str) -> String {
     let mut lines = text.lines();
     let first = lines.next().unwrap_or_default();
@@ -234,7 +234,7 @@ mod tests {
 
     #[test]
     fn identifiers_that_are_the_time_are_recognized() {
-        // The history has an entry every 10 ms. The first identifier is given twice.
+        // The history has an entry every 10 ms. The first ID is returned twice.
         let headline = |first: i64, step: i64| {
             let ids = (0..20).map(|number| (number % 2, first + step * number.max(1)));
             let history: Vec<String> = ids

@@ -1,4 +1,4 @@
-//! Messages of a log that were lost, repeated or out of order, offset by offset.
+//! Finds messages of a log that were lost, duplicated or reordered, and shows them in a grid by offset.
 
 pub(super) mod view;
 
@@ -15,16 +15,16 @@ use crate::explanation::records::Records;
 use crate::explanation::{Cell, Event, Grid, GridRow, Picture, Record, Tone};
 use crate::history::{Kind, Operation};
 
-/// The greatest number of offsets that are shown.
+/// The maximum number of offsets that are shown.
 const OFFSETS_MAX: usize = 9;
 
-/// The greatest number of operations of an explanation.
+/// The maximum number of operations in an explanation.
 const OPERATIONS_MAX: usize = 6;
 
-/// The anomaly of an offset with several messages.
+/// The checker's name for an offset that holds several messages.
 const CLASH: &str = "inconsistent-offsets";
 
-/// The anomalies that a wrong poll can produce by itself.
+/// The anomalies that a faulty poll alone can produce.
 const POLL_ANOMALIES: [&str; 7] = [
     "lost-write",
     "unreached",
@@ -35,7 +35,7 @@ const POLL_ANOMALIES: [&str; 7] = [
     "int-nonmonotonic-poll",
 ];
 
-/// The number of offsets that were given twice among which the one with the clearest explanation is looked for.
+/// The maximum number of doubly assigned offsets that are searched for the clearest explanation.
 const CLASHES_MAX: usize = 8;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
@@ -51,11 +51,11 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     });
     let clashes = clashes.take(CLASHES_MAX);
     let same_offsets = clashes.map(|(key, pair)| tell_same_offset(records, key, pair.each_ref()));
-    // The grid comes first, since it shows more where no cause is known.
+    // The grid comes first, because it is more informative if no cause is found.
     find_all(records).take(1).chain(same_offsets).collect()
 }
 
-/// Tells two sends that got the same offset. Other anomalies follow from that.
+/// Describes two sends that were assigned the same offset. Other anomalies are consequences of this one.
 fn tell_same_offset<'a>(
     records: &'a Records<'a>,
     key: &'a Value,
@@ -84,7 +84,7 @@ fn tell_same_offset<'a>(
     }
 }
 
-/// Tells each anomaly of a log, the most important first.
+/// Describes each anomaly of a log, most important first.
 pub(super) fn find_all<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
     let is_log = records.results.workload_as::<LogAnalysis>().is_some();
     let found = records.contradictions.iter().filter(move |_| is_log);
@@ -106,7 +106,7 @@ fn tell_one<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<An
         offsets,
     };
     let chosen = subject.choose(&views);
-    // Those in question, and the nearest around them.
+    // Show the affected offsets and their nearest neighbors.
     let seen = chosen.iter().flat_map(|view| &view.messages);
     let mut columns: Vec<i64> = seen.map(|(offset, _)| *offset).collect();
     let offsets = &subject.offsets;
@@ -142,7 +142,7 @@ fn tell_one<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<An
             key,
             proof: &found.operations,
         });
-        // The poll that proves the anomaly should have returned the message of a send that was over.
+        // The poll that proves the anomaly should have returned the message of a send that had already completed.
         let poll = views
             .iter()
             .rfind(|view| !view.is_send && found.operations.contains(&view.operation.index));
@@ -176,12 +176,12 @@ fn tell_one<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<An
 struct Subject<'a> {
     records: &'a Records<'a>,
     found: &'a Contradiction,
-    /// The offsets at which operations saw them.
+    /// The offsets at which operations observed these messages.
     offsets: BTreeSet<i64>,
 }
 
 impl<'a> Subject<'a> {
-    /// Returns the operations that prove the anomaly, and further ones that saw the same offsets.
+    /// Returns the operations that prove the anomaly, and others that observed the same offsets.
     fn choose<'v, 'h>(&self, views: &'v [View<'h>]) -> Vec<&'v View<'h>> {
         let proves = |view: &View<'_>| self.found.operations.contains(&view.operation.index);
         let touches = |view: &View<'_>| {
@@ -189,7 +189,7 @@ impl<'a> Subject<'a> {
             let is_seen = messages.any(|(_, message)| self.found.values.contains(message));
             is_seen || self.offsets.iter().any(|offset| view.passes(*offset))
         };
-        // Where no poll got as far as the message, the longest one shows where polls end.
+        // If no poll reached the message, the poll that got furthest shows where polls stop.
         let polls = views.iter();
         let polls = polls.filter(|view| !view.is_send && self.found.anomaly == "unseen");
         let longest = polls.max_by_key(|view| view.range().1);
@@ -197,7 +197,7 @@ impl<'a> Subject<'a> {
         let others = others.into_iter().filter(|view| touches(view));
         let mut chosen: Vec<&View<'_>> = Vec::new();
         for view in proof.into_iter().chain(others).chain(longest) {
-            // Polls that show the same say the same.
+            // A poll with the same messages as an operation that is already chosen adds nothing.
             let is_known = chosen.iter().any(|other| other.messages == view.messages);
             if chosen.len() < OPERATIONS_MAX && (!is_known || view.is_send) {
                 chosen.push(view);
@@ -207,7 +207,7 @@ impl<'a> Subject<'a> {
         chosen
     }
 
-    /// Returns the send whose message was polled although it had been refused, and that message.
+    /// Returns a failed send whose message was polled anyway, together with that message.
     fn refused_send(&self, key: &Value) -> Option<(&'a Operation, &'a Value)> {
         let mut refused = self
             .records
@@ -235,7 +235,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Returns what an operation saw at an offset.
+    /// Returns the grid cell for what an operation observed at an offset.
     fn cell(&self, view: &View<'_>, offset: i64) -> Cell {
         let message = view.messages.iter().find(|(at, _)| *at == offset);
         let is_passed = self.offsets.contains(&offset) && view.passes(offset);
@@ -285,7 +285,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Returns what is wrong, and the second half of the sentence.
+    /// Returns the two halves of the headline: what is wrong, and the details.
     fn claim(&self, chosen: &[&View<'_>]) -> (String, String) {
         let (records, found) = (self.records, self.found);
         let key = found.key.as_ref().map(Value::words).unwrap_or_default();
@@ -296,10 +296,10 @@ impl<'a> Subject<'a> {
             views.map(|view| view.operation).collect()
         };
         let (sends, polls) = (of(true), of(false));
-        // Where no operation of a kind is shown, the others stand for its nodes.
+        // If no send is shown, name the nodes of the polls instead.
         let sent =
             |did: [&str; 2]| records.who(if sends.is_empty() { &polls } else { &sends }, did);
-        // Other polls are shown for comparison, and may be right.
+        // Blame only the last operation of the proof. Other polls are shown for comparison, and may be correct.
         let last = records.operations(found.operations.last().copied().as_slice());
         let polled = |did| records.who(&last, did);
         let (noun, pronoun) = if found.values.len() == 1 {

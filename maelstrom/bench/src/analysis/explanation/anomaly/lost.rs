@@ -1,4 +1,4 @@
-//! A value that was acknowledged, and is missing from a later read.
+//! Finds values that were acknowledged but are missing from a later read.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use crate::explanation::draft::Draft;
 use crate::explanation::records::Records;
 use crate::history::Operation;
 
-/// The number of lost values among which the one with the clearest cause is looked for.
+/// The maximum number of lost values that are searched for the clearest cause.
 const CANDIDATES: usize = 8;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
@@ -19,8 +19,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut examples = Vec::new();
     for lost in analysis.lost_elements.iter().take(CANDIDATES) {
         let sightings = records.sightings(&lost.element);
-        // The last read of each node may miss the value. The node whose message was dropped tells more than those
-        // behind it.
+        // Make an example for each node whose last read lacks the value. The node to which a message was dropped gives
+        // a better explanation than the nodes downstream of it.
         let mut nodes = BTreeSet::new();
         let last = sightings
             .iter()

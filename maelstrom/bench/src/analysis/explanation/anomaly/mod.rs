@@ -1,4 +1,5 @@
-//! What clients saw to be wrong: the contradicting operations of each kind of anomaly. Nothing here names a cause.
+//! Finds the contradicting operations for each kind of anomaly, as the clients observed them. Finding the cause is left
+//! to `detect`.
 
 mod cycle;
 mod disorder;
@@ -17,61 +18,61 @@ use super::records::Records;
 use crate::edn::Value;
 use crate::history::Operation;
 
-/// One example of what is wrong.
+/// One example of an anomaly.
 #[derive(Clone)]
 pub(super) struct Anomaly<'a> {
-    /// The checker's name for it, such as `lost`.
+    /// The checker's name for the anomaly, such as `lost`.
     pub name: String,
-    /// What is wrong, as a sentence without its full stop.
+    /// What is wrong, as a sentence without the final period.
     pub claim: String,
-    /// More about the contradiction, which ends the sentence if no cause is known.
+    /// Details of the contradiction, which complete the headline if no cause is found.
     pub detail: Option<String>,
     /// The contradicting operations.
     pub draft: Draft<'a>,
-    /// What the detectors are asked to explain.
+    /// The symptoms that the detectors should explain.
     pub symptoms: Vec<Symptom<'a>>,
 }
 
-/// Something that needs a cause.
+/// An observation for which the detectors look for a cause.
 #[derive(Clone, Copy)]
 pub(super) enum Symptom<'a> {
-    /// A read misses an element of a set.
+    /// A read lacks an element of a set.
     Missing(Missing<'a>),
     /// A final read of a counter is impossible.
     WrongSum { read: &'a Operation },
     /// An operation should have seen the effect of another.
     MissedWrite(MissedWrite<'a>),
-    /// A compare-and-set succeeded on a key that is not linearizable.
+    /// A compare-and-set succeeded on a key whose history is not linearizable.
     Swap {
         operation: &'a Operation,
         key: &'a Value,
         from: &'a Value,
         to: &'a Value,
     },
-    /// Two reads show two elements of a list in opposite orders, each its own first.
+    /// Two reads show two list elements in opposite orders. `reads[i]` shows `elements[i]` first.
     Disordered {
         key: &'a Value,
         reads: [&'a Operation; 2],
         elements: [&'a Value; 2],
     },
-    /// An operation failed with a definite error, and the value that it wrote was read all the same.
+    /// An operation failed with a definite error, but the value that it wrote was read anyway.
     Refused {
         operation: &'a Operation,
         value: &'a Value,
     },
-    /// Two operations got the same identifier.
+    /// Two operations returned the same ID.
     SameId([&'a Operation; 2]),
-    /// A node forgot in the second operation what it had said in the first.
+    /// A node's reply to the second operation shows that it lost state that it had reported in the first.
     Forgot([&'a Operation; 2]),
-    /// Two orders together took more than was in stock.
+    /// Two orders together exceeded the stock.
     Oversold([&'a Operation; 2]),
     /// A poll lacks the message of an earlier send. Polls may lag, so a late message is not a cause.
     Unpolled(MissedWrite<'a>),
-    /// Polls of a key skipped messages, or went back.
+    /// Polls of a key skipped messages or went backward.
     BadPolls { key: &'a Value, proof: &'a [usize] },
 }
 
-/// An element that was added, and a read that should show it.
+/// An element that was added, and a read that should have returned it.
 #[derive(Clone, Copy)]
 pub(super) struct Missing<'a> {
     pub element: &'a Value,
@@ -79,15 +80,15 @@ pub(super) struct Missing<'a> {
     pub read: &'a Operation,
 }
 
-/// Two operations of which the second should have seen what the first did to a key.
+/// Two operations on a key, where the second should have seen the effect of the first.
 #[derive(Clone, Copy)]
 pub(super) struct MissedWrite<'a> {
     pub first: &'a Operation,
     pub second: &'a Operation,
     pub key: &'a Value,
-    /// The value that the second operation saw instead, if it saw one.
+    /// The value that the second operation saw instead, if any.
     pub old: Option<&'a Value>,
-    /// The value that it should have seen.
+    /// The value that the second operation should have seen.
     pub new: &'a Value,
 }
 
@@ -103,7 +104,7 @@ impl<'a> Anomaly<'a> {
     }
 }
 
-/// Returns examples of the run's most important anomaly, the clearest first.
+/// Returns examples of the run's most important anomaly, clearest first.
 pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let finders: [&dyn Fn() -> Vec<Anomaly<'a>>; 8] = [
         &|| lost::find(records),
@@ -121,7 +122,7 @@ pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         .unwrap_or_default()
 }
 
-/// Returns one example of each anomaly that is a cycle of transactions or concerns a log.
+/// Returns one example of each transaction cycle and each log anomaly.
 pub(super) fn cycles_and_logs<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
     cycle::find(records)
         .into_iter()

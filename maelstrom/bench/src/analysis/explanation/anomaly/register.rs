@@ -1,4 +1,4 @@
-//! An operation on a register that no order of the others explains: mostly a stale read.
+//! Finds an operation on a register that cannot be linearized, which is usually a stale read.
 
 use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::{Contradiction, Flaw};
@@ -9,10 +9,10 @@ use crate::explanation::records::{Records, interval};
 use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
 
-/// The greatest number of operations of an explanation without a simpler explanation.
+/// The maximum number of earlier writes that are shown if no simple pattern applies, or checked for a cause.
 const OPERATIONS_MAX: usize = 6;
 
-/// The number of keys among which the one with the clearest explanation is looked for.
+/// The maximum number of keys that are searched for the clearest explanation.
 const KEYS_MAX: usize = 6;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
@@ -28,46 +28,46 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
 /// An operation on a register.
 struct Call<'a> {
     invocation: &'a Operation,
-    /// Its completion if it was answered without an error.
+    /// The completion, if the operation succeeded.
     answer: Option<&'a Operation>,
     is_refused: bool,
     used: Use<'a>,
 }
 
 impl<'a> Call<'a> {
-    /// The index of its answer.
+    /// Returns the history index of the successful completion.
     fn answered(&self) -> Option<usize> {
         self.answer.map(|answer| answer.index)
     }
 
-    /// The value that the register had when the operation took effect.
+    /// Returns the value of the register just after the operation took effect.
     fn shows(&self) -> Option<&'a Value> {
         self.used.set.or(self.used.found)
     }
 }
 
-/// The operations on one key, and the one among them that has no place.
+/// The operations on one key. `stuck` is the operation that cannot be linearized.
 struct Register<'a> {
     records: &'a Records<'a>,
     key: &'a Value,
     stuck: Call<'a>,
-    /// The operations that began before it was answered.
+    /// The other operations that began before `stuck` completed.
     others: Vec<Call<'a>>,
-    /// The indices of the operations that prove it.
+    /// The history indices of the operations that prove the violation.
     proof: &'a [usize],
 }
 
-/// What the operation without a place contradicts.
+/// The operations that the stuck operation contradicts, and how.
 #[derive(Default)]
 struct Plot<'r, 'a> {
     claim: String,
-    /// The operations to which the value in question goes back.
+    /// The earlier writes that led to the value in question.
     before: Vec<&'r Call<'a>>,
-    /// The operation that shows what the register held.
+    /// The operation that shows the actual value of the register.
     holds: Option<&'r Call<'a>>,
-    /// The operation of which the node should have known.
+    /// The operation whose effect the node should have seen.
     newer: Option<&'r Call<'a>>,
-    /// More about the contradiction.
+    /// Details of the contradiction.
     detail: Option<&'static str>,
 }
 
@@ -101,7 +101,7 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// Returns the operations that may have set a value before or while the one without a place took effect.
+    /// Returns the operations that may have written `value` before the stuck operation completed.
     fn setters(&self, value: &Value) -> impl Iterator<Item = &Call<'a>> {
         let others = self.others.iter();
         others.filter(move |call| call.used.set == Some(value) && !call.is_refused)
@@ -168,7 +168,7 @@ impl<'a> Register<'a> {
         }
     }
 
-    /// A value was read although no operation sets it.
+    /// Matches a read of a value that no operation wrote.
     fn invented(&self) -> Option<Plot<'_, 'a>> {
         let value = self.stuck.used.found.filter(|value| !value.is_nil())?;
         let mut others = self.others.iter();
@@ -184,7 +184,7 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// Two operations replaced a value that had been set only once.
+    /// Matches two operations that both replaced a value that had been written only once.
     fn replaced_twice(&self) -> Option<Plot<'_, 'a>> {
         let value = self.stuck.used.found;
         let value = value.filter(|_| self.stuck.used.set.is_some())?;
@@ -203,12 +203,12 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// The value had certainly been replaced before the operation began.
+    /// Matches a stale read: the value had definitely been replaced before the operation began.
     fn stale(&self) -> Option<Plot<'_, 'a>> {
         let (value, asked) = (self.stuck.used.found?, self.stuck.invocation);
         let answers: Option<Vec<usize>> = self.setters(value).map(Call::answered).collect();
         let last_set = answers?.into_iter().max();
-        // The register is empty at first, and has no other value before an operation sets it.
+        // Only the initial value, `nil`, can be read without having been written.
         if last_set.is_none() && !value.is_nil() {
             return None;
         }
@@ -217,7 +217,7 @@ impl<'a> Register<'a> {
             let is_before = call.answered().is_some_and(|at| at < asked.index);
             is_after && is_before && call.shows().is_some_and(|shown| shown != value)
         });
-        // The write of the newest value shows more than a read of it.
+        // The write of the newest value is more informative than a read of that value.
         let newest = newer.clone().max_by_key(|call| call.answered())?.shows();
         let newer = newer.max_by_key(|call| (call.used.set == newest, call.answered()))?;
         let after = interval(asked.time.saturating_sub(newer.answer?.time));
@@ -232,15 +232,15 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// Two reads at the same time found different values, while nothing changed the value: the checker proves it with these
-    /// two alone.
+    /// Matches two concurrent reads that returned different values although no write intervened. The checker's proof
+    /// consists of only these two reads.
     fn two_values(&self) -> Option<Plot<'_, 'a>> {
         let is_proof =
             |call: &&Call<'_>| call.answered().is_some_and(|at| self.proof.contains(&at));
         let other = self.others.iter().find(is_proof)?;
         let are_reads = self.stuck.used.set.or(other.used.set).is_none();
-        // The last operation that set the other value, on the same node if there is one: then a message must have brought
-        // the old value back.
+        // Find the last write of the other value. Prefer a write on the same node, because then a message must have
+        // restored the old value.
         let node = |call: &Call<'_>| self.records.node(call.invocation);
         let current = other.used.found?;
         let setters = self.setters(current).filter(|call| call.answer.is_some());
@@ -255,7 +255,7 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// The last operations on the key up to the one without a place.
+    /// Lists the last writes before the stuck operation, for the case that no pattern matches.
     fn unexplained(&self) -> Plot<'_, 'a> {
         let others = self.others.iter();
         let setters = others.filter(|call| call.used.set.is_some() && !call.is_refused);
@@ -269,7 +269,7 @@ impl<'a> Register<'a> {
         }
     }
 
-    /// Says what the operation without a place found: `n1 still had 4 in key 0`.
+    /// Describes what the stuck operation observed, such as `n1 still had value 4 for key 0`.
     fn had(&self, of_node: &str, of_client: &str) -> String {
         let found = excerpt(self.stuck.used.found.unwrap_or(&Value::Nil), None);
         let stuck = self.stuck.invocation;
@@ -283,7 +283,7 @@ impl<'a> Register<'a> {
     }
 }
 
-/// Says that several operations replaced the same value.
+/// Returns the claim that several operations replaced the same value.
 pub(super) fn replaced(
     records: &Records<'_>,
     key: &Value,

@@ -1,4 +1,4 @@
-//! Orders that were accepted although nothing was left.
+//! Finds orders that were accepted although the product was out of stock.
 
 use super::{Anomaly, Symptom};
 use crate::explanation::Tone;
@@ -7,7 +7,7 @@ use crate::explanation::records::Records;
 use crate::history::Operation;
 use crate::workload::OrdersAnalysis;
 
-/// The greatest number of restocks and orders that are shown; the last ones matter.
+/// The maximum number of restocks and orders that are shown. The most recent ones are kept.
 const MOVEMENTS_MAX: usize = 8;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {

@@ -1,4 +1,4 @@
-//! A counter whose final reads do not show the sum.
+//! Finds final reads of a counter that do not match the sum of the additions.
 
 use super::{Anomaly, Symptom};
 use crate::check::counter::CounterAnalysis;
@@ -7,10 +7,10 @@ use crate::explanation::draft::Draft;
 use crate::explanation::records::{Records, amount};
 use crate::history::{Kind, Operation};
 
-/// The most additions of a run that are all shown.
+/// The additions are shown only if the run has at most this many.
 const ADDS_MAX: usize = 4;
 
-/// The number of wrong reads among which the one with the clearest cause is looked for.
+/// The maximum number of wrong reads that are searched for the clearest cause.
 const READS_MAX: usize = 5;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
@@ -77,7 +77,8 @@ fn example<'a>(
     }
 }
 
-/// Returns the first read before the wrong one that exceeds all additions so far, or all subtractions, with that limit.
+/// Returns the first read before `wrong` that lies outside the range that the additions so far allow, together with the
+/// bound that it violates.
 fn first_impossible_read<'a>(
     records: &Records<'a>,
     wrong: &Operation,

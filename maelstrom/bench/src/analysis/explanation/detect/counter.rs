@@ -1,5 +1,5 @@
-//! Why a counter is wrong. A cause must move the sum in the direction of the error: a lost addition cannot raise it.
-//! Causes that concern messages between nodes must account for the wrong read exactly.
+//! Detects why a counter is wrong. A cause must move the sum in the direction of the error: a lost addition cannot
+//! raise the sum. Causes that concern messages between nodes must account for the wrong read exactly.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ struct Count<'a> {
     records: &'a Records<'a>,
     read: &'a Operation,
     node: String,
-    /// The read minus the sum of the acknowledged additions.
+    /// The value of the read minus the sum of the acknowledged additions.
     error: i128,
     /// The invocations of the additions that may have taken effect.
     adds: Vec<&'a Operation>,
@@ -61,7 +61,7 @@ pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<Caus
     ]
 }
 
-/// Returns the number that a service holds. A key that does not exist yet counts as 0.
+/// Returns the number that was read or written. A key that does not exist yet counts as 0.
 fn number(access: &Access) -> Option<i128> {
     access
         .value
@@ -70,7 +70,7 @@ fn number(access: &Access) -> Option<i128> {
         .map(i128::from)
 }
 
-/// A message to the node, and the sum of the numbers in one of its fields.
+/// A message to the node that served the wrong read, and the sum of the numbers in one of its fields.
 #[derive(Clone, Copy)]
 struct Delta {
     row: Row,
@@ -91,8 +91,8 @@ impl Count<'_> {
         own.map(|add| amount(add)).sum()
     }
 
-    /// Returns whether an overwrite undid an addition. A node may well write over its own sum, so then both writes have
-    /// to be what was read plus one addition.
+    /// Returns whether an overwrite undid an addition. A node may legitimately overwrite its own sum. If both writes
+    /// come from one node, each must therefore equal the value read plus one addition.
     fn loses_add(&self, found: &Overwrite<'_>) -> bool {
         let change = |read: Option<&Access>, write: &Access| Some(number(write)? - number(read?)?);
         let is_add = |read: Option<&Access>, write: &Access| {
@@ -111,7 +111,8 @@ impl Count<'_> {
                 || is_add(found.base, found.lost) && is_add(Some(found.read), found.write))
     }
 
-    /// Returns whether a write may hold a count. Nodes also write random values to seq-kv, only to get a fresh read.
+    /// Returns whether the written value could be a count. Nodes also write random values to seq-kv to force a fresh
+    /// read.
     fn may_hold_count(&self, write: &Access) -> bool {
         let most: i128 = self.adds.iter().map(|add| amount(add).abs()).sum();
         scalars(&write.value).any(|value| {
@@ -149,7 +150,8 @@ impl Count<'_> {
             })
     }
 
-    /// Finds more writes that add an amount than clients asked for, if each write to the key is one addition.
+    /// Detects that a node stored an amount more often than clients added it. Assumes that each write to the key is one
+    /// addition.
     fn stored_twice(&self) -> Option<Cause> {
         let (records, table) = (self.records, self.records.table);
         records.accesses().iter().find_map(|accesses| {
@@ -180,14 +182,15 @@ impl Count<'_> {
         })
     }
 
-    /// Returns the additions of an amount that clients had requested from the sender of a message when it sent it.
+    /// Returns the additions of `value` that clients had requested from the sender of `message` by the time it was
+    /// sent.
     fn adds_before(
         &self,
         message: &MessageRow,
         value: i128,
     ) -> impl Iterator<Item = &Operation> + Clone {
         let ([sender, _], sent) = (self.records.table.ends(message), time(message.sent_us));
-        // Messages have whole microseconds, and a node may send one within the microsecond of the request.
+        // Message times are whole microseconds, and a node may send a message in the same microsecond as the request.
         self.adds.iter().copied().filter(move |add| {
             amount(add) == value
                 && add.time.as_micros() <= sent.as_micros()
@@ -195,7 +198,8 @@ impl Count<'_> {
         })
     }
 
-    /// Returns the messages from other nodes to the node, by type and field, with the sum of the field's numbers.
+    /// Returns the messages that other nodes sent to this node, grouped by type and field, each with the sum of the
+    /// numbers in that field.
     fn deltas(&self) -> BTreeMap<(usize, String), Vec<Delta>> {
         fn collect(value: &Json, path: String, sums: &mut BTreeMap<String, i128>) {
             match value {
@@ -226,7 +230,7 @@ impl Count<'_> {
         deltas
     }
 
-    /// Returns whether the read is the node's own additions plus every copy that it received.
+    /// Returns whether the read equals the node's own additions plus every copy of every delta that the node received.
     fn counts_every_copy(&self, deltas: &[Delta]) -> bool {
         let received = deltas.iter().map(|delta| {
             let message = &self.records.table.rows[delta.row];
@@ -266,8 +270,8 @@ impl Count<'_> {
                     again,
                 });
             }
-            // The sender delivered this amount more often than clients had added it there. A batch matches no addition,
-            // so it must repeat a message whose acknowledgement was dropped.
+            // Check that the sender delivered this amount more often than its clients added it. A batched amount
+            // matches no single addition, so it counts only as a retry of a message whose acknowledgement was dropped.
             let asked = self.adds_before(message, amount).count();
             let earlier = arrived[..position]
                 .iter()
@@ -297,7 +301,7 @@ impl Count<'_> {
         let all: i128 = self.adds.iter().map(|add| amount(add)).sum();
         let lost: i128 = dropped.clone().map(|delta| delta.amount).sum();
         let example = dropped.clone().find(|delta| self.may_lack(delta.amount))?;
-        // With retries, the same addition is dropped several times, so the dropped amounts may exceed what is missing.
+        // With retries, the same addition can be dropped several times, so the dropped amounts may exceed the deficit.
         let missing = all - amount(self.read);
         let accounts =
             lost == missing || (lost.signum() == missing.signum() && lost.abs() > missing.abs());

@@ -1,24 +1,24 @@
-//! The counts that nodes send each other: one sum, or one for each node.
+//! Parses the counts that nodes send each other: either a single sum, or one count per node.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json};
 
-/// Where messages hold what their sender counted.
+/// The location of the sender's counts within a message.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Format {
-    /// The field, and that of what was subtracted if it is counted apart.
+    /// The field with the counts, followed by the field with the decrements if those are counted separately.
     fields: Vec<String>,
     /// The position of a count in its entry, if entries are arrays such as `[version, count]`.
     column: Option<usize>,
-    /// Whether there is a count for each node, and not only one sum.
+    /// Whether there is a count per node rather than a single sum.
     pub by_node: bool,
 }
 
-/// Counts by whether they are subtracted, and by node.
+/// Counts, keyed by whether they are decrements and by node.
 pub(super) type Counts = BTreeMap<(bool, String), i128>;
 
-/// Returns what is left of the counts after those that are subtracted.
+/// Returns the increments minus the decrements.
 pub(super) fn sum(counts: &Counts) -> i128 {
     let counts = counts.iter();
     counts
@@ -27,12 +27,12 @@ pub(super) fn sum(counts: &Counts) -> i128 {
 }
 
 impl Format {
-    /// Returns whether what was subtracted is counted apart.
+    /// Returns whether decrements are counted separately.
     pub fn has_negative(&self) -> bool {
         self.fields.len() > 1
     }
 
-    /// Returns the counts in the data of a message; `None` if it holds none in this format.
+    /// Returns the counts in a message body, or `None` if the body does not match this format.
     pub fn read(&self, data: &Map<String, Json>) -> Option<Counts> {
         let mut counts = Counts::new();
         for (field, is_negative) in self.fields.iter().zip([false, true]) {
@@ -54,7 +54,7 @@ impl Format {
         Some(counts)
     }
 
-    /// Returns the formats that the data of a message may have.
+    /// Returns all formats that match a message body.
     pub fn of(data: &Map<String, Json>) -> Vec<Format> {
         let format = |fields: &[&String], column, by_node| {
             let fields = fields.iter().map(|field| field.to_string()).collect();
@@ -79,7 +79,7 @@ impl Format {
     }
 }
 
-/// Returns the node that an entry is about: `n1` of `n1` and of `n1 7`, an incarnation of it.
+/// Returns the node name in the key of an entry: `n1` for both `n1` and `n1 7`, which names an incarnation.
 fn node_of(name: &str) -> &str {
     let end = name.find(|c: char| !c.is_alphanumeric());
     &name[..end.unwrap_or(name.len())]

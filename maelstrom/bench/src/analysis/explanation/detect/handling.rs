@@ -1,4 +1,4 @@
-//! How a node handled an operation: where it forwarded the request, and whom it waited for.
+//! Reconstructs how a node handled an operation: where it forwarded the request, and which servers it waited for.
 
 use serde_json::Value as Json;
 
@@ -8,8 +8,8 @@ use crate::explanation::records::{Records, time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
 
-/// Finds a message by which a node passed a value on before it returned a definite error for the operation that writes
-/// the value. The message must have arrived, and the node must not have been told that it was rejected.
+/// Detects a node that forwarded `value` and then returned a definite error for the operation that wrote it. The
+/// forwarded message must have arrived, and must not have been answered with an error.
 pub(super) fn premature_error(
     records: &Records<'_>,
     operation: &Operation,
@@ -35,7 +35,7 @@ pub(super) fn premature_error(
     })
 }
 
-/// Returns where an operation was decided; `None` if that node waited for another server.
+/// Returns the node that decided an operation, or `None` if that node waited for another server.
 pub(super) fn decision(records: &Records<'_>, operation: &Operation) -> Option<Decision> {
     let decision = last_hop(records, operation)?;
     let request = decision
@@ -76,7 +76,8 @@ pub(super) fn last_hop(records: &Records<'_>, operation: &Operation) -> Option<D
     })
 }
 
-/// Returns the message by which a node forwarded a request to one other node, whose reply it then relayed.
+/// Returns the message that forwarded a request to a single other node, if the forwarder then relayed that node's
+/// reply.
 fn forwarded(table: &MessageTable, request: Row) -> Option<Row> {
     let answer = table.rows[request].answer?;
     let (asked, answered) = (scalars(table, request), scalars(table, answer));
@@ -89,7 +90,7 @@ fn forwarded(table: &MessageTable, request: Row) -> Option<Row> {
             && asked.iter().all(|part| data.contains(part))
     });
     let copies: Vec<Row> = copies.collect();
-    // Copies to several nodes replicate the request.
+    // Sending the request to several nodes is replication, not forwarding.
     let receiver = table.rows[*copies.first()?].dest;
     if copies.iter().any(|&row| table.rows[row].dest != receiver) {
         return None;

@@ -1,4 +1,4 @@
-//! How nodes make identifiers, where that explains a duplicate.
+//! Detects the ways of generating IDs that explain a duplicate.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -9,17 +9,17 @@ use crate::explanation::cause::Cause;
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
-/// Identifiers are taken for the time if they differ from it by less than this part of the run.
+/// IDs are considered timestamps if their offset from the clock varies by less than the run's length divided by this.
 const CLOCK_PRECISION: i128 = 8;
 
-/// The years 2001 to 2100, in nanoseconds since the Unix epoch. A counter keeps pace with a clock too if requests
-/// arrive at the right rate, but its values are not dates.
+/// The years 2001 to 2100, in nanoseconds since the Unix epoch. A counter can also keep pace with a clock if requests
+/// arrive at the right rate, but its values are not plausible dates.
 const DATES: Range<i128> = 978_307_200_000_000_000..4_102_444_800_000_000_000;
 
-/// The number of equal identifiers with which two nodes must start. Fewer may be equal by chance.
+/// The number of initial IDs that two nodes must have in common. A shorter prefix may match by chance.
 const SEQUENCE_MIN: usize = 3;
 
-/// From this magnitude on, a double cannot hold every integer.
+/// The magnitude above which a double cannot represent every integer.
 const EXACT_MAX: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
 
 const UNITS: [(i128, &str); 4] = [
@@ -33,7 +33,7 @@ fn answers<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operation> {
     records.history.clients().filter(|op| op.kind == Kind::Ok)
 }
 
-/// Checks whether all identifiers follow the wall clock.
+/// Checks whether all IDs follow the wall clock.
 pub(super) fn clock(records: &Records<'_>) -> Option<Cause> {
     let ids = answers(records).map(|op| {
         let id = op
@@ -53,8 +53,8 @@ pub(super) fn clock(records: &Records<'_>) -> Option<Cause> {
     Some(Cause::ClockIds { unit })
 }
 
-/// Checks whether a duplicate is too large for a double, and every large identifier is a double as Go and JavaScript
-/// print it: its shortest digits, followed by zeros.
+/// Checks whether the duplicate exceeds the precision of a double, and every large ID looks like a double printed by Go
+/// or JavaScript: the shortest significant digits, followed by zeros.
 pub(super) fn rounded(records: &Records<'_>, duplicate: &Operation) -> Option<Cause> {
     let large = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_MAX);
     large(&records.answer(duplicate)?.value)?;
@@ -65,12 +65,12 @@ pub(super) fn rounded(records: &Records<'_>, duplicate: &Operation) -> Option<Ca
     let is_double = |id: &&Value| {
         !id.is_integer() || large(id).is_some_and(|double| id.words() == double.to_string())
     };
-    // A single large identifier may be a constant.
+    // A single large ID may be a constant.
     (ids.len() > 1 && ids.iter().all(is_double)).then_some(Cause::RoundedIds)
 }
 
-/// Finds a kill of the node that generated both identifiers, between the two. It does not matter whom the node
-/// consulted in between: what it recovered was not enough.
+/// Checks whether one node generated both IDs and was killed in between. It does not matter whether the node consulted
+/// other servers after the restart, since it evidently did not recover enough state.
 pub(super) fn restarted(records: &Records<'_>, both: [&Operation; 2]) -> Option<Cause> {
     let [first, second] = both.map(|operation| match last_hop(records, operation) {
         Some(decision) => Some(decision.node),
@@ -85,7 +85,7 @@ pub(super) fn restarted(records: &Records<'_>, both: [&Operation; 2]) -> Option<
     Some(Cause::Killed { kill, node })
 }
 
-/// Checks whether the two nodes started with the same identifiers.
+/// Checks whether the two nodes started with the same sequence of IDs.
 pub(super) fn same_sequence(records: &Records<'_>, both: [&Operation; 2]) -> Option<Cause> {
     let nodes = [records.known_node(both[0])?, records.known_node(both[1])?];
     let [start, other] = nodes.each_ref().map(|node| {

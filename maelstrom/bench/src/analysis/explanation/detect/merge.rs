@@ -1,7 +1,7 @@
-//! The message after which a counter was wrong, because its node merged a received sum in a wrong way.
+//! Finds the message whose incorrect merge first made a counter wrong.
 //!
-//! Nodes do not say how they merge. So the run is replayed with each typical way, and one is believed only if it
-//! explains the value of every read of the run.
+//! A node's merge rule is not visible in its messages. This module therefore replays the recorded messages under each
+//! common rule, and accepts a rule only if it explains the value of every read in the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,25 +13,25 @@ use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 use crate::trace::{EndpointRole, MessageTable, role};
 
-/// The number of messages in which fields with sums are looked for, and the greatest number of formats that are tried.
+/// The number of messages that are searched for fields with sums, and the maximum number of formats that are tried.
 const SAMPLED_MESSAGES: usize = 40;
 const FORMATS_MAX: usize = 12;
 
-/// The number of states of a sender among which the one that it sent is looked for: a message is recorded shortly after
-/// its node made it.
+/// The number of a sender's recent states that are compared with a message. The message may reflect an earlier state,
+/// because it is recorded shortly after the node created it.
 const STATES_SEARCHED: usize = 4;
 
-/// A field holds sums if at most one of so many messages has something else in it.
+/// A field is assumed to hold sums if fewer than one in this many messages has some other value in it.
 const OTHERS_MAX: usize = 10;
 
-/// Finds the message after which a node was wrong for the first time.
+/// Finds the first merge that left a node with a wrong count.
 pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
     let run = CounterTrace::new(records);
     let mut found: Vec<Merge> = Vec::new();
     for format in run.formats() {
         for rule in [Rule::Greater, Rule::Add, Rule::Replace] {
             for keeps_own in [false, true] {
-                // A sum of all nodes has no entry of its own.
+                // With a single sum, there is no per-node entry that a node could keep.
                 if !keeps_own || format.by_node {
                     found.extend(replay(&run, &format, rule, keeps_own));
                 }
@@ -62,7 +62,7 @@ impl Rule {
     }
 }
 
-/// Something that may change what a node counts.
+/// An event that may change a node's count.
 #[derive(Clone, Copy)]
 enum Step {
     Added(i128),
@@ -70,7 +70,7 @@ enum Step {
     Received,
 }
 
-/// An answer to a client.
+/// A successful read by a client.
 struct Read {
     node: usize,
     asked_us: i64,
@@ -78,13 +78,13 @@ struct Read {
     value: i128,
 }
 
-/// The records of a run that show how nodes count.
+/// The events of a run that reveal how its nodes count.
 struct CounterTrace<'a> {
     table: &'a MessageTable,
-    /// The time, the row and what happened, in this order.
+    /// The time, the message row and the kind of each event, sorted by time and row.
     steps: Vec<(i64, usize, Step)>,
     reads: Vec<Read>,
-    /// The additions of each node in the order in which it received them.
+    /// The additions of each node, in order of arrival.
     adds: BTreeMap<usize, Vec<(&'a Operation, i128)>>,
     bodies: BTreeMap<usize, Map<String, Json>>,
 }
@@ -148,7 +148,7 @@ impl<'a> CounterTrace<'a> {
         formats.into_iter().take(FORMATS_MAX).collect()
     }
 
-    /// Returns the sum of the additions that are known.
+    /// Returns the sum of the additions in `known`.
     fn right(&self, known: &Known) -> i128 {
         self.known(known).map(|(_, delta)| delta).sum()
     }
@@ -159,10 +159,11 @@ impl<'a> CounterTrace<'a> {
     }
 }
 
-/// How many additions of each node are known. Since nodes send all that they count, they know the first ones of each.
+/// The number of known additions from each node. Nodes send their entire count, so the known additions are always a
+/// prefix of that node's additions.
 type Known = BTreeMap<usize, usize>;
 
-/// What a node counts from a time on.
+/// A node's counts from time `since_us` until its next state.
 #[derive(Clone, Default)]
 struct State {
     since_us: i64,
@@ -170,14 +171,14 @@ struct State {
     known: Known,
 }
 
-/// Replays a run of nodes that merge by a rule; they may ignore what others send of their own count. Returns the message
-/// after which a node was wrong, if the rule explains every read.
+/// Replays a run under the assumption that nodes merge by `rule`. With `keeps_own`, a node ignores received values for
+/// its own entry. Returns the first wrong merge, provided that the rule explains every read.
 fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) -> Option<Merge> {
     let table = run.table;
-    // The states of each node in the order of time, and what the senders of messages on their way knew, by row.
+    // The states of each node in chronological order, and, by row, the additions that each message in flight includes.
     let mut states: BTreeMap<usize, Vec<State>> = BTreeMap::new();
     let mut sent: BTreeMap<usize, Known> = BTreeMap::new();
-    // The number of messages, and of those that hold something else than what their sender counted.
+    // The number of messages, and the number of messages whose value is not the sender's count.
     let (mut all, mut other, mut wrong) = (0, 0, None);
     for &(at, row, step) in &run.steps {
         let message = &table.rows[row];
@@ -239,13 +240,13 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
     }
     let explains = |read: &Read| {
         let states = states.get(&read.node).map_or(&[][..], Vec::as_slice);
-        // What arrived at the same time may have been handled later.
+        // A message that arrived at the same time as the read may have been handled after it.
         let first = states.partition_point(|state| state.since_us < read.asked_us);
         let end = states.partition_point(|state| state.since_us <= read.answered_us);
         let mut values = states[first.saturating_sub(1)..end].iter();
         values.any(|state| sum(&state.counts) == read.value) || first == 0 && read.value == 0
     };
-    // Changes since the last message are no sums, although the first ones look the same.
+    // Reject messages that carry deltas. The first few deltas look like sums, but later ones do not.
     let are_sums = other * OTHERS_MAX < all;
     wrong.filter(|_| are_sums && run.reads.iter().all(explains))
 }
@@ -255,7 +256,8 @@ mod tests {
     use crate::explanation::tests::tell;
     use crate::workload::GCounter;
 
-    /// Client 0 adds 3 on `n0`, client 1 adds 4 on `n1`, and `n0` sends `n1` what it counts, which `n1` reads.
+    /// Returns the headline of a run in which `n0` adds 3, `n1` adds 4, `n0` sends `message` to `n1`, and `n1` returns
+    /// `read`.
     fn told(message: &str, read: i64) -> String {
         let history = format!(
             "0 invoke add 3\n0 ok add 3\n1 invoke add 4\n1 ok add 4\n\

@@ -1,4 +1,4 @@
-//! Detectors: each reads the records of a run, and returns a [`Cause`] that can produce a symptom.
+//! Detectors of causes. Each examines the records of a run, and returns a [`Cause`] that can produce a symptom.
 
 mod counter;
 mod counts;
@@ -16,10 +16,10 @@ use super::records::Records;
 use crate::net::Fate;
 use crate::values::{Facts, ValueFields, element};
 
-/// With up to this many dropped messages or faults, as in a shrunk run, each is a suspect that a replay can test.
+/// If a run has at most this many dropped messages or faults, as a shrunk run does, each is tested by a replay.
 const SUSPECTS_MAX: usize = 2;
 
-/// Returns the possible causes, the most specific first, each with the position of the example that it explains.
+/// Returns the possible causes, most specific first, each with the index of the example that it explains.
 pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Cause, usize)> {
     let symptoms = examples.iter().flat_map(|example| &example.symptoms);
     let missing = symptoms.filter_map(|symptom| match symptom {
@@ -27,7 +27,7 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
         _ => None,
     });
     let missing: Vec<String> = missing.collect();
-    // Both of these read every message, so all examples share them.
+    // `fields` and `merge` each take a pass over all messages, so they are computed once for all examples.
     let learn = || ValueFields::learn(records.history, records.table, Facts::Elements, &missing);
     let fields = (!missing.is_empty())
         .then(learn)
@@ -116,7 +116,8 @@ fn explain(
     }
 }
 
-/// Returns the few dropped messages or faults of a small run. Of many faults, those during the anomaly are suspects.
+/// Returns the dropped messages and faults that are worth testing by replay. If the run has many faults, only those
+/// during the anomaly are considered.
 fn suspects(records: &Records<'_>, anomaly: &Anomaly<'_>) -> impl Iterator<Item = Cause> + use<> {
     let rows = records.table.rows.iter().enumerate();
     let dropped = rows.filter(|(_, row)| matches!(row.fate, Some(Fate::Partitioned | Fate::Lost)));

@@ -1,4 +1,5 @@
-//! Polls that start at the wrong offset, skip one, or are out of order. Only the messages show what a client asked for.
+//! Detects polls that start at the wrong offset, skip an offset, or are out of order. The requested offsets appear only
+//! in the messages, not in the history.
 
 use std::collections::BTreeSet;
 
@@ -7,13 +8,14 @@ use crate::explanation::anomaly::{View, keys};
 use crate::explanation::cause::{Cause, PollOrder, PollStart};
 use crate::explanation::records::Records;
 
-/// The fewest skipped messages that show that a node always skips the requested offset, rather than that it lost one.
+/// The minimum number of skipped messages needed to conclude that a node always skips the requested offset. A single
+/// message may simply have been lost.
 const SKIPPED_MIN: usize = 2;
 
-/// The most keys whose polls are compared. Each takes a pass over the history.
+/// The maximum number of keys whose polls are compared. Each key takes a pass over the history.
 const KEYS_MAX: usize = 10;
 
-/// Looks at the polls of a key. `proof` has the operations that show the anomaly.
+/// Runs the detectors on the polls of `key`. `proof` has the indices of the operations that prove the anomaly.
 pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec<Option<Cause>> {
     let views = View::of_key(records, key);
     let (sends, polls): (Vec<&View<'_>>, Vec<&View<'_>>) =
@@ -36,7 +38,7 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
                 send: send.operation.index,
             });
         }
-        // The node had the message, unless it was killed since.
+        // An earlier poll shows that the node had the message, unless the node has been killed since.
         let shown = polls.iter().rfind(|other| {
             other.operation.index < began
                 && records.node(other.operation) == node
@@ -55,7 +57,7 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
     ]
 }
 
-/// Returns where each poll of a key should have started, and where it did.
+/// Returns the requested offset and the first returned offset of each poll of `key`.
 fn starts(records: &Records<'_>, key: &Value, views: &[View<'_>]) -> Vec<PollStart> {
     let start = |poll: &View<'_>| {
         let request = records
@@ -75,7 +77,7 @@ fn starts(records: &Records<'_>, key: &Value, views: &[View<'_>]) -> Vec<PollSta
         .collect()
 }
 
-/// Checks whether no poll, of this key or another, returns the message at the offset that it asks for.
+/// Checks whether all polls, of this key and of others, skip the message at the requested offset.
 fn skips_requested_offset(records: &Records<'_>, key: &Value) -> Option<Cause> {
     let others = keys(records).into_iter().filter(|other| *other != key);
     let of_existing = |key: &Value| {
@@ -127,8 +129,8 @@ fn missorted(polls: &[&View<'_>], proof: &[usize]) -> Option<Cause> {
     })
 }
 
-/// Finds a gap within a poll where the send was still in progress. Every gap in the key's polls must be like that,
-/// because a node that skips messages for another reason also hits such a send now and then.
+/// Finds a gap in a poll at an offset whose send was still in progress. All gaps in the key's polls must be of this
+/// kind, because a node that skips messages for another reason also skips such a send occasionally.
 fn passed_send(
     records: &Records<'_>,
     sends: &[&View<'_>],

@@ -1,7 +1,8 @@
-//! Why an operation did not see the effect of another one.
+//! Detects why an operation did not see the effect of another operation.
 //!
-//! The node that a client asked may only have forwarded the request, so every cause here starts from the node that
-//! decided the operation. If that node consulted others, what it knew by itself proves nothing, and no cause is named.
+//! The node that a client contacted may only have forwarded the request, so every detector here starts from the node
+//! that decided the operation. If that node consulted other servers, its local state proves nothing, and no cause is
+//! reported.
 
 use super::handling::{decision, last_hop};
 use crate::edn::Value;
@@ -48,7 +49,7 @@ pub(super) fn causes(records: &Records<'_>, unaware: MissedWrite<'_>) -> Vec<Opt
     causes
 }
 
-/// Finds why a node never had a message of a log, or had it no longer.
+/// Detects why a node never received a message of a log, or lost it.
 pub(super) fn unpolled(records: &Records<'_>, unaware: MissedWrite<'_>) -> Vec<Option<Cause>> {
     let both = [unaware.first, unaware.second];
     let deciders = last_hop(records, unaware.first).zip(decision(records, unaware.second));
@@ -67,7 +68,7 @@ pub(super) fn unpolled(records: &Records<'_>, unaware: MissedWrite<'_>) -> Vec<O
 
 pub(super) fn split_brain(records: &Records<'_>, both: [&Operation; 2]) -> Option<Cause> {
     let decisions = [decision(records, both[0])?, decision(records, both[1])?];
-    // A read changes nothing, so it is no decision that could conflict.
+    // A read changes nothing, so it cannot conflict with another decision.
     if both.iter().any(|operation| operation.f == "read") {
         return None;
     }
@@ -83,7 +84,7 @@ pub(super) fn split_brain(records: &Records<'_>, both: [&Operation; 2]) -> Optio
     })
 }
 
-/// Finds a kill of the node that handled the first operation, if it then decided the second one alone.
+/// Checks whether one node handled the first operation, was killed, and then decided the second operation alone.
 pub(super) fn killed(records: &Records<'_>, [first, second]: [&Operation; 2]) -> Option<Cause> {
     let node = if records.table.rows.is_empty() {
         records
@@ -108,7 +109,7 @@ fn no_messages(records: &Records<'_>, [first, second]: [&Operation; 2]) -> Optio
     (is_silent && records.node(first) != records.node(second)).then_some(Cause::NoMessages)
 }
 
-/// Finds the message that would have brought the new value in time, or one that brought the old value back.
+/// Finds a late or dropped message with the new value, or a message that restored the old value.
 fn update_in_transit(
     records: &Records<'_>,
     unaware: MissedWrite<'_>,
@@ -155,7 +156,7 @@ fn update_in_transit(
             decision: decision.clone(),
         });
     };
-    // A log or a batch that has both values may have them in the right order.
+    // Ignore a log or a batch that contains both values, since it may have them in the correct order.
     let message = *with_old.iter().rfind(|row| {
         arrival(row).is_some_and(|at| since < at && at < decision.answered)
             && !with_new.contains(row)
@@ -167,7 +168,7 @@ fn update_in_transit(
     })
 }
 
-/// Checks whether each of two nodes first received the element that it shows first.
+/// Checks whether two nodes received two elements in opposite orders, and each returns them in order of arrival.
 pub(super) fn crossed_updates(
     records: &Records<'_>,
     key: &Value,

@@ -1,4 +1,4 @@
-//! Causes at the key-value services: updates that were lost or refused there, and stale reads.
+//! Detects causes that involve the key-value services: lost updates, ignored errors and stale reads.
 
 use serde_json::Value as Json;
 
@@ -9,7 +9,7 @@ use crate::explanation::records::Records;
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role, scalars};
 
-/// Returns the last access of a node that was answered when it sent a request, if that was a read.
+/// Returns the last access that the same node completed before it sent `access`, if that was a read.
 fn read_before<'x>(
     table: &MessageTable,
     earlier: &'x [Access],
@@ -23,24 +23,24 @@ fn read_before<'x>(
     last.filter(|last| last.is_read)
 }
 
-/// A write that replaced another one, of which its node did not know.
+/// A write that replaced another write that its node had not seen.
 pub(super) struct Overwrite<'a> {
-    /// The read before the write that was lost, if there was one.
+    /// The read that preceded the lost write, if any.
     pub base: Option<&'a Access>,
     pub lost: &'a Access,
-    /// The read of an older value, and the write that was made of it.
+    /// The read of an older value, and the write that was based on it.
     pub read: &'a Access,
     pub write: &'a Access,
 }
 
 impl Overwrite<'_> {
-    /// Returns whether each of the two writes belongs to one of two operations.
+    /// Returns whether one of the two writes belongs to `a` and the other to `b`.
     pub fn is_between(&self, records: &Records<'_>, [a, b]: [&Operation; 2]) -> bool {
         let are_of = |a, b| self.lost.is_of(records, a) && self.write.is_of(records, b);
         are_of(a, b) || are_of(b, a)
     }
 
-    /// Returns whether an element vanished that an operation had put into a collection.
+    /// Returns whether the overwrite removed an element that `operation` had added to a collection.
     pub fn drops(&self, records: &Records<'_>, operation: &Operation, element: &Value) -> bool {
         let element = element.to_plain_json();
         let count = |access: &Access| scalars(&access.value).filter(|it| **it == element).count();
@@ -73,7 +73,7 @@ pub(super) fn lost_update(
             (is_lost && is_about(&found)).then_some((same, lost, read, write))
         })
     });
-    // It is clearest if two nodes read the same value, one soon after the other, and wrote different ones.
+    // In the clearest example, two nodes read the same value in quick succession and then wrote different values.
     let (same, lost, read, write) = overwrites.min_by_key(|(same, lost, read, write)| {
         let first = same.unwrap_or(read);
         let is_dull = read.value.is_null() || [&read.value, &lost.value].contains(&&write.value);
@@ -88,8 +88,8 @@ pub(super) fn lost_update(
     })
 }
 
-/// Checks whether a node made a plain write of a client's compare-and-set, when the service held another value than the
-/// expected one.
+/// Checks whether a node executed a client's compare-and-set as a plain write, while the service held a value other
+/// than the expected one.
 pub(super) fn unchecked_write(
     records: &Records<'_>,
     cas: &Operation,
@@ -116,8 +116,8 @@ pub(super) fn unchecked_write(
     })
 }
 
-/// Checks whether a node acknowledged a write, although a service had refused its compare-and-set and it had done
-/// nothing else that could store the write.
+/// Checks whether a node acknowledged a write although a service had rejected its compare-and-set, and the node did
+/// nothing else that could have stored the write.
 pub(super) fn ignored_refusal(records: &Records<'_>, operation: &Operation) -> Option<Cause> {
     let table = records.table;
     let request = records
@@ -146,8 +146,8 @@ pub(super) fn ignored_refusal(records: &Records<'_>, operation: &Operation) -> O
     })
 }
 
-/// Finds a read of a replaced value that was the last thing a node did with a key during an operation. If an element is
-/// given, only the newer value has it.
+/// Checks whether a node's last access to a key during `operation` was a stale read. If `element` is given, it must
+/// occur in the newer value but not in the stale one.
 pub(super) fn stale_read(
     records: &Records<'_>,
     operation: &Operation,

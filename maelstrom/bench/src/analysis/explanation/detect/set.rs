@@ -1,4 +1,4 @@
-//! What became of an element of a set on its way to a node that lacks it.
+//! Detects why an element of a set is missing from a node, by following the messages that carried the element.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,8 +14,8 @@ use crate::history::Kind;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 use crate::values::{ValueFields, element};
 
-/// Returns whether the fields account for every followed element that a node shows in its last read. If they do not,
-/// elements also travel in a form that Eddy cannot read, such as ranges, and the absence of a message proves nothing.
+/// Returns whether `fields` accounts for every tracked element in each node's last read. If not, elements also travel
+/// in a form that Eddy cannot parse, such as ranges, and the absence of a message proves nothing.
 pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) -> bool {
     let mut nodes = BTreeSet::new();
     let reads = records
@@ -48,7 +48,7 @@ pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) ->
         })
 }
 
-/// Follows the messages that carry an element.
+/// Follows the messages that carry the missing element, and returns why the node lacks it.
 pub(super) fn fate(
     records: &Records<'_>,
     fields: &ValueFields<'_>,
@@ -120,8 +120,8 @@ fn after_arrival(
     }
 }
 
-/// Finds a neighbour that shows the element. Neighbours exchanged messages with the node, or else are adjacent in the
-/// topology, which nodes may ignore.
+/// Finds a neighbor of `node` whose reads contain the element. A neighbor is preferably a node that exchanged messages
+/// with `node`. Adjacency in the topology is only a fallback, because nodes may ignore the topology.
 fn not_forwarded(
     table: &MessageTable,
     spread: &Spread<'_>,
@@ -159,8 +159,9 @@ fn not_forwarded(
     causes.min()
 }
 
-/// Returns the message after which a node that had shown or sent the element has only the elements of that message, and
-/// what clients added since. A node that takes the union would have more.
+/// Returns the message with which a node replaced its set. Before that message, the node had returned or sent the
+/// element. Afterward, it has only the elements of the message and later additions by clients. A node that takes the
+/// union would have more.
 fn replacement(
     records: &Records<'_>,
     element: &Value,
@@ -219,7 +220,7 @@ fn replacement(
     })
 }
 
-/// Returns the arrays among the fields of a message as sets.
+/// Returns each array field of a message as a set.
 fn sets(table: &MessageTable, row: &MessageRow) -> Vec<BTreeSet<String>> {
     let data = table.data(row);
     let arrays = data.values().filter_map(Json::as_array);

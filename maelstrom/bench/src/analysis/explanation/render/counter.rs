@@ -1,4 +1,4 @@
-//! Causes of a wrong sum in the messages between nodes.
+//! Renders the causes of a wrong sum that involve messages between nodes.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use crate::explanation::cause::{Merge, Row, Rule};
 use crate::explanation::draft::Draft;
 use crate::explanation::records::time;
 
-/// The most additions that are shown before a merge.
+/// The additions before a merge are shown only if there are at most this many.
 const ADDS_MAX: usize = 4;
 
 pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {

@@ -1,4 +1,4 @@
-//! The one place where a cause becomes words, events and marks of a picture.
+//! Renders a cause as text, events and marks in a picture. No other module contains the wording of causes.
 
 mod counter;
 mod polls;
@@ -15,13 +15,13 @@ use super::records::{interval, time};
 use super::{Evidence, Explanation, Tone};
 use crate::edn::Value;
 
-/// Makes the explanation of an anomaly. Without a cause it has only the contradicting operations.
+/// Builds the explanation of an anomaly. Without a cause, it contains only the contradicting operations.
 pub(super) fn explanation(
     mut anomaly: Anomaly<'_>,
     cause: Option<&Cause>,
     evidence: Option<Evidence>,
 ) -> Explanation {
-    // These causes say that additions are missing, and a kill may be why no node sent them again.
+    // With these causes, additions are missing, and a kill may explain why no node resent them.
     let kill = matches!(
         cause,
         Some(Cause::AdditionsDropped { .. } | Cause::OwnAdditionsOnly { .. })
@@ -235,7 +235,7 @@ fn entry(key: &Value, value: &Value) -> String {
     format!("value {value} for key {}", key.words())
 }
 
-/// Adds the last messages that forwarded an operation to the node that decided it.
+/// Adds the last message that forwarded an operation to the node that decided it.
 fn tell_hops(draft: &mut Draft<'_>, decision: &Decision) {
     let table = draft.records.table;
     if let Some(&hop) = decision.hops.last() {

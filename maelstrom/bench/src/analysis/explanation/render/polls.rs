@@ -1,4 +1,4 @@
-//! Causes that concern the polls of a log.
+//! Renders the causes that involve the polls of a log.
 
 use crate::explanation::cause::{PollOrder, PollStart};
 use crate::explanation::draft::Draft;

@@ -1,4 +1,4 @@
-//! Causes in what nodes read from and wrote to the key-value services.
+//! Renders the causes that involve reads and writes of the key-value services.
 
 use serde_json::Value as Json;
 
@@ -7,10 +7,10 @@ use crate::explanation::Tone;
 use crate::explanation::cause::Row;
 use crate::explanation::draft::Draft;
 
-/// The longest value that is spelled out, in characters.
+/// The maximum length of a value that is quoted, in characters.
 const VALUE_CHARS_MAX: usize = 16;
 
-/// An access that is among the events.
+/// A service access that has been added as an event.
 struct ShownAccess<'a> {
     node: &'a str,
     service: &'a str,
@@ -24,7 +24,7 @@ impl ShownAccess<'_> {
     }
 }
 
-/// Adds what a node read from a service or wrote to it, given the row of its request.
+/// Adds a node's read or write of a service, given the row of its request.
 fn tell<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> ShownAccess<'a> {
     let (records, table) = (draft.records, draft.records.table);
     let mut accesses = records.accesses().iter().flatten();
@@ -51,7 +51,7 @@ fn tell<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> ShownAccess<'a> 
     } else {
         (request, format!("{node} wrote {value} to {service}."))
     };
-    // The first node gets its lane before the service, so that the arrows of two nodes do not cross.
+    // Put the first node's lane above the service's lane, so that the arrows of two nodes do not cross.
     draft.lane(node);
     draft.message(
         &table.rows[row],

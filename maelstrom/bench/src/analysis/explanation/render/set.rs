@@ -1,4 +1,4 @@
-//! The way of an element to a node that lacks it.
+//! Renders the path of a set element toward the node that lacks it.
 
 use crate::explanation::anomaly::{Anomaly, Missing};
 use crate::explanation::cause::{Cause, Row};
@@ -7,10 +7,10 @@ use crate::explanation::records::{interval, time};
 use crate::explanation::spread::failed_attempts;
 use crate::explanation::{Record, Shape, Tone};
 
-/// The most messages on the way of an element that are shown. The last ones matter.
+/// The maximum number of messages that are shown of an element's path. The last ones are kept.
 const WAY_MAX: usize = 3;
 
-/// Tells a cause that follows an element, and sharpens the claim by it. Returns `None` for any other cause.
+/// Renders a cause of a missing element, and makes the claim more specific. Returns `None` for any other cause.
 pub(super) fn tell(
     anomaly: &mut Anomaly<'_>,
     missing: Missing<'_>,
@@ -145,7 +145,7 @@ pub(super) fn tell(
     Some(text)
 }
 
-/// Marks that a node has the value from an event on, or should have it.
+/// Marks that a node has the value, or should have it, starting at `event`.
 fn mark(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str) {
     let verb = if tone == Tone::Holds {
         "has"
@@ -155,7 +155,7 @@ fn mark(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str
     draft.note(event, Shape::Span, tone, &format!("{verb} {value}"), node);
 }
 
-/// Adds the last of these messages with the value, and marks their receivers. Returns the last event.
+/// Adds the last few of these messages, which carry the value, and marks their receivers. Returns the last event.
 fn tell_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usize> {
     let table = draft.records.table;
     let mut last = None;

@@ -1,14 +1,15 @@
-//! Typical mistakes of nodes, each with the event that decides and with a twin in which it does not.
+//! Tests the detection of typical mistakes in nodes. Most tests pair a run that shows the cause with a similar run that
+//! does not.
 
 use serde_json::{Value as Json, json};
 
 use super::*;
 use crate::workload::GSet;
 
-/// Tells a run whose messages are lines of `MILLISECONDS FROM TO TYPE FIELDS`, which arrive at once, or are dropped
-/// if the line starts with `x`. The history has an
-/// entry every 10 ms, so the time of a client's request names its operation. A message answers the oldest open request in
-/// the other direction, if its type is that of an answer.
+/// Explains a run whose messages are given as lines of the form `MILLISECONDS FROM TO TYPE FIELDS`. A message arrives
+/// immediately, or is dropped if its line starts with `x`. The history has an entry every 10 ms, so the time of a
+/// client's request identifies its operation. A message of type `error` or `*_ok` replies to the oldest open request in
+/// the opposite direction.
 pub(super) fn told(workload: &dyn Workload, history: &str, messages: &str) -> Explanation {
     let (mut log, mut open) = (Vec::new(), Vec::new());
     for (id, line) in messages.trim().lines().enumerate() {
@@ -36,7 +37,7 @@ pub(super) fn told(workload: &dyn Workload, history: &str, messages: &str) -> Ex
     tell(workload, history, &log)
 }
 
-/// Two additions at the same time, and a last read on `n2`.
+/// Returns a history with two concurrent additions and a final read on `n2`.
 fn adds([first, second]: [i64; 2], read: &str) -> String {
     format!(
         "0 invoke add {first}\n1 invoke add {second}\n0 ok add {first}\n1 ok add {second}\n\
@@ -52,7 +53,7 @@ fn random_values_that_force_a_fresh_read_are_no_lost_update() {
     assert_eq!(cause(["null", "\"n0-a\"", "\"n1-b\""]), None);
 }
 
-/// The messages of `n0` and another node, which read the same value from `lin-kv` and then each write one.
+/// Returns the messages of a race in which `n0` and `other` read the same value from `lin-kv` and then each write.
 fn race(other: &str, [old, first, second]: [&str; 3]) -> String {
     format!(
         r#"0 c0 n0 request

@@ -1,10 +1,10 @@
-//! A cause that blames a dropped message is stated only if replays bear it out.
+//! Tests that a dropped message is reported as the cause only if replays confirm it.
 
 use super::*;
 use crate::net::Intervention;
 
-/// Explains `LOST`, whose value 8 was dropped on its way to n2. The replays with that message delivered and without
-/// faults end with these reads on n2.
+/// Explains `LOST`, in which the message with value 8 to n2 was dropped. `delivered` is n2's final read in the replay
+/// that delivers this message, and `without_faults` is its final read in the replay without faults.
 fn tested(delivered: &str, without_faults: &str) -> Explanation {
     let settings = Settings::new(&Broadcast, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     let checked = |text: &str| {

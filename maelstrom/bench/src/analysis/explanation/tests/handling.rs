@@ -1,4 +1,5 @@
-//! Mistakes in how a node handles one request, each with a twin in which the records do not show the mistake.
+//! Tests the detection of mistakes in the handling of a single request. Most tests pair a run that shows the mistake
+//! with a similar run that does not.
 
 use super::causes::told;
 use crate::workload::{Kafka, LinKv, TxnListAppend};

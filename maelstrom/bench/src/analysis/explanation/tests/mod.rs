@@ -1,4 +1,4 @@
-//! For each kind of anomaly a small run, its sentence, and what the records allow to say about it.
+//! Tests the headline and the events of the explanation for a small run with each kind of anomaly.
 
 mod causes;
 mod experiments;
@@ -12,7 +12,7 @@ use crate::workload::{
 };
 use eddy_judge::notation;
 
-/// Tells a run on the nodes `n0`, `n1` and `n2`, one client thread each. The log of messages may be empty.
+/// Explains a run on the nodes `n0`, `n1` and `n2`, with one client thread each. The message log may be empty.
 pub(super) fn tell(workload: &dyn Workload, history: &str, log: &[&str]) -> Explanation {
     let nodes = ["n0", "n1", "n2"].map(str::to_owned).to_vec();
     tell_with(&Settings::new(workload, nodes), workload, history, log)
@@ -123,7 +123,7 @@ fn lost_value_is_told_by_the_message_that_was_dropped() {
 
 #[test]
 fn equal_number_in_another_field_does_not_carry_the_value() {
-    // The node says that it waited 8 ms, before and after the value 8 exists.
+    // The field `waited` is 8 both before and after the value 8 is broadcast.
     let log = [
         REQUESTS[0],
         REQUESTS[1],
@@ -143,7 +143,7 @@ fn equal_number_in_another_field_does_not_carry_the_value() {
 
 #[test]
 fn messages_are_not_blamed_if_values_also_travel_in_an_unknown_form() {
-    // n2 shows 7, although no message seems to have carried it there.
+    // n2 returns 7, although no message appears to have carried 7 to n2.
     let history = LOST
         .replace("2 ok read []", "2 ok read [7]")
         .replace("1 ok read [8]", "1 ok read [7 8]");
@@ -252,7 +252,7 @@ fn stale_read_is_told_by_the_copy_that_came_late() {
         explanation.headline(),
         "n1 still had value 7 for key 3, 10 ms after value 8 had been written: n1 answered the read from its own state, and the message with value 8 from n0 arrived 21 ms later."
     );
-    // The same without a copy to that node.
+    // The same run, except that the write is not replicated to n1.
     let log = log.map(|line| line.replace("\"n0\",\"n1\"", "\"n0\",\"n2\""));
     let log: Vec<&str> = log.iter().map(String::as_str).collect();
     let explanation = tell(&LinKv, history, &log);

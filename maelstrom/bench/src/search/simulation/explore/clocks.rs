@@ -1,8 +1,8 @@
-//! Nodes whose clocks advance one by one.
+//! Gives each node its own clock, which advances independently of the others.
 //!
-//! In the asynchronous model no node knows how fast time passes at another. So each node has a host of its own, and time
-//! passes there only when the schedule says so. Nodes that rely on the speed of clocks, such as those with
-//! leases, share one host and its clock.
+//! In the asynchronous model, a node cannot assume anything about the speed of another node's clock. Each node
+//! therefore runs on its own host, where time advances only when the schedule calls for it. Nodes that depend on clock
+//! rates, such as nodes with leases, share one host and its clock.
 
 use std::time::Duration;
 
@@ -11,16 +11,16 @@ use anyhow::Result;
 use crate::host::{Event, Host, NodeFactory, SimulatedHost};
 use crate::seed::Seed;
 
-/// The time that passes at one node before it does at the next, while all of them run on.
+/// The time slice by which the clocks advance in turn while all nodes run freely.
 const SLICE: Duration = Duration::from_millis(20);
 
 /// The nodes of a run and their clocks.
 pub(super) struct Clocks {
     /// One host for each clock.
     hosts: Vec<SimulatedHost>,
-    /// Whether a host may have something to do.
+    /// Whether each host may have work to do.
     is_busy: Vec<bool>,
-    /// The time that has yet to pass at each host until all have reached the same time.
+    /// The time by which each host must still advance to finish the current slice.
     owed: Vec<Duration>,
     is_shared: bool,
 }
@@ -50,12 +50,12 @@ impl Clocks {
         })
     }
 
-    /// Whether all nodes have the same clock.
+    /// Returns whether all nodes share one clock.
     pub(super) fn is_shared(&self) -> bool {
         self.is_shared
     }
 
-    /// Returns the host of a node, which may have something to do from now on, and the node's number there.
+    /// Returns the host of a node and the node's index on that host, and marks the host as busy.
     pub(super) fn host(&mut self, node: usize) -> (&mut SimulatedHost, usize) {
         let (clock, local) = match self.is_shared {
             true => (0, node),
@@ -65,7 +65,7 @@ impl Clocks {
         (&mut self.hosts[clock], local)
     }
 
-    /// Lets all nodes run until none has anything to do, or one writes something. No time passes.
+    /// Runs all nodes until they are idle or one of them produces output. No time passes.
     pub(super) fn settle(&mut self) -> Result<Option<Event>> {
         for clock in 0..self.hosts.len() {
             if !self.is_busy[clock] {
@@ -81,7 +81,8 @@ impl Clocks {
         Ok(None)
     }
 
-    /// Lets time pass on one clock until a node writes something, at most for `limit`. Returns how much passed.
+    /// Advances one clock until a node produces output, but by at most `limit`. Returns the elapsed time and the
+    /// output.
     pub(super) fn pass(
         &mut self,
         clock: usize,
@@ -99,8 +100,8 @@ impl Clocks {
         Ok((passed, event))
     }
 
-    /// Lets time pass on all clocks, by turns, until a node writes something or `limit` has passed. Returns how much
-    /// passed.
+    /// Advances all clocks in turn until a node produces output or `limit` has elapsed. Returns the elapsed time and
+    /// the output.
     pub(super) fn flow(&mut self, limit: Duration) -> Result<(Duration, Option<Event>)> {
         let mut passed = Duration::ZERO;
         loop {
@@ -121,7 +122,7 @@ impl Clocks {
         }
     }
 
-    /// Gives the node of an event the number that it has in the run.
+    /// Translates the node index in an event from the host's numbering to the cluster's.
     fn rename(&self, clock: usize, mut event: Event) -> Event {
         if let Event::Line { node, .. } | Event::Exited { node, .. } = &mut event
             && !self.is_shared

@@ -1,4 +1,4 @@
-//! The shortest schedule that fails in the same way, told step by step.
+//! Shrinks a failing schedule, and describes the result step by step.
 
 use super::step::{Packet, Step, to_text};
 use super::trace::{Strategy, Trace};
@@ -14,17 +14,17 @@ use serde_json::Value as Json;
 
 use super::races::untangled;
 
-/// The most rounds in which steps are left out; a round may make room for another.
+/// The maximum number of rounds of delta debugging. One round may enable further reductions in the next.
 const ROUNDS_MAX: usize = 4;
 
-/// The number of characters that are shown of a message.
+/// The maximum number of characters that are shown per message.
 const EXCERPT_CHARS: usize = 91;
 
 /// A schedule that fails.
 pub(in crate::search::simulation) struct Failure {
-    /// The command that performs it again.
+    /// The command that replays the schedule.
     pub(in crate::search::simulation) replay: String,
-    /// What happens in them.
+    /// A description of each step.
     pub(in crate::search::simulation) steps: Vec<String>,
     /// The path of the run's page, if it was written.
     pub(in crate::search::simulation) page: Option<String>,
@@ -36,7 +36,7 @@ struct Failed {
     steps: Vec<Step>,
 }
 
-/// Returns the shortest schedule that was found to fail as this one does.
+/// Shrinks a failing schedule, replays the result to write its page, and describes it.
 pub(super) fn smallest(
     scope: &Scope,
     steps: Vec<Step>,
@@ -60,13 +60,13 @@ pub(super) fn smallest(
     }
 }
 
-/// Leaves out steps for as long as the run fails in the same way.
+/// Removes steps as long as the run still fails in the same way.
 pub(super) fn shorten(scope: &Scope, steps: Vec<Step>, scenario: &impl Fn(&Order)) -> Vec<Step> {
     let perform = |steps| attempt(&Order::new(scope, Strategy::only(steps), None), scenario);
     let Some(original) = perform(steps.clone()) else {
         return steps;
     };
-    // The search gets the steps in reverse, because those after the failure are the most likely to be unnecessary.
+    // Reverse the steps for delta debugging, because the steps after the failure are the most likely to be unnecessary.
     let reversed = |steps: Vec<Step>| -> Vec<Step> { steps.into_iter().rev().collect() };
     let test = |steps| match perform(reversed(steps)) {
         Some(failed) if failed.judgement.is_like(&original.judgement) => {
@@ -85,7 +85,7 @@ pub(super) fn shorten(scope: &Scope, steps: Vec<Step>, scenario: &impl Fn(&Order
     reversed(best)
 }
 
-/// Performs a schedule. Returns how it failed, if it did.
+/// Runs a schedule. Returns the failure, if there is one.
 fn attempt(order: &Order, scenario: &impl Fn(&Order)) -> Option<Failed> {
     let ended = quietly(|| scenario(order));
     crate::simulation::tally::take();
@@ -95,7 +95,7 @@ fn attempt(order: &Order, scenario: &impl Fn(&Order)) -> Option<Failed> {
 }
 
 impl Failure {
-    /// Tells a schedule: a line for each step, and one for a request and its reply if nothing happened in between.
+    /// Describes a schedule with one line per step. A request and its reply share a line if they are consecutive.
     pub(super) fn tell(trace: &Trace) -> Vec<String> {
         let mut lines: Vec<String> = Vec::new();
         for (at, (taken, content)) in trace.taken.iter().zip(&trace.contents).enumerate() {
@@ -137,7 +137,7 @@ fn describe_step(step: Step, content: &str, nodes: usize) -> String {
     }
 }
 
-/// Tells which operations began and ended in a step.
+/// Describes the operations that began and ended in a step.
 fn describe_operations(operations: &[Operation], trace: &Trace) -> String {
     let thread = |operation: &Operation| match operation.process {
         Process::Client(process) => process as usize % trace.threads.max(1),
@@ -156,7 +156,7 @@ fn describe_operations(operations: &[Operation], trace: &Trace) -> String {
     text
 }
 
-/// Tells a message without what only connects requests and replies: `vote {"term":3}`.
+/// Describes a message body without `msg_id` and `in_reply_to`, as in `vote {"term":3}`.
 fn describe_body(content: &str) -> String {
     let body = content.split_once(' ').map_or("", |(_, body)| body);
     let text = match serde_json::from_str::<serde_json::Map<String, Json>>(body) {

@@ -1,7 +1,7 @@
-//! The host on which a schedule is performed: when no node has anything to do, the next step is chosen.
+//! The host that runs a schedule. Whenever all nodes are idle, it chooses the next step.
 //!
-//! It is an ordinary host for the ordinary runner. What happens at once belongs to a step: a node runs until it is idle,
-//! and clients get their replies. Messages between servers stay in flight until a step delivers them.
+//! To the runner, this is an ordinary host. A step includes its immediate consequences: the node runs until it is idle,
+//! and clients receive their replies. Messages between servers stay in flight until a step delivers them.
 
 use std::time::Duration;
 
@@ -15,34 +15,34 @@ use crate::host::{Event, Host};
 use crate::net::InFlight;
 use crate::simulation::script::Script;
 
-/// The time that a step takes on the clients' clock, so that events of a history have an order in time.
+/// The duration of a step on the clients' clock, which gives the events of the history distinct times.
 const STEP: Duration = Duration::from_millis(1);
 
-/// The longest time that passes at a node in one step. A node that writes nothing in it waits for others.
+/// The maximum time that passes at a node in one step. A node that stays silent this long is waiting for messages.
 const TIMEOUT_MAX: Duration = Duration::from_secs(10);
 
-/// The longest time that nodes run on without an event. A run that waits for longer does not end.
+/// The maximum time that nodes run freely without an event. After that, the run is considered stuck.
 const FLOW_MAX: Duration = Duration::from_secs(3600);
 
-/// The greatest number of steps of a schedule.
+/// The maximum number of steps in a schedule.
 const STEPS_MAX: usize = 400;
 
 /// The nodes of a run, and its schedule.
 pub(super) struct ScheduledHost {
     clocks: Clocks,
     now: Duration,
-    /// The time until which the nodes run on before the first step.
+    /// How long the nodes run freely before the first step.
     warm_up: Duration,
     steps_begin_at: Option<Duration>,
     is_warm: bool,
-    /// Whether the nodes run on after the last step.
+    /// Whether the nodes run freely after the last step.
     runs_on: bool,
     strategy: Strategy,
     next_given: usize,
-    /// The steps that need not be taken now, since another schedule has them in this place.
+    /// The sleep set: steps that need not be taken now, because another schedule covers them.
     asleep: Vec<Effect>,
     ledger: Ledger,
-    /// How the schedule ended, once it has.
+    /// How the schedule ended, or `None` while it is running.
     end: Option<End>,
 }
 
@@ -84,7 +84,8 @@ impl ScheduledHost {
         trace
     }
 
-    /// Lets the nodes run on: messages arrive in the order of sending, and if there are none, time passes.
+    /// Lets the nodes run freely. Messages arrive in the order in which they were sent, and time passes if none are in
+    /// flight.
     fn flow(&mut self, until: Option<Duration>) -> Result<Event> {
         if self.ledger.in_flight.deliver_first() {
             return Ok(Event::TimeReached);
@@ -98,8 +99,8 @@ impl ScheduledHost {
         }
     }
 
-    /// Whether the nodes run on by themselves, because the first step is still to come: until the time of warming up is over
-    /// and no message is in flight.
+    /// Returns whether the nodes are still running freely before the first step. The warm-up ends when its time has
+    /// elapsed and no message is in flight.
     fn is_warming_up(&mut self) -> bool {
         if !self.is_warm && self.ledger.script.has_begun() {
             let begin = *self.steps_begin_at.get_or_insert(self.now + self.warm_up);
@@ -109,7 +110,7 @@ impl ScheduledHost {
         !self.is_warm
     }
 
-    /// Notes what the last step did, now that no node has anything to do.
+    /// Records the effect of the last step, now that all nodes are idle.
     fn close_step(&mut self) {
         let Some(effect) = self.ledger.close_step() else {
             return;
@@ -120,7 +121,7 @@ impl ScheduledHost {
         }
     }
 
-    /// Returns the next step, or how the schedule ends.
+    /// Returns the next step, or the reason why the schedule ends.
     fn choose(&mut self) -> Result<Step, End> {
         while let Some(&step) = self.strategy.given.get(self.next_given) {
             self.next_given += 1;
@@ -148,7 +149,7 @@ impl ScheduledHost {
         }
     }
 
-    /// Performs a step. The runner and the nodes do the rest.
+    /// Starts a step. The runner and the nodes carry out its consequences.
     fn take(&mut self, step: Step) -> Result<Event> {
         let number = self.ledger.open_step(step, self.clocks.is_shared());
         self.now += STEP;
@@ -160,7 +161,8 @@ impl ScheduledHost {
             (Step::Crash(node), _) => return Ok(Event::Crash { node }),
             (Step::Timeout(clock), _) => {
                 let (passed, event) = self.clocks.pass(clock, TIMEOUT_MAX)?;
-                // Where each node has its own clock, so have the clients: they go on to wait for their replies.
+                // If each node has its own clock, so do the clients. Their clock does not advance here, so they keep
+                // waiting for their replies.
                 if self.clocks.is_shared() {
                     self.now += passed;
                 }
@@ -178,7 +180,7 @@ impl ScheduledHost {
         Ok(Event::TimeReached)
     }
 
-    /// Ends a run whose verdict does not matter.
+    /// Aborts a run whose verdict is not needed.
     fn give_up(&mut self, end: End) -> Result<Event> {
         self.end = Some(end);
         bail!("the rest of this schedule is not needed")
@@ -223,7 +225,7 @@ impl Host for ScheduledHost {
         if self.runs_on {
             return self.flow(until);
         }
-        // What is still open ends without an answer.
+        // Operations that are still open time out.
         self.now = until.unwrap_or(self.now).max(self.now);
         Ok(Event::TimeReached)
     }

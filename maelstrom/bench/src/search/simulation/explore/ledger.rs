@@ -1,4 +1,4 @@
-//! What is known of a schedule while it goes on: what each step did, and what could happen next.
+//! Tracks a running schedule: the effect of each step, and the steps that are possible next.
 
 use std::collections::BTreeMap;
 
@@ -16,16 +16,16 @@ use crate::simulation::script::{Script, ends};
 pub(super) struct Ledger {
     pub(super) script: Script,
     pub(super) in_flight: InFlight,
-    /// The messages on their way, by their number in the network.
+    /// The messages in flight, by their sequence number in the network.
     pending: BTreeMap<u64, Pending>,
     next_number: u64,
-    /// How many messages each endpoint has sent to each other one.
+    /// The number of messages sent so far, by sender and receiver.
     sent: BTreeMap<(usize, usize), usize>,
-    /// Per thread the step in which its last operation ended.
+    /// For each client thread, the step in which its last operation ended.
     freed_by: BTreeMap<usize, usize>,
-    /// What stands for everything that has happened at a place.
+    /// For each place, a hash of everything that has happened there.
     local_states: BTreeMap<Place, u64>,
-    /// Stands for the operations that have ended.
+    /// A hash of the operations that have ended.
     ended: u64,
     is_step_open: bool,
     pub(super) trace: Trace,
@@ -66,7 +66,7 @@ impl Ledger {
         self.trace
     }
 
-    /// Notes what the last step did, and returns it, once no node has anything to do.
+    /// Records and returns the effect of the last step. Call this once all nodes are idle.
     pub(super) fn close_step(&mut self) -> Option<Effect> {
         let last = self.trace.taken.len().checked_sub(1);
         for (number, message) in self.in_flight.list_from(self.next_number) {
@@ -96,7 +96,7 @@ impl Ledger {
             if ends(operation) {
                 self.trace.taken[last].effect.completes = true;
                 self.freed_by.insert(thread, last);
-                // Sums do not depend on the order of the operations that ended.
+                // Adding the hashes makes the result independent of the order in which operations ended.
                 self.ended = self
                     .ended
                     .wrapping_add(stable_hash_with(thread as u64, b"ended"));
@@ -109,7 +109,8 @@ impl Ledger {
         Some(self.trace.taken[last].effect)
     }
 
-    /// Returns the steps that will happen sooner or later and could happen now, and what made each possible.
+    /// Returns the enabled deliveries and invocations, each with the step that enabled it. Unlike faults, these steps
+    /// must happen eventually.
     pub(super) fn possible(&self) -> Vec<Possible> {
         let arrivals = self.pending.values();
         let arrivals = arrivals.map(|it| (Step::Deliver(it.packet), it.sent_by));
@@ -128,7 +129,7 @@ impl Ledger {
         }
     }
 
-    /// Notes a step and what it is about, before it happens. Returns the number of its message in the network.
+    /// Records a step and its content before the step runs. Returns the sequence number of its message, if it has one.
     pub(super) fn open_step(&mut self, step: Step, has_shared_clock: bool) -> Option<u64> {
         let nodes = self.trace.nodes;
         let place = step.place(nodes, has_shared_clock);
@@ -180,7 +181,7 @@ impl Ledger {
         number
     }
 
-    /// Returns what stands for everything that has happened at a place.
+    /// Returns a hash of everything that has happened at a place.
     fn local_state(&self, place: Place) -> u64 {
         match place {
             Place::Everywhere => stable_hash_with(0, format!("{:?}", self.local_states).as_bytes()),

@@ -1,4 +1,4 @@
-//! What need not happen, and how often it may: crashes, timeouts, messages that are lost or arrive twice.
+//! Limits on the optional steps of a schedule: crashes, timeouts, and lost or duplicated messages.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use super::step::{Packet, Place, Step};
 use super::trace::{End, Trace};
 
-/// The limits of a scope, for a cluster of this size.
+/// The limits of a scope, together with the size of the cluster.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Limits {
     pub(super) nodes: usize,
@@ -15,18 +15,19 @@ pub(super) struct Limits {
     pub(super) losses: usize,
     pub(super) copies: usize,
     pub(super) has_shared_clock: bool,
-    /// Whether orders that no node and no client can distinguish are left out.
+    /// Whether partial-order reduction is on, which skips schedules that no node or client can distinguish.
     pub(super) is_reduced: bool,
-    /// The number of steps at the beginning of which all orders are taken, so that shards know them without each other.
+    /// The number of initial steps that are explored without reduction, so that all shards find the same prefixes
+    /// independently.
     pub(super) split: usize,
 }
 
-/// The local states in which a node waits for messages only. A timeout there changes nothing.
+/// The local states in which a node waits only for messages. A timeout in such a state has no effect.
 #[derive(Default)]
 pub(super) struct Silence(Mutex<BTreeSet<(Place, u64)>>);
 
 impl Silence {
-    /// Notes the last step of a schedule, in which time passed and nothing happened.
+    /// Records the state before the last step of `trace`, which must be a timeout that had no effect.
     pub(super) fn note(&self, trace: &Trace) {
         let last = trace.taken.last().expect("a schedule ends in a timeout");
         let state = match last.effect.place {
@@ -44,15 +45,15 @@ impl Silence {
 }
 
 impl Limits {
-    /// Whether every step is taken at the state after so many steps.
+    /// Returns whether every possible step is explored in the state after `at` steps.
     pub(super) fn takes_all(&self, at: usize) -> bool {
         !self.is_reduced || at < self.split
     }
 
-    /// Returns the branches that a state of a schedule has whatever races there are.
+    /// Returns the branches to explore in the state after `at` steps, regardless of any races.
     ///
-    /// What need not happen at a node is tried before each step at this node, and at the end. Anywhere else it would
-    /// commute with the next step.
+    /// An optional step at a node is tried before each other step at that node, and at the end of the schedule.
+    /// Anywhere else, it would commute with the next step.
     pub(super) fn branches(
         &self,
         trace: &Trace,
@@ -63,7 +64,7 @@ impl Limits {
         let takes_all = self.takes_all(at);
         let next: Vec<Step> = match trace.taken.get(at) {
             Some(taken) if !takes_all => vec![taken.effect.step],
-            // At the end of a schedule that was given up, each of them is a next step of another one.
+            // At the end of an abandoned schedule, each possible step is the next step of some other schedule.
             _ => possible.to_vec(),
         };
         let is_complete = at == trace.taken.len() && trace.end == Some(End::Complete);
@@ -98,7 +99,7 @@ impl Limits {
         branches
     }
 
-    /// Whether a step can matter to a node.
+    /// Returns whether a step can affect a node.
     fn concerns(&self, step: Step, node: usize) -> bool {
         let place = step.place(self.nodes, self.has_shared_clock);
         [Place::Node(node), Place::Everywhere].contains(&place)

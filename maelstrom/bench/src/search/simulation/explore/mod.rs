@@ -1,10 +1,10 @@
 //! Exhaustive search: runs every schedule of a small cluster.
 //!
-//! Random seeds find most bugs, and miss those that need one particular order of a few events. Where a cluster is small
-//! and its clients do little, all orders can be tried. [`explore`] calls a scenario once for each schedule of a
-//! [`Scope`]: which message arrives next, when an operation begins, and at most so many crashes, timeouts, lost and
-//! repeated messages at any point. The nodes are the ordinary ones, and so are the network and the checkers; only
-//! the decisions are chosen instead of drawn.
+//! Random seeds find most bugs, but miss those that need one particular order of a few events. If a cluster is small
+//! and its clients do little, all orders can be tried. [`explore`] calls a scenario once for each schedule in a
+//! [`Scope`]. A schedule determines which message arrives next and when each operation begins. It can also contain a
+//! bounded number of crashes, timeouts, and lost or duplicated messages at any point. The nodes, the network and the
+//! checkers are the same as in any simulation, but the decisions are enumerated instead of sampled.
 //!
 //! ```
 //! use eddy_bench::simulation::Load;
@@ -46,10 +46,10 @@
 //! assert!(explored.is_exhausted());
 //! ```
 //!
-//! Orders that no node and no client can distinguish are tried once: the arrivals of messages at different nodes commute.
-//! What the search does not vary: a node runs until it is idle before anything else happens, requests and replies of
-//! clients arrive at once (which leaves their operations the shortest time, so nothing that a checker rejects is
-//! missed), and services such as `seq-kv` draw the staleness of an answer from one seed.
+//! Schedules that no node or client can distinguish are tried only once. For example, deliveries to different nodes
+//! commute. The search does not vary three things. A node runs until it is idle before anything else happens. Client
+//! requests and replies arrive immediately, which makes operations as short as possible, so no violation that a checker
+//! could detect is missed. Services such as `seq-kv` sample the staleness of their replies from a fixed seed.
 
 mod clocks;
 mod failure;
@@ -88,10 +88,10 @@ pub(super) use failure::Failure;
 pub use sampler::Sampling;
 pub use search::{explore, sample};
 
-/// The number of schedules after which a search gives up, unless the scope or `EDDY_SCHEDULES` says otherwise.
+/// The default number of schedules after which a search gives up. The scope or `EDDY_SCHEDULES` can override it.
 const SCHEDULES_MAX: u64 = 100_000;
 
-/// The decisions that schedules may differ in, beside the order of messages and operations.
+/// The bounds of a search: which faults schedules may contain, in addition to reordering messages and operations.
 #[derive(Clone, Debug)]
 pub struct Scope {
     limits: Limits,
@@ -103,13 +103,13 @@ pub struct Scope {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Explored {
-    /// The number of schedules that a node or a client can distinguish.
+    /// The number of distinct schedules, as observed by nodes and clients.
     pub schedules: u64,
-    /// The number of runs, those included that turned out to be needless and were broken off.
+    /// The number of runs, including those that turned out to be redundant and were aborted.
     pub runs: u64,
-    /// The number of schedules that were known but not performed when the search gave up; 0 if it was exhausted.
+    /// The number of schedules that were still queued when the search gave up, or 0 if the search was exhaustive.
     pub open: u64,
-    /// The number of schedules that were cut off because they did not end.
+    /// The number of schedules that were cut off because they did not terminate.
     pub endless: u64,
 }
 
@@ -120,7 +120,7 @@ impl Default for Scope {
 }
 
 impl Scope {
-    /// Creates a scope without crashes, timeouts and faults of the network. Messages and operations have any order.
+    /// Creates a scope without crashes, timeouts or network faults. Messages and operations can occur in any order.
     pub fn new() -> Scope {
         Scope {
             limits: Limits {
@@ -132,45 +132,45 @@ impl Scope {
         }
     }
 
-    /// Lets a node be killed and start again at any point, at most so often in a schedule. What is in flight to it
-    /// arrives after that.
+    /// Allows up to `at_most` crashes per schedule, at any point. A crashed node restarts immediately, and then
+    /// receives the messages that were in flight to it.
     pub fn crashes(mut self, at_most: usize) -> Scope {
         self.limits.crashes = at_most;
         self
     }
 
-    /// Lets time pass at a node until it writes something, at any point, at most so often in a schedule. Without
-    /// this, no timer ever ends.
+    /// Allows up to `at_most` timeouts per schedule, at any point. In a timeout, time passes at one node until that
+    /// node sends something. Without timeouts, no timer ever fires.
     pub fn timeouts(mut self, at_most: usize) -> Scope {
         self.limits.timeouts = at_most;
         self
     }
 
-    /// Loses messages between nodes, at most so many in a schedule.
+    /// Allows up to `at_most` messages between nodes to be lost per schedule.
     pub fn losses(mut self, at_most: usize) -> Scope {
         self.limits.losses = at_most;
         self
     }
 
-    /// Delivers messages between nodes twice, at most so many in a schedule.
+    /// Allows up to `at_most` messages between nodes to be delivered twice per schedule.
     pub fn duplicates(mut self, at_most: usize) -> Scope {
         self.limits.copies = at_most;
         self
     }
 
-    /// Lets time pass at all nodes and clients alike, for nodes that rely on it, such as those with leases. By default a
-    /// timeout at one node says nothing about the time elsewhere.
+    /// Makes all nodes and clients share one clock, for nodes that depend on clock rates, such as nodes with leases. By
+    /// default, a timeout at one node does not advance any other clock.
     pub fn shared_clock(mut self) -> Scope {
         self.limits.has_shared_clock = true;
         self
     }
 
-    /// Lets the nodes run on by themselves for a while before the first operation: until they have a leader, say.
+    /// Lets the nodes run freely for this long before the first operation, for example to elect a leader.
     pub fn warm_up(self, warm_up: Duration) -> Scope {
         Scope { warm_up, ..self }
     }
 
-    /// Sets after how many schedules the search gives up. `EDDY_SCHEDULES` overrides it.
+    /// Sets the number of schedules after which the search gives up. `EDDY_SCHEDULES` overrides it.
     pub fn schedules_max(self, schedules_max: u64) -> Scope {
         Scope {
             schedules_max,
@@ -178,7 +178,7 @@ impl Scope {
         }
     }
 
-    /// Takes another scope where many seeds are run too, as `make sim` does: a larger one, which takes more time.
+    /// Applies `larger` to the scope in long test runs such as `make sim`, which set `EDDY_SIM_REPORT`.
     pub fn or_in_sim(self, larger: impl FnOnce(Scope) -> Scope) -> Scope {
         match std::env::var_os("EDDY_SIM_REPORT") {
             Some(_) => larger(self),
@@ -188,19 +188,19 @@ impl Scope {
 }
 
 impl Explored {
-    /// Whether every schedule of the scope was performed, each to its end.
+    /// Returns whether every schedule in the scope was run to completion.
     pub fn is_exhausted(&self) -> bool {
         self.open == 0 && self.endless == 0
     }
 
-    /// Panics unless every schedule of the scope was performed. The message says how far the search got.
+    /// Panics unless every schedule in the scope was run. The panic message shows how far the search got.
     pub fn assert_exhausted(&self) {
         assert!(self.is_exhausted(), "the scope is too large: {self}");
     }
 }
 
 impl fmt::Display for Explored {
-    /// Writes `48211 schedules, which are all`.
+    /// Writes the number of schedules, and whether the search was exhaustive.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} schedules", self.schedules)?;
         match (self.open, self.endless) {
@@ -218,16 +218,16 @@ pub struct Order(Rc<Performance>);
 struct Performance {
     scope: Scope,
     strategy: RefCell<Option<Strategy>>,
-    /// The command that performs the run again, if its pages are to be written.
+    /// The command that replays the run. If it is set, the run's pages are written.
     command: Option<String>,
     trace: RefCell<Option<Trace>>,
-    /// How the run was judged, once it was.
+    /// The result of checking the run, once that is known.
     judgement: RefCell<Option<Judgement>>,
     /// Where the pages were written.
     page: RefCell<Option<String>>,
 }
 
-/// How a run was judged.
+/// The result of checking a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Judgement {
     verdict: Verdict,
@@ -236,8 +236,8 @@ struct Judgement {
 }
 
 impl Judgement {
-    /// Whether a run with this judgement fails as another one does. A run in which nothing happened is undecided,
-    /// which is no smaller case of an anomaly.
+    /// Returns whether both runs fail in the same way. The verdicts must match, because a run in which nothing happened
+    /// has an unknown verdict and is not a smaller example of an anomaly.
     fn is_like(&self, other: &Judgement) -> bool {
         // Exhaustive search does not attribute a failure to faults.
         let faults = BTreeSet::new();
@@ -246,7 +246,7 @@ impl Judgement {
     }
 }
 
-/// The payload with which a run that need not be judged leaves its scenario.
+/// The panic payload that unwinds out of the scenario when a run does not need to be checked.
 struct NotNeeded;
 
 impl Order {
@@ -261,8 +261,8 @@ impl Order {
         }))
     }
 
-    /// Returns the simulation in which this schedule is performed, to which nodes must be added. Its load needs
-    /// [clients with operations of their own](Load::client).
+    /// Returns a simulation that follows this schedule. The caller must add nodes, and must run it with a load that has
+    /// [scripted clients](Load::client).
     pub fn simulation(&self) -> Simulation {
         Simulation {
             order: Some(self.clone()),
@@ -271,7 +271,7 @@ impl Order {
     }
 }
 
-/// Performs a run on the schedule of an order.
+/// Runs a simulation with the schedule of `order`.
 pub(super) fn perform(simulation: Simulation, mut load: Load, order: &Order) -> Run {
     let (scope, command) = (&order.0.scope, &order.0.command);
     let strategy = order.0.strategy.take();
@@ -303,7 +303,7 @@ pub(super) fn perform(simulation: Simulation, mut load: Load, order: &Order) -> 
     let is_judged = matches!(trace.end, None | Some(End::Complete));
     order.0.trace.replace(Some(trace));
     if !is_judged {
-        // Does not call the panic hook, so nothing is printed.
+        // `resume_unwind` does not call the panic hook, so nothing is printed.
         resume_unwind(Box::new(NotNeeded));
     }
     let run = judge(outcome, now);

@@ -1,9 +1,9 @@
-//! Which steps of a finished run could have happened in another order.
+//! Finds the steps of a finished run that could have happened in a different order.
 //!
-//! Two steps race if their order can matter and nothing else forces it. For each race the search must also take the
-//! other order, which begins with another step at the state before the first of the two. What may begin it follows
-//! Flanagan and Godefroid ("Dynamic partial-order reduction for model checking software", 2005) and the source sets
-//! of Abdulla, Aronis, Jonsson and Sagonas ("Optimal dynamic partial order reduction", 2014).
+//! Two steps race if their order can matter and nothing else forces that order. For each race, the search must also try
+//! the reverse order, which branches off at the state before the first of the two steps. The choice of the branch
+//! follows Flanagan and Godefroid ("Dynamic partial-order reduction for model checking software", 2005) and the source
+//! sets of Abdulla, Aronis, Jonsson and Sagonas ("Optimal dynamic partial order reduction", 2014).
 
 use super::step::{Effect, Step};
 
@@ -11,22 +11,22 @@ use super::step::{Effect, Step};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Taken {
     pub(super) effect: Effect,
-    /// The step that made this one possible: the message was sent in it, or the client's last operation ended.
+    /// The step that enabled this one, by sending its message or by ending the client's previous operation.
     pub(super) enabled_by: Option<usize>,
-    /// Stands for what had happened at the place before.
+    /// A hash of everything that had happened at this step's place before the step.
     pub(super) local_state: u64,
 }
 
-/// Another order that must be tried.
+/// The reversal of a race, which the search must also try.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Reversal {
-    /// The number of steps that stay as they are.
+    /// The length of the prefix that stays unchanged.
     pub(super) at: usize,
-    /// The steps with which the other order can go on. One of them is enough; the first always can.
+    /// The steps that can follow the prefix. Exploring one of them is enough, and the first is always enabled.
     pub(super) initials: Vec<Step>,
 }
 
-/// The steps that certainly happened before another, as bits.
+/// The steps that happen before a given step, as a bit set.
 #[derive(Clone)]
 struct Predecessors(Vec<u64>);
 
@@ -47,13 +47,13 @@ impl Predecessors {
     }
 }
 
-/// Returns what certainly happened before each step of a run, and the pairs of steps that race.
+/// Returns the happens-before predecessors of each step of a run, and the pairs of steps that race.
 fn order(run: &[Taken]) -> (Vec<Predecessors>, Vec<(usize, usize)>) {
     let mut predecessors: Vec<Predecessors> = Vec::with_capacity(run.len());
     let mut races = Vec::new();
     for (later, taken) in run.iter().enumerate() {
         let mut before = Predecessors::new(run.len());
-        // The latest first, so that a step that is in the past already comes before another one in between.
+        // Go backward, so that a step that is already a predecessor through a later step does not count as a race.
         for earlier in (0..later).rev() {
             if before.contains(earlier) {
                 continue;
@@ -71,7 +71,7 @@ fn order(run: &[Taken]) -> (Vec<Predecessors>, Vec<(usize, usize)>) {
     (predecessors, races)
 }
 
-/// Returns the other orders that the races of a run demand.
+/// Returns the reversal of each race in a run.
 pub(super) fn reversals(run: &[Taken]) -> Vec<Reversal> {
     let (predecessors, races) = order(run);
     let reversal = |&(earlier, later): &(usize, usize)| Reversal {
@@ -81,8 +81,8 @@ pub(super) fn reversals(run: &[Taken]) -> Vec<Reversal> {
     races.iter().map(reversal).collect()
 }
 
-/// Returns the steps of a run in an order that nobody can distinguish from theirs, and in which a step follows the one that
-/// made it possible, if it can.
+/// Returns the steps of a run in an equivalent order in which, where possible, each step directly follows the step that
+/// enabled it.
 pub(super) fn untangled(run: &[Taken]) -> Vec<Step> {
     let (predecessors, _) = order(run);
     let mut left: Vec<usize> = (0..run.len()).collect();
@@ -102,8 +102,9 @@ pub(super) fn untangled(run: &[Taken]) -> Vec<Step> {
     steps
 }
 
-/// Returns the steps that can come first if `later` happens before `earlier`: of those in between that do not follow
-/// from `earlier`, and of `later` itself, the ones that nothing else must precede.
+/// Returns the steps that can come first in a schedule in which `later` precedes `earlier`. The candidates are `later`
+/// and the steps between the two that do not depend on `earlier`. A candidate qualifies if no other candidate must
+/// precede it.
 fn initials(
     run: &[Taken],
     predecessors: &[Predecessors],
@@ -121,7 +122,7 @@ fn initials(
         }
         kept.push(step);
     }
-    // Without the earlier step the later one may end an operation that it did not end here.
+    // Without the earlier step, the later step may complete an operation that it did not complete in this run.
     let last = Effect {
         completes: true,
         ..run[later].effect
@@ -140,7 +141,7 @@ mod tests {
     use super::super::step::{Packet, Place, to_text};
     use super::*;
 
-    /// The arrival of a message at a node, sent in the step `enabled_by`.
+    /// Returns the delivery to `node` of a message that was sent in step `enabled_by`.
     fn arrival(node: usize, nth: usize, enabled_by: Option<usize>) -> Taken {
         let packet = Packet {
             src: 9,
@@ -173,7 +174,7 @@ mod tests {
     fn arrivals_at_one_node_race_unless_one_causes_the_other() {
         let run = [arrival(0, 0, None), arrival(0, 1, None)];
         assert_eq!(found(&run), [(0, vec!["d9-0.1".to_owned()])]);
-        // The second message answers one that was sent in the first step.
+        // The second message to node 0 replies to a message that was sent in the first step.
         let run = [
             arrival(0, 0, None),
             arrival(1, 0, Some(0)),
@@ -184,7 +185,7 @@ mod tests {
 
     #[test]
     fn untangled_answer_follows_its_question() {
-        // Two questions, and then both answers.
+        // Two requests, and then both replies.
         let run = [
             arrival(0, 0, None),
             arrival(1, 0, None),
@@ -196,7 +197,7 @@ mod tests {
 
     #[test]
     fn other_order_begins_with_what_the_later_step_needs() {
-        // The message that arrives last was sent when node 1 received another one.
+        // The last message was sent when node 1 received its message.
         let run = [
             arrival(0, 0, None),
             arrival(1, 0, None),

@@ -1,4 +1,4 @@
-//! Schedules that are drawn, for scopes that are too large for all.
+//! Samples random schedules, for scopes that are too large to search exhaustively.
 
 use std::collections::BTreeMap;
 
@@ -9,42 +9,42 @@ use super::limits::Limits;
 use super::step::Step;
 use crate::seed::{ChaCha8Rng, Seed};
 
-/// How the next step is drawn.
+/// How the next step is sampled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Sampling {
-    /// Each possible step with the same probability.
+    /// Chooses each possible step with equal probability.
     Uniform,
-    /// Causal chains of steps have priorities, and at a few random points the one that is about to go on falls behind all others
-    /// (Ozkan et al., "Randomized testing of distributed systems with probabilistic guarantees", 2018, after PCT by Burckhardt et
-    /// al., 2010). Most bugs need few such points.
+    /// Assigns priorities to causal chains of steps. At a few random points, the chain that would run next drops to the
+    /// lowest priority. Most bugs need only a few such points. See Ozkan et al., "Randomized testing of distributed
+    /// systems with probabilistic guarantees" (2018), which builds on PCT by Burckhardt et al. (2010).
     Priorities,
-    /// Each step has a random priority, which is drawn again when a step happens at the same node (partial order sampling: Yuan,
-    /// Yang and Gu, 2018).
+    /// Assigns each step a random priority, which is resampled whenever another step happens at the same node. This is
+    /// partial order sampling (Yuan, Yang and Gu, 2018).
     #[default]
     PartialOrder,
 }
 
-/// The greatest number of points at which a chain falls behind.
+/// The maximum number of priority change points.
 const CHANGES_MAX: usize = 3;
 
-/// The number of steps over which these points are spread.
+/// The number of steps over which the priority change points are spread.
 const STEPS: usize = 40;
 
-/// The probability with which a step that need not happen is taken, while there may be more of its kind.
+/// The probability of taking an optional step, such as a crash, while its limit has not been reached.
 const OPTIONAL_PROBABILITY: f64 = 0.05;
 
-/// Draws the steps of one schedule.
+/// Samples the steps of one schedule.
 #[derive(Clone, Debug)]
 pub(super) struct Sampler {
     sampling: Sampling,
     rng: ChaCha8Rng,
     limits: Limits,
-    /// The priority of each chain, or of each step that is possible.
+    /// The priority of each chain, or of each enabled step.
     priorities: BTreeMap<Key, f64>,
-    /// Per step that was taken its chain.
+    /// The chain of each step taken so far.
     chains: Vec<usize>,
-    /// The steps after which the chain that is about to go on falls behind.
+    /// The priority change points: the positions at which the chain that would run next drops to the lowest priority.
     changes: Vec<usize>,
 }
 
@@ -54,11 +54,11 @@ enum Key {
     Step(Step),
 }
 
-/// A step that is possible, and the step that made it so.
+/// An enabled step, and the index of the step that enabled it.
 pub(super) type Possible = (Step, Option<usize>);
 
 impl Sampler {
-    /// Creates the sampler of the schedule with this number.
+    /// Creates a sampler that is seeded with the number of the schedule.
     pub(super) fn new(sampling: Sampling, limits: &Limits, number: u64) -> Sampler {
         let mut rng = Seed(number).stream("schedule");
         let changes = rng.random_range(0..=CHANGES_MAX);
@@ -72,12 +72,12 @@ impl Sampler {
         }
     }
 
-    /// Begins a schedule in a cluster of this size.
+    /// Sets the size of the cluster at the start of a schedule.
     pub(super) fn begin(&mut self, nodes: usize) {
         self.limits.nodes = nodes;
     }
 
-    /// Returns one of the steps that are possible, or one that need not happen.
+    /// Returns one of the `possible` steps, or an optional step such as a crash.
     pub(super) fn draw(&mut self, possible: &[Possible]) -> Step {
         let optional = self.optional(possible);
         let drawn = match (optional, self.sampling) {
@@ -93,7 +93,8 @@ impl Sampler {
         drawn.0
     }
 
-    /// Returns the chain that a step continues: that of the step that made it possible, unless another one went on with it.
+    /// Returns the chain of a step. A step continues the chain of the step that enabled it, unless another step already
+    /// did. Otherwise it starts a new chain.
     fn chain(&self, (_, enabled_by): Possible) -> usize {
         let chain = enabled_by.map(|step| (step, self.chains[step]));
         let continues = |&(step, chain): &(usize, usize)| !self.chains[step + 1..].contains(&chain);
@@ -107,7 +108,7 @@ impl Sampler {
         loop {
             let mut best: Option<(f64, Possible, Key)> = None;
             for &step in possible {
-                // Steps that begin a chain of their own are told apart by what they are.
+                // A step that starts a new chain has no chain number yet, so the step itself is the key.
                 let key = match self.chain(step) {
                     chain if chain <= self.chains.len() => Key::Chain(chain),
                     _ => Key::Step(step.0),
@@ -123,7 +124,7 @@ impl Sampler {
             let (priority, step, key) = best.expect("some step is possible");
             let at = self.chains.len();
             let Some(change) = self.changes.iter().position(|change| *change == at) else {
-                // The chain keeps its priority when it goes on.
+                // The chain keeps its priority as it continues.
                 self.priorities
                     .insert(Key::Chain(self.chain(step)), priority);
                 return step;
@@ -151,7 +152,7 @@ impl Sampler {
         drawn
     }
 
-    /// Draws now and then a step that need not happen, as often as the limits allow.
+    /// Occasionally returns an optional step, within the limits of the scope.
     fn optional(&mut self, possible: &[Possible]) -> Option<Step> {
         let nodes = self.limits.nodes;
         let node = self.rng.random_range(0..nodes);
@@ -178,7 +179,7 @@ impl Sampler {
             .then_some(Step::Copy(packet))
     }
 
-    /// Draws whether a step of a kind is taken now, of which so many are left.
+    /// Decides at random whether to take an optional step now, and if so decrements the budget that `left` selects.
     fn is_due(&mut self, left: fn(&mut Limits) -> &mut usize) -> bool {
         let left = left(&mut self.limits);
         let is_due = *left > 0 && self.rng.random_bool(OPTIONAL_PROBABILITY);

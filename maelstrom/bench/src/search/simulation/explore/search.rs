@@ -1,4 +1,4 @@
-//! The search through all schedules, on all cores.
+//! Runs the search through all schedules, in parallel on all cores.
 
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -19,31 +19,31 @@ use crate::simulation::scenario::{Scenario, WHY_RUNS_DIFFER};
 use crate::simulation::seeds::number_from_env;
 use crate::simulation::shard::Shard;
 
-/// The number of steps that decide which shard a schedule belongs to.
+/// The number of initial steps that determine which shard a schedule belongs to.
 const SPLIT: usize = 3;
 
-/// Performs a scenario for every schedule of a scope, on all cores.
+/// Runs a scenario for every schedule in a scope, on all cores.
 ///
-/// The scenario runs the [simulation](Order::simulation) of the order that it is given, once, and asserts what must be
-/// true of the run. The same order must give the same run: nodes use only their own randomness and clocks.
+/// The scenario must run the [simulation](Order::simulation) of the given order exactly once, and assert the properties
+/// that it expects. The same order must always produce the same run, so nodes may use only the simulated randomness and
+/// clocks.
 ///
-/// The first schedule for which the scenario panics ends the search. It is repeated with ever more steps left out, told
-/// step by step, and written to the store; `EDDY_SCHEDULE` replays it. `EDDY_SHARD=3/16` performs the third of
-/// sixteen parts.
+/// The search stops at the first schedule for which the scenario panics. That schedule is shrunk, printed step by step,
+/// and written to the store. `EDDY_SCHEDULE` replays it. `EDDY_SHARD=3/16` runs the third of sixteen shards.
 ///
 /// # Panics
 ///
-/// If the scenario does, or if an order that is repeated gives another run.
+/// Panics if the scenario panics, or if the same order produces different runs.
 pub fn explore(scope: &Scope, scenario: impl Fn(&Order) + Sync) -> Explored {
     search(scope, vec![Job::All(None)], scenario)
 }
 
-/// Performs a scenario for so many schedules of a scope that are drawn, for a scope that is too large for [`explore`]. A failure is
-/// told in the same way. `EDDY_SCHEDULES` overrides the number.
+/// Runs a scenario for `count` random schedules, for a scope that is too large for [`explore`]. Failures are reported
+/// in the same way. `EDDY_SCHEDULES` overrides `count`.
 ///
 /// # Panics
 ///
-/// As [`explore`] does.
+/// Panics in the same cases as [`explore`].
 pub fn sample(
     scope: &Scope,
     sampling: Sampling,
@@ -79,14 +79,14 @@ fn search(scope: &Scope, jobs: Vec<Job>, scenario: impl Fn(&Order) + Sync) -> Ex
     explored
 }
 
-/// Returns the schedule that `EDDY_SCHEDULE` asks for.
+/// Returns the schedule in `EDDY_SCHEDULE`, if that variable is set.
 fn replayed() -> Option<Vec<Step>> {
     let text = std::env::var("EDDY_SCHEDULE").ok()?;
     let steps = step::from_text(&text);
     Some(steps.unwrap_or_else(|problem| panic!("EDDY_SCHEDULE: {problem}")))
 }
 
-/// Performs one schedule, and tells it.
+/// Runs one schedule, and prints its steps.
 fn replay(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) -> Explored {
     let order = Order::new(scope, Strategy::only(steps.to_vec()), None);
     let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
@@ -104,11 +104,11 @@ fn replay(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) -> Explored
     }
 }
 
-/// A schedule to perform.
+/// A schedule to run.
 enum Job {
-    /// One of all; `None` for the very first.
+    /// A schedule of the exhaustive search, or `None` for the first one.
     All(Option<Task>),
-    /// The one with this number among those that are drawn.
+    /// The random schedule with this number.
     Drawn(Sampling, u64),
 }
 
@@ -126,7 +126,7 @@ impl Job {
     }
 }
 
-/// A search that several threads take part in.
+/// A search that is shared by several threads.
 struct Search<'a> {
     scope: &'a Scope,
     name: &'a str,
@@ -140,9 +140,9 @@ struct Search<'a> {
 
 #[derive(Default)]
 struct State {
-    /// The schedules to perform, the next one last.
+    /// The stack of schedules that remain to be run.
     jobs: Vec<Job>,
-    /// The number of threads that perform one.
+    /// The number of threads that are running a schedule.
     busy: usize,
     runs: u64,
     endless: u64,
@@ -183,7 +183,7 @@ impl<'a> Search<'a> {
         self.state.lock().expect("searching does not panic")
     }
 
-    /// Returns the next schedule to perform; `None` once the search is over.
+    /// Returns the next schedule to run, or `None` once the search is over.
     fn next(&self) -> Option<Job> {
         let mut state = self.state();
         loop {
@@ -217,7 +217,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Notes how a schedule went, and what else must be performed because of it.
+    /// Records the outcome of a schedule, and queues the new schedules that branch off from it.
     fn note(&self, job: &Job, trace: Option<Trace>, panic: Option<Box<dyn Any + Send>>) {
         let Some(trace) = trace else {
             let panic = panic.unwrap_or_else(|| Box::new("the scenario ran no simulation"));
@@ -272,7 +272,7 @@ impl<'a> Search<'a> {
         self.changed.notify_all();
     }
 
-    /// Whether a schedule belongs to this shard.
+    /// Returns whether a schedule belongs to this shard.
     fn is_own(&self, steps: &[Step]) -> bool {
         let first = step::to_text(&steps[..steps.len().min(SPLIT)]);
         let name = format!("{} {first}", self.name);

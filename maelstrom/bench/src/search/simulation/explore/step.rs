@@ -3,25 +3,25 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// One decision of a schedule. Whatever follows from it at once, such as the reply to a client, belongs to it.
+/// One decision in a schedule. A step includes its immediate consequences, such as the reply to a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) enum Step {
     /// The next operation of this client thread begins, and its request arrives.
     Begin(usize),
     /// A message arrives.
     Deliver(Packet),
-    /// A copy of a message arrives; the message stays on its way.
+    /// A copy of a message arrives, and the original stays in flight.
     Copy(Packet),
     /// A message is lost.
     Drop(Packet),
-    /// Time passes on this clock until a node writes something.
+    /// Time passes on this clock until a node produces output.
     Timeout(usize),
-    /// This node is killed and starts again.
+    /// This node is killed and restarted.
     Crash(usize),
 }
 
-/// A message between servers. Its name does not depend on what happens elsewhere: it is the sender, the receiver, and
-/// the number of messages that the one sent to the other before.
+/// Identifies a message between servers by its sender, its receiver, and the number of earlier messages between the
+/// two. This ID does not depend on events elsewhere in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) struct Packet {
     pub(super) src: usize,
@@ -34,15 +34,15 @@ pub(super) struct Packet {
 pub(super) enum Place {
     /// At this node.
     Node(usize),
-    /// At the services, which draw from one source of randomness.
+    /// At the services, which share one source of randomness.
     Services,
-    /// At all nodes: time passes on the clock that they share.
+    /// At all nodes, when time passes on their shared clock.
     Everywhere,
-    /// Only on the way: a message is lost.
+    /// Only in the network, when a message is lost.
     Network,
 }
 
-/// What a step did, as far as it matters to the order of steps.
+/// The effect of a step, as far as it matters for the order of steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Effect {
     pub(super) step: Step,
@@ -52,7 +52,8 @@ pub(super) struct Effect {
 }
 
 impl Step {
-    /// Returns the message that arrives, if it is one between two of so many nodes: faults affect only those.
+    /// Returns the message that this step delivers, if both its ends are among the `nodes` nodes. Faults affect only
+    /// messages between nodes.
     pub(super) fn packet_between(self, nodes: usize) -> Option<Packet> {
         match self {
             Step::Deliver(packet) if packet.src.max(packet.dest) < nodes => Some(packet),
@@ -60,7 +61,7 @@ impl Step {
         }
     }
 
-    /// Returns where the step has an effect, in a cluster of so many nodes.
+    /// Returns where the step has an effect, in a cluster of `nodes` nodes.
     pub(super) fn place(self, nodes: usize, has_shared_clock: bool) -> Place {
         match self {
             Step::Begin(thread) => Place::Node(thread % nodes),
@@ -83,9 +84,9 @@ impl Step {
 }
 
 impl Effect {
-    /// Whether the order of two steps can matter: they happen at one place, or are about one message, or one ends an
-    /// operation and the other begins one. (Whether an operation had ended before another began is a part of the
-    /// history.)
+    /// Returns whether the order of two steps can matter. It can if they happen at the same place, if they concern the
+    /// same message, or if one ends an operation and the other begins one. The last case matters because the history
+    /// records the real-time order of operations.
     pub(super) fn depends_on(&self, other: &Effect) -> bool {
         let same_place = self.place == other.place && self.place != Place::Network;
         let everywhere = [self.place, other.place].contains(&Place::Everywhere);
@@ -104,7 +105,8 @@ impl fmt::Display for Packet {
 }
 
 impl fmt::Display for Step {
-    /// `b0`, `d0-1.2`, `t1`: client 0 begins, the third message from endpoint 0 to 1 arrives, time passes at node 1.
+    /// Writes the short form of a step. In `b0`, client 0 begins an operation. In `d0-1.2`, the third message from
+    /// endpoint 0 to endpoint 1 arrives. In `t1`, time passes at node 1.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Step::Begin(client) => write!(f, "b{client}"),
@@ -148,13 +150,13 @@ impl FromStr for Step {
     }
 }
 
-/// Writes steps as one word: `b0,d0-1.0,t1`.
+/// Formats steps as a comma-separated list, such as `b0,d0-1.0,t1`.
 pub(super) fn to_text(steps: &[Step]) -> String {
     let steps: Vec<String> = steps.iter().map(Step::to_string).collect();
     steps.join(",")
 }
 
-/// Reads what [`to_text`] writes.
+/// Parses the output of [`to_text`].
 pub(super) fn from_text(text: &str) -> Result<Vec<Step>, String> {
     let steps = text.split(',').filter(|step| !step.is_empty());
     steps.map(str::parse).collect()

@@ -1,4 +1,4 @@
-//! The reduction is right if it leaves out nothing that a client could see.
+//! Tests that partial-order reduction preserves every outcome that clients can observe, and that schedules shrink.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -12,8 +12,8 @@ use crate::generator::Invocation;
 use crate::history::{Kind, Process};
 use crate::workload;
 
-/// A register on every node. A write is sent to the others, and to one of them it is forwarded by the next; a read asks the
-/// next node too, and waits for its answer. Nothing about it is correct, so orders show.
+/// A node with a local register. A write is sent to all peers. A read also queries the first peer, and waits for its
+/// reply. The node is deliberately incorrect, so that different schedules give different results.
 #[derive(Default)]
 struct Gossip {
     value: RefCell<u64>,
@@ -35,7 +35,7 @@ impl Node for Gossip {
                 Some(json!({ "type": "write_ok" }))
             }
             Some("learn") => {
-                // Not commutative: the order in which values are learned shows.
+                // This update is not commutative, so reads reveal the order in which values arrived.
                 let before = *self.value.borrow();
                 self.value.replace(10 * before % 1000 + value);
                 None
@@ -55,7 +55,7 @@ impl Node for Gossip {
     }
 }
 
-/// What the clients saw: the outcome of each operation, and which operations had ended before it began.
+/// Returns what the clients observed: the outcome of each operation, and which operations had ended before it began.
 fn seen(run: &Run) -> String {
     let mut ended = BTreeSet::new();
     let mut seen = BTreeSet::new();
@@ -76,7 +76,7 @@ fn seen(run: &Run) -> String {
     format!("{seen:?}")
 }
 
-/// Explores a scope, and returns what clients saw in any schedule.
+/// Explores a scope, and returns the set of outcomes that clients observed across all schedules.
 fn outcomes(
     scope: &Scope,
     is_reduced: bool,
@@ -130,7 +130,7 @@ fn reduced_search_finds_every_outcome_of_the_full_one() {
     }
 }
 
-/// A set whose elements are sent once, so that a lost message is never made good.
+/// A set that sends each element only once, so that it never recovers from a lost message.
 #[derive(Default)]
 struct SendsOnce(RefCell<BTreeSet<u64>>);
 

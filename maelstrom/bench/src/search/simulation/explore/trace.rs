@@ -1,4 +1,4 @@
-//! How a schedule is to go, and how it went.
+//! The plan for a schedule, and the trace of its execution.
 
 use std::collections::BTreeMap;
 
@@ -7,25 +7,25 @@ use super::sampler::Sampler;
 use super::step::{Effect, Place, Step};
 use crate::history::Operation;
 
-/// How a schedule is to go.
+/// The plan for a schedule: a fixed prefix, and a way to continue after it.
 #[derive(Clone, Debug)]
 pub(super) struct Strategy {
-    /// The steps with which it begins.
+    /// The steps with which the schedule begins.
     pub(super) given: Vec<Step>,
     pub(super) then: Continuation,
 }
 
-/// How a schedule goes on after the steps that were given.
+/// How a schedule continues after the given steps.
 #[derive(Clone, Debug)]
 pub(super) enum Continuation {
-    /// With everything that is still possible, except what another schedule has in this place.
+    /// Takes the possible steps, except those that another schedule covers.
     Search {
-        /// What need not be taken where the last given step is.
+        /// The sleep set in the state before the last given step.
         asleep: Vec<Effect>,
     },
-    /// Not at all. Given steps that are not possible are left out.
+    /// Stops after the given steps. Given steps that are not possible are skipped.
     Stop,
-    /// With steps that are drawn.
+    /// Takes random steps.
     Draw(Box<Sampler>),
 }
 
@@ -34,17 +34,17 @@ pub(super) enum Continuation {
 pub(super) enum End {
     /// Nothing else can happen.
     Complete,
-    /// Another schedule has everything that can still happen.
+    /// Every remaining step is in the sleep set, so other schedules cover the rest.
     Asleep,
-    /// Time passed at a node, and it did nothing.
+    /// A timeout had no effect on its node.
     Silent,
-    /// There are more steps than a schedule may have.
+    /// The schedule reached the maximum number of steps.
     TooLong,
-    /// This step was possible in an earlier run that began in the same way.
+    /// This step is impossible, although it was possible in an earlier run with the same prefix.
     Differs(Step),
 }
 
-/// How a schedule went.
+/// The record of an executed schedule.
 #[derive(Debug, Default)]
 pub(super) struct Trace {
     /// The number of nodes.
@@ -52,26 +52,26 @@ pub(super) struct Trace {
     /// The number of client threads.
     pub(super) threads: usize,
     pub(super) taken: Vec<Taken>,
-    /// Per step what it was about: the body of a message, say.
+    /// The content of each step, such as the body of a message.
     pub(super) contents: Vec<String>,
-    /// Per step the operations of clients that began and ended in it.
+    /// For each step, the client operations that began or ended in it.
     pub(super) operations: Vec<Vec<Operation>>,
-    /// What need not be taken at each state from the one on that follows the given steps.
+    /// The sleep set of each state, starting with the state after the given steps.
     pub(super) asleep: Vec<Vec<Effect>>,
-    /// What was possible at the same states.
+    /// The possible steps in the same states.
     pub(super) possible: Vec<Vec<Step>>,
-    /// What stands for the state of all nodes before each step, and after the last.
+    /// A hash of the state of all nodes before each step, and after the last step.
     pub(super) states: Vec<u64>,
-    /// `None` if the run aborted.
+    /// How the schedule ended, or `None` if the run aborted.
     pub(super) end: Option<End>,
-    /// Equal for schedules that no node and no client can distinguish.
+    /// A hash that is equal for schedules that no node or client can distinguish.
     pub(super) fingerprint: u64,
-    /// What stands for the last state of each place.
+    /// A hash of the final state of each place.
     pub(super) local_states: BTreeMap<Place, u64>,
 }
 
 impl Strategy {
-    /// Exactly these steps, as far as they are possible.
+    /// Returns a strategy that takes exactly these steps, skipping any that are not possible.
     pub(super) fn only(given: Vec<Step>) -> Strategy {
         let then = Continuation::Stop;
         Strategy { given, then }

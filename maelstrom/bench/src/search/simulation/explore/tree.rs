@@ -1,7 +1,7 @@
-//! The schedules that are still to be performed, as a tree of states.
+//! The schedules that remain to be run, as a tree of states.
 //!
-//! A state is where several schedules go different ways. It exists for as long as one of them has yet to be performed,
-//! so the tree needs little memory however many schedules there are.
+//! Schedules with a common prefix share the states of that prefix. A state is freed once no pending schedule passes
+//! through it, so the tree needs little memory regardless of the number of schedules.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -12,21 +12,21 @@ use super::trace::{Continuation, End, Strategy, Trace};
 
 /// The state after a sequence of steps.
 pub(super) struct State {
-    /// The state before the last step, and the step.
+    /// The parent state, and the step that leads from it to this state.
     before: Option<(Arc<State>, Step)>,
-    /// The steps that need not be taken here: another schedule has them in this place.
+    /// The sleep set: steps that need not be taken here, because another schedule covers them.
     asleep: Vec<Effect>,
     branches: Mutex<Vec<Branch>>,
 }
 
-/// A step that is taken at a state.
+/// A step that leads out of a state.
 struct Branch {
     step: Step,
-    /// What it did; `None` until a schedule with it was performed.
+    /// The effect of the step, or `None` until a schedule with this step has run.
     effect: Option<Effect>,
 }
 
-/// A schedule that is to be performed: it begins with the steps up to a state and one of the state's branches.
+/// A pending schedule. It begins with the steps that lead to `state`, followed by one of that state's branches.
 pub(super) struct Task {
     state: Arc<State>,
     branch: usize,
@@ -39,7 +39,7 @@ impl State {
             .expect("adding a branch does not panic")
     }
 
-    /// The steps up to here.
+    /// Returns the steps that lead to this state.
     fn steps(&self) -> Vec<Step> {
         let mut steps = Vec::new();
         let mut state = self;
@@ -51,7 +51,7 @@ impl State {
         steps
     }
 
-    /// Adds a branch, unless it is there or need not be taken. Returns its number.
+    /// Adds a branch and returns its index. Returns `None` if the branch exists or the step is in the sleep set.
     fn add(&self, step: Step) -> Option<usize> {
         let mut branches = self.branches();
         if branches.iter().any(|branch| branch.step == step) || self.is_asleep(step) {
@@ -65,7 +65,7 @@ impl State {
         self.asleep.iter().any(|effect| effect.step == step)
     }
 
-    /// Whether a schedule with one of these steps in this place exists.
+    /// Returns whether any of these steps is already a branch or in the sleep set.
     fn has_any(&self, steps: &[Step]) -> bool {
         let branches = self.branches();
         let has = |step: &Step| branches.iter().any(|branch| branch.step == *step);
@@ -74,17 +74,17 @@ impl State {
 }
 
 impl Task {
-    /// Returns the number of steps that are given.
+    /// Returns the length of the schedule's fixed prefix.
     pub(super) fn depth(&self) -> usize {
         self.state.steps().len() + 1
     }
 
-    /// Returns how the schedule is to go.
+    /// Returns the plan for the schedule.
     pub(super) fn strategy(&self, limits: &Limits) -> Strategy {
         let branches = self.state.branches();
         let mut given = self.state.steps();
         given.push(branches[self.branch].step);
-        // Whatever commutes with this branch and was taken before it leads to states that are known.
+        // Earlier branches join the sleep set. As long as they commute with the steps taken, they lead to known states.
         let earlier = branches[..self.branch].iter();
         let earlier = earlier.filter_map(|branch| branch.effect);
         let asleep = match limits.is_reduced {
@@ -96,8 +96,8 @@ impl Task {
     }
 }
 
-/// Takes a schedule that was performed into the tree. Returns what else must be performed because of it. `task` is `None`
-/// for the very first schedule.
+/// Adds an executed schedule to the tree, and returns the new schedules that branch off from it. `task` is `None` for
+/// the first schedule.
 pub(super) fn grow(
     task: Option<&Task>,
     trace: &Trace,
@@ -117,7 +117,7 @@ pub(super) fn grow(
             branch,
         }));
     };
-    // The states before have what belongs to them, unless there are races.
+    // Earlier states already have their branches, except for those that races add below.
     for at in first_new.saturating_sub(1)..states.len() {
         let possible = at
             .checked_sub(first_new)

@@ -1,4 +1,4 @@
-//! The search for a smaller run: which reductions are tried, and in which order.
+//! Searches for a smaller failing run. This module decides which reductions are tried, and in which order.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,24 +15,25 @@ use crate::simulation::is_same_failure;
 use crate::simulation::reduced_run::Observed;
 use crate::simulation::reduction::Reduction;
 
-/// The most rounds of the search; a round may make room for another.
+/// The maximum number of rounds. One round may enable further reductions in the next.
 const ROUNDS_MAX: usize = 3;
 
-/// The number of sampled attacks in a row that may pass before the search gives up. An attack that fails with one set of
-/// random numbers in twenty is then still found most of the time.
+/// The number of consecutive sampled attacks that may pass before the search gives up. With this value, an attack that
+/// fails for one seed in twenty is still found most of the time.
 const ATTACK_MISSES_MAX: u64 = 60;
 
-/// The most trials of a whole attack without the workload's requests. Each takes one part of the budget of 60.
+/// The maximum number of trials of the whole attack without the workload's requests. Each uses one of the 60 runs in
+/// the budget.
 const QUIET_TRIALS: u64 = 15;
 
-/// The most sampled attacks. Starting the processes of a short run takes longer than its messages, which the budget
-/// counts.
+/// The maximum number of sampled attacks. The budget counts only messages, but a short run spends most of its time
+/// starting processes.
 const ATTACK_TRIALS_MAX: u64 = 300;
 
-/// Performs a reduced run. Returns `None` if the workload cannot run with that reduction.
+/// Executes a reduced run. Returns `None` if the workload cannot run with that reduction.
 type Probe<'a> = &'a dyn Fn(&Reduction) -> Result<Option<Observed>, Interrupted>;
 
-/// Returns the smallest reduction with which a run fails as it does with `start`.
+/// Returns the smallest reduction found that fails in the same way as `start`.
 pub(super) fn search(start: Reduction, budget: u64, probe: Probe<'_>) -> Option<Shrunk> {
     if budget == 0 {
         return None;
@@ -72,12 +73,12 @@ struct Search<'a> {
     failures: BTreeSet<String>,
     /// The kinds of fault in the explanation of that failure, if it names any.
     faults: BTreeSet<String>,
-    /// The cost that may still be spent.
+    /// The remaining budget.
     left: u64,
     trials: u64,
     tried_witnesses: Option<Witnesses>,
     best: Reduction,
-    /// What was observed of the best run.
+    /// The outcome of the best run so far.
     observed: Observed,
 }
 
@@ -92,14 +93,15 @@ impl Search<'_> {
         self.reduce_time();
         self.reduce_nodes();
         self.reduce_clients();
-        // The run may fail in another place by now.
+        // By now, the run may fail in a different place.
         while self.reduce_to_excerpt() {}
         self.reduce_list(|reduction| &mut reduction.operations, |it| it.operations);
         self.unpin_skipped();
         self.reduce_list(|reduction| &mut reduction.messages, |it| it.messages);
     }
 
-    /// Reduces what happens beside an attack. Excerpts and single messages would lose the timing that the attack needs.
+    /// Reduces everything except the attack. Excerpts and single messages are not tried, because they would disturb the
+    /// timing that the attack needs.
     fn round_beside_attack(&mut self) {
         self.reduce_list(|reduction| &mut reduction.faults, |it| it.faults);
         self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
@@ -109,7 +111,7 @@ impl Search<'_> {
         }
     }
 
-    /// Tries the whole attack without the workload's own requests. That is another run, so it takes several trials.
+    /// Tries the whole attack without the workload's own requests. That changes the run, so it takes several trials.
     fn leave_out_traffic(&mut self) {
         let has_traffic = self.observed.decisions.operations > 0;
         let Some(attack) = self.observed.attack.clone().filter(|_| has_traffic) else {
@@ -125,7 +127,8 @@ impl Search<'_> {
         });
     }
 
-    /// Cuts the attack off after the failure, and then goes on from every sampled part of it that still fails.
+    /// Truncates the attack after the failure. Then samples parts of the attack, and continues from each part that
+    /// still fails.
     fn reduce_attack(&mut self) {
         self.leave_out_traffic();
         let Some(attack) = self.observed.attack.clone() else {
@@ -157,7 +160,7 @@ impl Search<'_> {
                 candidate.nodes = Some(3);
                 candidate.clients = Some(3 * (self.observed.clients / self.observed.nodes));
             }
-            // Other random numbers can make a shorter attack take more requests.
+            // With a different seed, a shorter attack can still need more requests.
             let size_before = self.observed.size();
             if self.try_if(candidate, |observed| observed.size() < size_before) {
                 misses = 0;
@@ -175,7 +178,7 @@ impl Search<'_> {
         self.try_if(candidate, |_| true)
     }
 
-    /// Does the same, but keeps the run only if it also `is_better`.
+    /// Like `try_out`, but keeps the run only if `is_better` also accepts it.
     fn try_if(&mut self, candidate: Reduction, is_better: impl Fn(&Observed) -> bool) -> bool {
         if self.left == 0 || candidate == self.best {
             return false;
@@ -205,8 +208,8 @@ impl Search<'_> {
         is_same
     }
 
-    /// Tries the [excerpts](crate::simulation::excerpt) of the run until one of them fails, unless they have been tried.
-    /// Returns whether one failed.
+    /// Tries the [excerpts](crate::simulation::excerpt) of the run until one fails, unless they have already been
+    /// tried. Returns whether one failed.
     fn reduce_to_excerpt(&mut self) -> bool {
         if self
             .tried_witnesses
@@ -242,7 +245,7 @@ impl Search<'_> {
         false
     }
 
-    /// Shortens the token by the pinned operations that are left out.
+    /// Removes the pinned operations that are skipped anyway, which shortens the replay token.
     fn unpin_skipped(&mut self) {
         let mut candidate = self.best.clone();
         let mut indices = 0..;
@@ -260,7 +263,7 @@ impl Search<'_> {
     fn reduce_time(&mut self) {
         let limit = self.observed.time_limit;
         for part in [0.03, 0.06, 0.12, 0.25, 0.5, 0.75] {
-            // Whole milliseconds, as the token has them.
+            // The replay token stores whole milliseconds.
             let shorter = Duration::from_millis(limit.mul_f64(part).as_millis() as u64);
             let candidate = Reduction {
                 time_limit: Some(shorter),
@@ -274,9 +277,9 @@ impl Search<'_> {
 
     fn reduce_nodes(&mut self) {
         let least = match &self.observed {
-            // A script names nodes by their number.
+            // Scripts refer to nodes by index, so no node can be removed.
             it if it.has_scripts => usize::MAX,
-            // After a kill, a correct node may need another one to learn again what it knew.
+            // After a kill, a correct node may need a peer to recover its state.
             it if it.has_kills => 2,
             _ => 1,
         };

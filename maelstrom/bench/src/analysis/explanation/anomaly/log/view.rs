@@ -1,4 +1,4 @@
-//! What sends and polls saw of a log.
+//! Extracts the offsets and messages that sends and polls observed in a log.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use crate::explanation::phrases::list;
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
-/// What an operation saw of a log: its messages by offset.
+/// The messages of one key that an operation sent or polled, with their offsets.
 #[derive(Clone)]
 pub(in crate::analysis::explanation) struct View<'a> {
     pub operation: &'a Operation,
@@ -16,7 +16,7 @@ pub(in crate::analysis::explanation) struct View<'a> {
 }
 
 impl<'a> View<'a> {
-    /// Returns what each acknowledged operation saw of a key, in the order of completion.
+    /// Returns the views of `key` of all acknowledged operations, in order of completion.
     pub fn of_key(records: &Records<'a>, key: &Value) -> Vec<View<'a>> {
         let mut views = Vec::new();
         for operation in records.history.clients().filter(|op| op.kind == Kind::Ok) {
@@ -48,7 +48,7 @@ impl<'a> View<'a> {
         (offsets().min().unwrap_or(0), offsets().max().unwrap_or(0))
     }
 
-    /// Tells a send in a sentence.
+    /// Describes a send in one sentence.
     pub fn sent(&self, records: &Records<'_>, key: &str) -> String {
         let sent = list(self.messages.iter().map(|(_, message)| message.words()));
         let offsets = list(self.messages.iter().map(|(offset, _)| offset.to_string()));
@@ -56,7 +56,7 @@ impl<'a> View<'a> {
         format!("{did}, at offset {offsets}.")
     }
 
-    /// Returns whether the offset lies between those of the messages that were polled.
+    /// Returns whether this is a poll and `offset` lies strictly between its first and last offsets.
     pub fn passes(&self, offset: i64) -> bool {
         let (first, last) = self.range();
         !self.is_send && first < offset && offset < last
@@ -74,11 +74,11 @@ pub(in crate::analysis::explanation) fn keys<'a>(records: &Records<'a>) -> BTree
     keys.collect()
 }
 
-/// Returns whether there are several keys, and no poll ever returned the last message of any.
+/// Returns whether there are several keys and no poll ever returned the last message of any key.
 pub(super) fn last_is_never_polled(records: &Records<'_>) -> bool {
     let keys = keys(records);
     let is_unpolled = |key: &&Value| {
-        // The last offsets that were polled, and that were given to sends.
+        // The highest offset that was polled, and the highest offset that was assigned to a send.
         let mut last = [None; 2];
         for view in View::of_key(records, key) {
             let last = &mut last[usize::from(view.is_send)];
@@ -89,7 +89,7 @@ pub(super) fn last_is_never_polled(records: &Records<'_>) -> bool {
     keys.len() > 1 && keys.iter().all(is_unpolled)
 }
 
-/// Returns the offset and the message of `[offset message]`.
+/// Parses an `[offset message]` pair.
 fn entry(record: &Value) -> Option<(i64, &Value)> {
     match record.as_seq()? {
         [offset, message] => Some((offset.as_int()?, message)),
