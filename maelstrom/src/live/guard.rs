@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_of_foreign_pages_are_refused() {
+    fn requests_with_a_wrong_host_origin_or_token_are_refused() {
         let guard = Guard::new("127.0.0.1:4000".parse().unwrap());
         let base = guard.base();
         let path = base.strip_prefix("http://127.0.0.1:4000").unwrap();
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn port_that_browsers_leave_out_is_optional() {
+    fn default_http_port_may_be_omitted() {
         let guard = Guard::new("127.0.0.1:80".parse().unwrap());
         let base = guard.base();
         let path = base.strip_prefix("http://127.0.0.1:80").unwrap();

@@ -54,9 +54,9 @@ impl Metrics {
     /// Returns all metrics as of `now`, the elapsed time of the run.
     pub fn at(&mut self, now: Duration) -> Json {
         let begin = now.saturating_sub(WINDOW);
-        forget(&mut self.recent_begun, |at| *at < begin);
-        forget(&mut self.recent_ended, |(at, _)| *at < begin);
-        forget(&mut self.recent_messages, |(at, _)| *at < begin);
+        drop_old(&mut self.recent_begun, |at| *at < begin);
+        drop_old(&mut self.recent_ended, |(at, _)| *at < begin);
+        drop_old(&mut self.recent_messages, |(at, _)| *at < begin);
         let rate_window = RATE_WINDOW.min(now).max(MESSAGE_INTERVAL);
         let from = now.saturating_sub(rate_window);
         let ended = self.recent_ended.iter().rev();
@@ -88,7 +88,7 @@ impl Metrics {
 }
 
 /// Removes entries from the front while `is_old` accepts them.
-pub(super) fn forget<T>(recent: &mut VecDeque<T>, is_old: impl Fn(&T) -> bool) {
+pub(super) fn drop_old<T>(recent: &mut VecDeque<T>, is_old: impl Fn(&T) -> bool) {
     while recent.front().is_some_and(&is_old) {
         recent.pop_front();
     }
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_and_latencies_are_those_of_the_last_seconds() {
+    fn rates_and_latencies_cover_only_the_recent_window() {
         let ms = Duration::from_millis;
         let mut metrics = Metrics::default();
         for i in 0..300 {

@@ -45,7 +45,7 @@ use stream::Stream;
 const TICK: Duration = Duration::from_millis(100);
 
 /// The maximum time to wait for pages to receive the final update.
-const GOODBYE: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The server's view of a live cluster.
 pub(crate) struct Live {
@@ -87,9 +87,9 @@ impl Live {
             stream: Arc::default(),
         });
         // These threads run until the process exits.
-        let (answering, watching) = (live.clone(), live.clone());
-        thread::spawn(move || server.run(answering));
-        thread::spawn(move || watching.watch());
+        let (for_server, for_watcher) = (live.clone(), live.clone());
+        thread::spawn(move || server.run(for_server));
+        thread::spawn(move || for_watcher.watch());
         Ok((live, person))
     }
 
@@ -110,9 +110,9 @@ impl Live {
         state.verdict = verdict;
         state.is_over = true;
         drop(state);
-        self.tell(self.reporter.take());
+        self.publish(self.reporter.take());
         self.stream.end();
-        let until = now() + GOODBYE;
+        let until = now() + SHUTDOWN_TIMEOUT;
         while self.stream.has_readers() && now() < until {
             thread::sleep(TICK / 10);
         }
@@ -124,11 +124,11 @@ impl Live {
 
     /// Processes the run's updates once per tick, until the process exits.
     fn watch(self: Arc<Live>) {
-        let (operations, judged) = channel();
-        let judge = self.clone();
+        let (operations, to_check) = channel();
+        let live = self.clone();
         thread::spawn(move || {
-            verdict::judge(&judge.workload, &judge.settings, &judged, |verdict| {
-                let mut state = judge.state();
+            verdict::check_periodically(&live.workload, &live.settings, &to_check, |verdict| {
+                let mut state = live.state();
                 if !state.is_over {
                     state.verdict = verdict;
                 }
@@ -141,14 +141,14 @@ impl Live {
             if !updates.operations.is_empty() {
                 let _ = operations.send(updates.operations.clone());
             }
-            self.tell(updates);
+            self.publish(updates);
         }
     }
 
     /// Applies updates to the state, and publishes the changes to the connected pages.
-    fn tell(&self, updates: updates::Updates) {
+    fn publish(&self, updates: updates::Updates) {
         let mut state = self.state();
-        let changes = state.take(updates);
+        let changes = state.apply(updates);
         if self.stream.is_wanted() {
             let part = changes.with(state.summary(now()));
             drop(state);

@@ -47,8 +47,8 @@ impl Site for Arc<Live> {
         let is_read = [Method::GET, Method::HEAD].contains(request.method());
         match parts[..] {
             ["nodes"] | ["nodes", _] | ["commands"] if !is_post => Response::not_allowed("POST"),
-            ["nodes"] => with_json(body, |body| self.ask_next(body)),
-            ["nodes", node] => with_json(body, |body| self.ask(node, body)),
+            ["nodes"] => with_json(body, |body| self.send_to_next_node(body)),
+            ["nodes", node] => with_json(body, |body| self.send_to_node(node, body)),
             ["commands"] => with_json(body, |body| self.command(body)),
             _ => match self.read(&parts, request) {
                 Some(response) if is_read => response,
@@ -78,22 +78,24 @@ impl Live {
     }
 
     /// Sends a request to a node, and returns its reply.
-    fn ask(&self, node: &str, body: Json) -> Response {
+    fn send_to_node(&self, node: &str, body: Json) -> Response {
         let node = node.to_owned();
-        self.give(Command::Request { node, body })
+        self.submit(Command::Request { node, body })
     }
 
     /// Sends a request to the next running node. If the request is rejected because that node has just stopped, tries
     /// the following node.
-    fn ask_next(&self, body: Json) -> Response {
+    fn send_to_next_node(&self, body: Json) -> Response {
         let nodes = &self.settings.nodes;
-        let turn = self.state().turn(now());
-        for node in turn {
-            let response = self.ask(&nodes[node], body.clone());
+        let candidates = self.state().candidates(now());
+        for node in candidates {
+            let response = self.send_to_node(&nodes[node], body.clone());
             let status = response.status();
             if [200, 504].contains(&status) {
                 let has_answered = status == 200;
-                self.state().balancer.note(node, has_answered, now());
+                self.state()
+                    .balancer
+                    .record_reply(node, has_answered, now());
             }
             if status != 409 {
                 return response;
@@ -104,13 +106,13 @@ impl Live {
 
     fn command(&self, body: Json) -> Response {
         match serde_json::from_value(body) {
-            Ok(command) => self.give(command),
+            Ok(command) => self.submit(command),
             Err(error) => Response::problem(400, &format!("This is not a command: {error}")),
         }
     }
 
     /// Submits a command to the run, and returns its outcome.
-    fn give(&self, command: Command) -> Response {
+    fn submit(&self, command: Command) -> Response {
         if let Err(why) = command.validate(&self.settings.nodes) {
             return Response::problem(400, &why);
         }
@@ -167,13 +169,13 @@ impl Live {
 /// Returns the ID of the last event that a page has received. A browser sends it in the `Last-Event-ID` header when it
 /// reconnects. A page that takes over the stream from another page sends it in the query parameter `after`.
 fn last_event(request: &Request<()>) -> Option<u64> {
-    let named = request.headers().get("Last-Event-ID");
+    let id = request.headers().get("Last-Event-ID");
     let query = request.uri().query().unwrap_or_default();
     let asked = query
         .split('&')
         .find_map(|pair| pair.strip_prefix("after="));
-    let named = named.and_then(|id| id.to_str().ok()).or(asked);
-    named?.parse().ok()
+    let id = id.and_then(|id| id.to_str().ok()).or(asked);
+    id?.parse().ok()
 }
 
 fn with_json(text: &[u8], act: impl FnOnce(Json) -> Response) -> Response {

@@ -244,8 +244,8 @@ pub(crate) fn play_with(
 /// Converts a run to the JSON that the page expects.
 fn answer(run: &Run) -> Json {
     let table = run.message_table();
-    let story = Explanation::of(run.results(), run.history(), Some(&table));
-    let Recording { columns, bodies } = Recording::of(run, &table, story.as_ref());
+    let explanation = Explanation::of(run.results(), run.history(), Some(&table));
+    let Recording { columns, bodies } = Recording::of(run, &table, explanation.as_ref());
     let failure = run.failure().map(|failure| format!("{failure:#}"));
     json!({
         "verdict": run.verdict().name(),

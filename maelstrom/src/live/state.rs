@@ -42,7 +42,7 @@ pub(super) struct State {
     faults: Faults,
     tracker: Box<dyn Tracker>,
     /// The last state that each node reported.
-    said: BTreeMap<String, Json>,
+    reported: BTreeMap<String, Json>,
     notes: Vec<String>,
     commands: Vec<ScheduledCommand>,
     pub balancer: Balancer,
@@ -77,7 +77,7 @@ impl State {
             open: BTreeMap::new(),
             metrics: Metrics::default(),
             faults: Faults::default(),
-            said: BTreeMap::new(),
+            reported: BTreeMap::new(),
             notes: Vec::new(),
             commands: Vec::new(),
             verdict: Json::Null,
@@ -93,7 +93,7 @@ impl State {
     }
 
     /// Applies updates, and returns the changes to send to the pages.
-    pub fn take(&mut self, updates: Updates) -> Changes {
+    pub fn apply(&mut self, updates: Updates) -> Changes {
         let lines = String::from_utf8_lossy(&updates.messages);
         let mut changes = Changes {
             stride: 1,
@@ -105,11 +105,11 @@ impl State {
         for line in lines.lines() {
             // Eddy wrote this log itself, so every line parses.
             if let Ok(Some(event)) = MessageEvent::parse(line) {
-                self.take_message(&event, &mut changes);
+                self.apply_message(&event, &mut changes);
             }
         }
         for operation in updates.operations {
-            self.take_operation(operation, &mut changes);
+            self.apply_operation(operation, &mut changes);
         }
         for ScheduledCommand { at, command } in &updates.commands {
             match command {
@@ -117,14 +117,14 @@ impl State {
                 Command::Traffic { rate } => self.traffic = *rate,
                 _ => {}
             }
-            let told = json!({ "at": micros(*at), "command": command });
-            changes.commands.push(told);
+            let entry = json!({ "at": micros(*at), "command": command });
+            changes.commands.push(entry);
         }
         self.commands.extend(updates.commands);
         for NodeState { at_us, node, state } in updates.states {
             // A reported state is always a JSON object.
             let state: Json = serde_json::from_str(&state).unwrap_or_default();
-            self.said
+            self.reported
                 .insert(node, json!({ "at": at_us, "state": state }));
         }
         self.notes.extend(updates.notes);
@@ -134,7 +134,7 @@ impl State {
         changes
     }
 
-    fn take_message(&mut self, event: &MessageEvent<'_>, changes: &mut Changes) {
+    fn apply_message(&mut self, event: &MessageEvent<'_>, changes: &mut Changes) {
         match event {
             MessageEvent::HistoryBegan(origin) => self.origin_us = Some(*origin),
             MessageEvent::Sent {
@@ -169,7 +169,7 @@ impl State {
         }
     }
 
-    fn take_operation(&mut self, operation: Operation, changes: &mut Changes) {
+    fn apply_operation(&mut self, operation: Operation, changes: &mut Changes) {
         self.latest = self.latest.max(operation.time);
         let Process::Client(process) = operation.process else {
             self.faults.see(&operation);
@@ -213,9 +213,10 @@ impl State {
     }
 
     /// Returns the indices of the nodes to try for the next request, in order of preference.
-    pub fn turn(&mut self, now: Instant) -> Vec<usize> {
+    pub fn candidates(&mut self, now: Instant) -> Vec<usize> {
         let state = |node: usize| faults::state_of(&self.faults, &self.settings.nodes[node]);
-        self.balancer.turn(now, |node| state(node) == "running")
+        self.balancer
+            .candidates(now, |node| state(node) == "running")
     }
 
     /// Returns the commands so far, one per line.
@@ -228,12 +229,12 @@ impl State {
     pub fn summary(&mut self, now: Instant) -> Json {
         let now = self.now(now);
         let nodes = self.settings.nodes.iter().map(|node| {
-            let knowledge = self.tracker.of_node(node);
+            let node_summary = self.tracker.of_node(node);
             let state = faults::state_of(&self.faults, node);
-            let said = self.said.get(node);
+            let reported = self.reported.get(node);
             (
                 node.clone(),
-                json!({ "state": state, "knows": knowledge, "said": said }),
+                json!({ "state": state, "knows": node_summary, "said": reported }),
             )
         });
         let nodes: serde_json::Map<String, Json> = nodes.collect();

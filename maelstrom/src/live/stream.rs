@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reader_goes_on_after_the_last_part_of_another() {
+    fn new_reader_resumes_after_the_last_part_of_a_closed_reader() {
         let stream = Arc::new(Stream::default());
         let read = |reader: &mut Reader| match reader.next(Waker::noop()) {
             Poll::Ready(part) => part.map(|part| String::from_utf8(part.to_vec()).unwrap()),

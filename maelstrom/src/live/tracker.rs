@@ -15,7 +15,7 @@ use crate::workload::Settings;
 
 /// A summary of a node's state.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub(super) struct Knowledge {
+pub(super) struct NodeSummary {
     /// The fraction of the data that the node has, from 0 to 1.
     pub has: f64,
     /// The fraction of the data that the node should have by now but lacks.
@@ -24,9 +24,9 @@ pub(super) struct Knowledge {
     pub text: String,
 }
 
-impl Knowledge {
-    fn of(has: f64, text: String) -> Knowledge {
-        Knowledge {
+impl NodeSummary {
+    fn of(has: f64, text: String) -> NodeSummary {
+        NodeSummary {
             has,
             lacks: 0.0,
             text,
@@ -67,7 +67,7 @@ pub(super) trait Tracker: Send {
     fn end(&mut self, _node: &str, _invocation: &Operation, _completion: &Operation) {}
 
     /// Returns a summary of a node's state, if its replies have revealed any.
-    fn of_node(&self, _node: &str) -> Option<Knowledge> {
+    fn of_node(&self, _node: &str) -> Option<NodeSummary> {
         None
     }
 

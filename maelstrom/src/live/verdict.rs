@@ -15,18 +15,18 @@ use crate::workload::{AnyWorkload, Settings};
 const INTERVAL: Duration = Duration::from_secs(3);
 
 /// The pause after a check is at least this many times as long as the check, which limits the CPU time for checking.
-const PARTS: u32 = 20;
+const PAUSE_FACTOR: u32 = 20;
 
 /// The verdict for an unfinished history that proves no anomaly so far.
 const NOTHING_WRONG: &str = "nothing wrong";
 
-/// Repeatedly checks the history so far, and passes each verdict to `tell`. Returns when the sender of `operations` is
+/// Repeatedly checks the history so far, and passes each verdict to `publish`. Returns when the sender of `operations` is
 /// dropped.
-pub(super) fn judge(
+pub(super) fn check_periodically(
     workload: &AnyWorkload,
     settings: &Settings,
     operations: &Receiver<Vec<Operation>>,
-    tell: impl Fn(Json),
+    publish: impl Fn(Json),
 ) {
     let mut history = History::default();
     let mut next_at = now() + INTERVAL;
@@ -41,8 +41,8 @@ pub(super) fn judge(
                 let until = history.end();
                 // Treat the run as interrupted, because values that are missing now may still be in flight.
                 results.interrupt(until);
-                tell(summary(&results, until));
-                next_at = now() + INTERVAL.max(begun.elapsed() * PARTS);
+                publish(summary(&results, until));
+                next_at = now() + INTERVAL.max(begun.elapsed() * PAUSE_FACTOR);
             }
             Err(RecvTimeoutError::Disconnected) => return,
         }
@@ -51,7 +51,9 @@ pub(super) fn judge(
 
 fn summary(results: &Results, until: Duration) -> Json {
     let is_wrong = results.verdict() == Verdict::Invalid;
-    let headline = results.explained().map(|story| story.headline() + "\n");
+    let headline = results
+        .explained()
+        .map(|explanation| explanation.headline() + "\n");
     let explanation = results.reasons_so_far().filter(|_| is_wrong);
     let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);
     // A checker that gave up, for example because an element was appended to a list twice, will also give up on every
@@ -78,7 +80,7 @@ mod tests {
     use crate::workload::Workloads;
 
     #[test]
-    fn element_that_is_appended_twice_is_mentioned_at_once() {
+    fn duplicate_append_is_reported_in_the_provisional_verdict() {
         let workload = Workloads::default().find("txn-list-append").unwrap();
         let settings = Settings::new(&*workload, vec!["n0".to_owned()]);
         let append = "{:process 0 :type :invoke :f :txn :value [[:append 1 5]]}

@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::{Knowledge, Row, Table, Tracker};
+use super::{NodeSummary, Row, Table, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
-use crate::live::metrics::forget;
+use crate::live::metrics::drop_old;
 use crate::workload::{Capacity, Settings};
 
 /// The window over which the load is computed.
@@ -41,13 +41,13 @@ impl WorkerLoad {
     }
 
     /// Returns the index of a worker.
-    fn place(&self, name: &str) -> Option<usize> {
+    fn index_of(&self, name: &str) -> Option<usize> {
         self.workers.iter().position(|worker| worker.name == name)
     }
 
-    fn forget_before(&mut self, now: Duration) {
+    fn drop_old_jobs(&mut self, now: Duration) {
         let begin = now.saturating_sub(WINDOW);
-        forget(&mut self.recent, |(at, ..)| *at < begin);
+        drop_old(&mut self.recent, |(at, ..)| *at < begin);
     }
 
     /// Returns the fraction of a worker's slots that were in use during the window.
@@ -62,7 +62,7 @@ impl WorkerLoad {
 impl Tracker for WorkerLoad {
     fn begin(&mut self, node: &str, f: &str) {
         if f == "job"
-            && let Some(at) = self.place(node)
+            && let Some(at) = self.index_of(node)
         {
             self.workers[at].waiting += 1;
         }
@@ -72,29 +72,29 @@ impl Tracker for WorkerLoad {
         if completion.f != "job" {
             return;
         }
-        if let Some(at) = self.place(node) {
+        if let Some(at) = self.index_of(node) {
             self.workers[at].waiting = self.workers[at].waiting.saturating_sub(1);
         }
         let ran_on = completion.value.get("worker").and_then(Value::as_str);
         let ran_on = ran_on.filter(|_| completion.kind == Kind::Ok);
-        if let Some(worker) = ran_on.and_then(|name| self.place(name)) {
+        if let Some(worker) = ran_on.and_then(|name| self.index_of(name)) {
             let units = invocation.value.get("units").and_then(Value::as_int);
             let units = u64::try_from(units.unwrap_or_default()).unwrap_or_default();
             self.workers[worker].ran += 1;
             let time = self.workers[worker].capacity.service_time(units);
             self.recent.push_back((completion.time, worker, time));
         }
-        self.forget_before(completion.time);
+        self.drop_old_jobs(completion.time);
     }
 
-    fn of_node(&self, node: &str) -> Option<Knowledge> {
-        let at = self.place(node)?;
+    fn of_node(&self, node: &str) -> Option<NodeSummary> {
+        let at = self.index_of(node)?;
         let waiting = format!("{} waiting", self.workers[at].waiting);
-        Some(Knowledge::of(self.load(at).min(1.0), waiting))
+        Some(NodeSummary::of(self.load(at).min(1.0), waiting))
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
-        self.forget_before(now);
+        self.drop_old_jobs(now);
         let rows = self.workers.iter().enumerate().map(|(at, worker)| {
             Row::new([
                 worker.name.clone(),

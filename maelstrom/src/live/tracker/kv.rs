@@ -23,14 +23,14 @@ impl Tracker for Registers {
         let (Kind::Ok, Some([key, value])) = (completion.kind, completion.value.as_seq()) else {
             return;
         };
-        let said = match (&*completion.f, value.as_seq()) {
+        let reported = match (&*completion.f, value.as_seq()) {
             ("cas", Some([from, to])) => format!("{} became {}", from.words(), to.words()),
             ("write", _) => format!("{} written", value.words()),
             _ => format!("{} read", value.words()),
         };
         let answer = Answer {
             at: completion.time,
-            text: format!("{said} at {}", node),
+            text: format!("{reported} at {}", node),
         };
         self.0.insert(key.clone(), answer);
     }

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Knowledge, Row, Table, Tracker, ago};
+use super::{NodeSummary, Row, Table, Tracker, ago};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
 /// Replies older than this are ignored when determining the current leader.
-const CURRENT: Duration = Duration::from_secs(3);
+const REPLY_AGE_MAX: Duration = Duration::from_secs(3);
 
 pub(super) struct Leader {
     nodes: Vec<String>,
@@ -42,19 +42,19 @@ impl Tracker for Leader {
         self.answers.insert(node.to_owned(), answer);
     }
 
-    fn of_node(&self, node: &str) -> Option<Knowledge> {
+    fn of_node(&self, node: &str) -> Option<NodeSummary> {
         let answer = self.answers.get(node)?;
         let (has, text) = match &answer.named {
             Some((leader, term)) if leader == node => (1.0, format!("leads, {term}")),
             Some((leader, term)) => (0.0, format!("→ {leader}, {term}")),
             None => (0.0, "no leader".to_owned()),
         };
-        Some(Knowledge::of(has, text))
+        Some(NodeSummary::of(has, text))
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
         let current = self.answers.iter();
-        let current = current.filter(|(_, answer)| answer.at + CURRENT >= now);
+        let current = current.filter(|(_, answer)| answer.at + REPLY_AGE_MAX >= now);
         let claims = current.filter_map(|(node, answer)| {
             let (leader, term) = answer.named.as_ref()?;
             (leader == node).then_some((node, term))
@@ -73,7 +73,7 @@ impl Tracker for Leader {
         };
         let rows = self.nodes.iter().map(|node| {
             let answer = self.answers.get(node);
-            let said = match answer.map(|answer| &answer.named) {
+            let reported = match answer.map(|answer| &answer.named) {
                 None => "nothing yet".to_owned(),
                 Some(None) => "no leader, or no answer".to_owned(),
                 Some(Some((leader, term))) => format!("{leader}, term {term}"),
@@ -81,7 +81,7 @@ impl Tracker for Leader {
             let at = answer.map_or_else(String::new, |answer| ago(now, answer.at));
             Row {
                 is_wrong: claims.len() > 1 && claims.iter().any(|(leader, _)| *leader == node),
-                ..Row::new([node.clone(), said, at])
+                ..Row::new([node.clone(), reported, at])
             }
         });
         Some(Table {

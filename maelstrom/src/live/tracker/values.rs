@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{Knowledge, Tracker};
+use super::{NodeSummary, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
@@ -11,7 +11,7 @@ use crate::history::{Kind, Operation};
 const LATE_AFTER: Duration = Duration::from_secs(1);
 
 /// The minimum interval between the reads of one node that are examined, because reads can be long.
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The acknowledged values of a set, and how many of them each node last returned.
 #[derive(Default)]
@@ -19,7 +19,7 @@ pub(super) struct Values {
     /// Each acknowledged value, with the time of its acknowledgement.
     acknowledged: Vec<(Duration, Value)>,
     /// For each node, the time and the summary of its last examined read.
-    nodes: BTreeMap<String, (Duration, Knowledge)>,
+    nodes: BTreeMap<String, (Duration, NodeSummary)>,
 }
 
 impl Tracker for Values {
@@ -33,7 +33,7 @@ impl Tracker for Values {
             return;
         }
         let seen = self.nodes.get(node);
-        if seen.is_some_and(|(at, _)| completion.time < *at + LOOK_INTERVAL) {
+        if seen.is_some_and(|(at, _)| completion.time < *at + SAMPLE_INTERVAL) {
             return;
         }
         let read = completion.value.items();
@@ -44,7 +44,7 @@ impl Tracker for Values {
         let is_late = |at: &&Duration| **at + LATE_AFTER < invocation.time;
         let late = missing.iter().filter(is_late).count();
         let all = (read.len() + missing.len()).max(1) as f64;
-        let knowledge = Knowledge {
+        let node_summary = NodeSummary {
             has: read.len() as f64 / all,
             lacks: late as f64 / all,
             text: match late {
@@ -52,12 +52,14 @@ impl Tracker for Values {
                 late => format!("lacks {late}"),
             },
         };
-        let seen = (completion.time, knowledge);
+        let seen = (completion.time, node_summary);
         self.nodes.insert(node.to_owned(), seen);
     }
 
-    fn of_node(&self, node: &str) -> Option<Knowledge> {
-        self.nodes.get(node).map(|(_, knowledge)| knowledge.clone())
+    fn of_node(&self, node: &str) -> Option<NodeSummary> {
+        self.nodes
+            .get(node)
+            .map(|(_, node_summary)| node_summary.clone())
     }
 }
 
@@ -81,12 +83,12 @@ impl Tracker for Sum {
         }
     }
 
-    fn of_node(&self, node: &str) -> Option<Knowledge> {
+    fn of_node(&self, node: &str) -> Option<NodeSummary> {
         let read = *self.nodes.get(node)?;
         let has = match self.all {
             0 => 1.0,
             all => (read as f64 / all as f64).clamp(0.0, 1.0),
         };
-        Some(Knowledge::of(has, format!("{read} of {}", self.all)))
+        Some(NodeSummary::of(has, format!("{read} of {}", self.all)))
     }
 }

@@ -23,13 +23,13 @@ pub(super) struct Access {
 
 impl Access {
     /// Returns whether this access was made by the node of `operation` while that operation was in progress.
-    pub fn is_of(&self, records: &Records<'_>, operation: &Operation) -> bool {
-        let (invocation, Some(done)) = records.whole(operation) else {
+    pub fn belongs_to(&self, records: &Records<'_>, operation: &Operation) -> bool {
+        let (invocation, Some(done)) = records.pair(operation) else {
             return false;
         };
         let request = &records.table.rows[self.request];
-        let is_then = (invocation.time..=done.time).contains(&time(request.sent_us));
-        is_then && records.table.ends(request)[0] == records.node(operation)
+        let is_during = (invocation.time..=done.time).contains(&time(request.sent_us));
+        is_during && records.table.ends(request)[0] == records.node(operation)
     }
 }
 

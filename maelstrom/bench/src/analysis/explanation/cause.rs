@@ -63,7 +63,10 @@ pub(super) enum Cause {
         count: usize,
     },
     /// A node counts only what its own clients added.
-    OwnAdditionsOnly { node: String, has_heard: bool },
+    OwnAdditionsOnly {
+        node: String,
+        has_received_messages: bool,
+    },
     /// Two nodes each decided an operation alone while a partition separated them.
     SplitBrain {
         partition: usize,
@@ -99,33 +102,33 @@ pub(super) enum Cause {
     },
     /// A node was killed after it had received an element.
     KilledWithElement {
-        way: DeliveryPath,
+        path: DeliveryPath,
         kill: usize,
         received: Duration,
     },
     /// A node replaced its set with one that it received.
-    SetReplaced { way: DeliveryPath, message: Row },
+    SetReplaced { path: DeliveryPath, message: Row },
     /// Every message that carried an element to a node was dropped.
     NeverResent {
-        way: DeliveryPath,
+        path: DeliveryPath,
         attempts: Vec<Row>,
     },
     /// A node received an element but does not return it in reads.
     Discarded {
-        way: DeliveryPath,
+        path: DeliveryPath,
         received: Duration,
         was_shown: bool,
     },
     /// A neighbor had an element and never sent it to the node that lacks it.
     NotForwarded {
         is_only_in_topology: bool,
-        way: DeliveryPath,
-        neighbour: String,
+        path: DeliveryPath,
+        neighbor: String,
         shown_by: usize,
     },
     /// An element reached a node after that node's last read.
     ArrivedLate {
-        way: DeliveryPath,
+        path: DeliveryPath,
         received: Duration,
     },
     /// No node ever sent the element to the node that lacks it.
@@ -207,7 +210,7 @@ pub(super) struct Merge {
     pub before: i128,
     pub received: i128,
     pub after: i128,
-    pub right: i128,
+    pub correct: i128,
     /// The additions known to the sender or the receiver.
     pub adds: Vec<usize>,
     /// The node's merge rule, if exactly one rule explains the run.

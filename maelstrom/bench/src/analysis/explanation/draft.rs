@@ -130,14 +130,14 @@ impl<'a> Draft<'a> {
         self.events.iter().filter_map(Event::operation).collect()
     }
 
-    /// Adds the operation with this history index, like [`tell`](Draft::tell).
-    pub fn tell_index(&mut self, index: usize, tone: Tone) -> usize {
-        self.tell(self.records.operation(index), tone)
+    /// Adds the operation with this history index, like [`add_operation`](Draft::add_operation).
+    pub fn add_operation_by_index(&mut self, index: usize, tone: Tone) -> usize {
+        self.add_operation(self.records.operation(index), tone)
     }
 
     /// Adds an operation with its standard wording, unless it is already an event. Returns the index of the event.
-    pub fn tell(&mut self, operation: &Operation, tone: Tone) -> usize {
-        let (invocation, completion) = self.records.whole(operation);
+    pub fn add_operation(&mut self, operation: &Operation, tone: Tone) -> usize {
+        let (invocation, completion) = self.records.pair(operation);
         let index = completion.unwrap_or(invocation).index;
         if let Some(event) = self
             .events
@@ -146,7 +146,7 @@ impl<'a> Draft<'a> {
         {
             return event;
         }
-        let (at, words) = phrases::told(self.records, operation, self.subject);
+        let (at, words) = phrases::describe_operation(self.records, operation, self.subject);
         self.operation(operation, at, tone, words)
     }
 
@@ -158,7 +158,7 @@ impl<'a> Draft<'a> {
         tone: Tone,
         [label, text]: [String; 2],
     ) -> usize {
-        let (invocation, completion) = self.records.whole(operation);
+        let (invocation, completion) = self.records.pair(operation);
         let (client, node) = (self.records.client(operation), self.records.node(operation));
         let record = Record::Operation(completion.unwrap_or(invocation).index);
         let event = self.event(at, &node, text, record);
@@ -225,17 +225,17 @@ impl<'a> Draft<'a> {
     /// fit into the explanation. In such a small run, their order usually matters.
     fn add_messages(&mut self) {
         let records = self.records;
-        let told: Vec<Record> = self.events.iter().map(|event| event.record).collect();
-        let ends = told.iter().filter_map(|record| match record {
+        let shown: Vec<Record> = self.events.iter().map(|event| event.record).collect();
+        let ends = shown.iter().filter_map(|record| match record {
             Record::Operation(index) => Some(records.history.get(*index)?.time),
             Record::Message(_) | Record::Fault(_) => None,
         });
         let end = ends.max().unwrap_or_default();
         let messages = records.table.rows.iter().filter(|row| {
-            let is_told = told.contains(&Record::Message(row.id));
-            records.table.is_between_servers(row) && !is_told && row.sent_us >= 0
+            let is_shown = shown.contains(&Record::Message(row.id));
+            records.table.is_between_servers(row) && !is_shown && row.sent_us >= 0
         });
-        let room = EVENTS_MAX.saturating_sub(told.len());
+        let room = EVENTS_MAX.saturating_sub(shown.len());
         let mut messages: Vec<&MessageRow> = messages.take(room + 1).collect();
         if messages.len() > room {
             messages.clear();

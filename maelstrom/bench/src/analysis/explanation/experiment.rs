@@ -128,11 +128,11 @@ fn recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomaly<'_>) -
             let is_same = |a: &Operation, b: &Operation| {
                 (a.process, a.time, &a.value) == (b.process, b.time, &b.value)
             };
-            let accused = replay
+            let wrong_operations = replay
                 .contradictions
                 .iter()
                 .filter_map(|found| replay.history.get(*found.operations.last()?));
-            accused.into_iter().any(|wrong| {
+            wrong_operations.into_iter().any(|wrong| {
                 original
                     .operations(&shown)
                     .iter()

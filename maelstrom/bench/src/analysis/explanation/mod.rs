@@ -103,9 +103,9 @@ impl Explanation {
     /// anomaly.
     pub fn further(results: &Results, history: &History) -> Vec<Explanation> {
         let records = Records::new(results, history, None);
-        let told = results.explained().map(|explanation| &*explanation.anomaly);
+        let shown = results.explained().map(|explanation| &*explanation.anomaly);
         let further =
-            anomaly::cycles_and_logs(&records).filter(|anomaly| Some(&*anomaly.name) != told);
+            anomaly::cycles_and_logs(&records).filter(|anomaly| Some(&*anomaly.name) != shown);
         further
             .map(|anomaly| render::explanation(anomaly, None, None))
             .collect()
@@ -124,13 +124,13 @@ impl Explanation {
 
     /// Returns the kinds of the faults among the events, such as `partition`.
     pub fn faults(&self, history: &History) -> BTreeSet<String> {
-        let told = self.events.iter().filter_map(|event| match event.record {
+        let shown = self.events.iter().filter_map(|event| match event.record {
             Record::Fault(index) => Some(index),
             Record::Operation(_) | Record::Message(_) => None,
         });
-        let told: BTreeSet<usize> = told.collect();
+        let shown: BTreeSet<usize> = shown.collect();
         let faults = fault_intervals(history).into_iter().filter(|fault| {
-            told.contains(&fault.index) || fault.repair.is_some_and(|index| told.contains(&index))
+            shown.contains(&fault.index) || fault.repair.is_some_and(|index| shown.contains(&index))
         });
         faults.map(|fault| fault.name.into_owned()).collect()
     }

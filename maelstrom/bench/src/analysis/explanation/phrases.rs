@@ -29,16 +29,16 @@ pub(super) struct Subject<'a> {
 
 /// What a register operation or a transaction did to one key.
 #[derive(Clone, Copy)]
-pub(super) struct Use<'a> {
+pub(super) struct KeyAccess<'a> {
     /// The value that the operation read, or that a compare-and-set expected.
     pub found: Option<&'a Value>,
     /// The value that the operation wrote or appended.
     pub set: Option<&'a Value>,
 }
 
-impl<'a> Use<'a> {
-    pub fn of(records: &Records<'a>, operation: &Operation, key: &Value) -> Option<Use<'a>> {
-        let (invocation, answer) = (records.whole(operation).0, records.answer(operation));
+impl<'a> KeyAccess<'a> {
+    pub fn of(records: &Records<'a>, operation: &Operation, key: &Value) -> Option<KeyAccess<'a>> {
+        let (invocation, answer) = (records.pair(operation).0, records.answer(operation));
         let parts = answer.unwrap_or(invocation).value.as_seq()?;
         let (found, set) = match (&*invocation.f, parts) {
             ("txn", steps) => {
@@ -58,7 +58,7 @@ impl<'a> Use<'a> {
             }
             _ => return None,
         };
-        (found.is_some() || set.is_some()).then_some(Use { found, set })
+        (found.is_some() || set.is_some()).then_some(KeyAccess { found, set })
     }
 
     /// Describes the access as a short label and as a verb phrase.
@@ -102,12 +102,12 @@ pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
 
 /// Returns the time of an operation, a short label for a picture, and a sentence. The time is the completion time if
 /// the operation only observes state, and the invocation time otherwise.
-pub(super) fn told(
+pub(super) fn describe_operation(
     records: &Records<'_>,
     operation: &Operation,
     subject: Subject<'_>,
 ) -> (Duration, [String; 2]) {
-    let (invocation, completion) = records.whole(operation);
+    let (invocation, completion) = records.pair(operation);
     let answer = records.answer(operation);
     let (f, value) = (&*invocation.f, &answer.unwrap_or(invocation).value);
     let (end, done) = match completion.map(|done| done.kind) {
@@ -117,7 +117,7 @@ pub(super) fn told(
     };
     let at = |before_node: &str| records.place(operation, before_node);
     let used = subject.key;
-    let used = used.and_then(|key| Some((key, Use::of(records, operation, key)?)));
+    let used = used.and_then(|key| Some((key, KeyAccess::of(records, operation, key)?)));
     let (label, did) = match (f, answer, used) {
         (_, _, Some((key, used))) => {
             let (label, did) = used.words(key);
@@ -178,11 +178,11 @@ pub(super) fn told(
             (label.or_else(|| steps(value)).unwrap_or(asked), did)
         }
     };
-    let is_sight = match used {
+    let is_observation = match used {
         Some((_, used)) => used.set.is_none(),
         None => ["read", "generate", "leader"].contains(&f),
     };
-    let at = answer.filter(|_| is_sight).unwrap_or(invocation).time;
+    let at = answer.filter(|_| is_observation).unwrap_or(invocation).time;
     let text = format!("{} {did}.", records.client(operation));
     (at, [shortened(&label, LABEL_CHARS_MAX), text])
 }
@@ -278,8 +278,8 @@ fn result(invocation: &Operation, completion: Option<&Operation>) -> String {
     let value = &done.value;
     let field = |name: &&str| value.get(name);
     let mut names = ["worker", "jobs", "status", "stock", "sold"].iter();
-    let told = names.find_map(field);
-    let result = match (done.kind, &*invocation.f, told) {
+    let main_field = names.find_map(field);
+    let result = match (done.kind, &*invocation.f, main_field) {
         (Kind::Fail, ..) => "refused".to_owned(),
         (Kind::Info | Kind::Invoke, ..) => "unknown outcome".to_owned(),
         (_, "job", Some(worker)) => format!("run by {}", worker.words()),

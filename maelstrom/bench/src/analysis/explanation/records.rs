@@ -144,7 +144,7 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the invocation and the completion of an operation, given either one.
-    pub fn whole(&self, operation: &Operation) -> (&'a Operation, Option<&'a Operation>) {
+    pub fn pair(&self, operation: &Operation) -> (&'a Operation, Option<&'a Operation>) {
         let entry = self.history.get(operation.index);
         let entry = entry.expect("the operation is an entry of the history");
         match self.history.invocation(entry) {
@@ -155,7 +155,7 @@ impl<'a> Records<'a> {
 
     /// Returns the completion of an operation if it succeeded.
     pub fn answer(&self, operation: &Operation) -> Option<&'a Operation> {
-        self.whole(operation).1.filter(|done| done.kind == Kind::Ok)
+        self.pair(operation).1.filter(|done| done.kind == Kind::Ok)
     }
 
     /// Returns the node of an operation, or the name of the client if the node is unknown.
@@ -192,9 +192,14 @@ impl<'a> Records<'a> {
     }
 
     /// Describes a client's action, including the node if it is known: `client c3 read 5 from n1`.
-    pub fn deed(&self, operation: &Operation, deed: &str, before_node: &str) -> String {
+    pub fn describe_action(
+        &self,
+        operation: &Operation,
+        action: &str,
+        before_node: &str,
+    ) -> String {
         let (client, place) = (self.client(operation), self.place(operation, before_node));
-        format!("{client} {deed}{place}")
+        format!("{client} {action}{place}")
     }
 
     /// Returns `before_node` followed by the node of an operation, or an empty string if the node is unknown.

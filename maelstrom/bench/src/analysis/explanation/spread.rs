@@ -67,14 +67,14 @@ impl<'a> Spread<'a> {
     /// Returns the rows of the messages that brought the value to `endpoint`, starting at the node that received it
     /// from a client. Returns `None` if the value did not reach `endpoint`.
     pub fn way_to(&self, endpoint: usize) -> Option<Vec<usize>> {
-        let mut way = Vec::new();
+        let mut path = Vec::new();
         let mut at = endpoint;
         while let Some(row) = self.received.get(&at)?.row {
-            way.push(row);
+            path.push(row);
             at = self.table.rows[row].src;
         }
-        way.reverse();
-        Some(way)
+        path.reverse();
+        Some(path)
     }
 
     /// Returns the rows of the messages to `endpoint` that carried the value but did not arrive.

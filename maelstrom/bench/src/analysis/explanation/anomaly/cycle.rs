@@ -29,13 +29,13 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let analysis = records.results.workload_as::<TxnAnalysis>();
     let mut cycles = analysis.map_or_else(Vec::new, TxnAnalysis::cycles);
     cycles.retain(|(_, links)| (2..=TRANSACTIONS_MAX).contains(&links.len()));
-    cycles.sort_by_key(|(_, links)| (links.len(), half_seen(links).is_none()));
-    let told = cycles.into_iter().filter_map(|(anomaly, links)| {
+    cycles.sort_by_key(|(_, links)| (links.len(), fractured_read_writer(links).is_none()));
+    let anomalies = cycles.into_iter().filter_map(|(anomaly, links)| {
         let operations = links.iter().map(|link| records.history.get(link.first));
         let operations = operations.collect::<Option<_>>()?;
-        Some(Cycle { operations, links }.tell(records, anomaly))
+        Some(Cycle { operations, links }.describe(records, anomaly))
     });
-    told.collect()
+    anomalies.collect()
 }
 
 /// A cycle of transactions, with the dependency from each transaction to the next.
@@ -77,7 +77,7 @@ fn reason(link: &Dependency, first: &str, second: &str) -> [String; 2] {
 
 /// Returns the position of the writer if the cycle is a fractured read: one transaction saw only some of the other's
 /// writes.
-fn half_seen(links: &[Dependency]) -> Option<usize> {
+fn fractured_read_writer(links: &[Dependency]) -> Option<usize> {
     match [links.first()?.relation, links.get(1)?.relation] {
         ["wr", "rw"] if links.len() == 2 => Some(0),
         ["rw", "wr"] if links.len() == 2 => Some(1),
@@ -100,7 +100,7 @@ impl<'a> Cycle<'a> {
             let order = order.collect::<Vec<_>>().join(", ");
             return (contradict, format!("{order}, but T{count} comes before T1"));
         };
-        if let Some(writer) = half_seen(links) {
+        if let Some(writer) = fractured_read_writer(links) {
             let (seen, missed, reader) = (&links[writer], &links[1 - writer], 1 - writer);
             let showed = records.who(&[self.operations[reader]], ["exposed", "saw"]);
             let [version, key, next, other] =
@@ -143,7 +143,7 @@ impl<'a> Cycle<'a> {
         )
     }
 
-    fn tell(&self, records: &'a Records<'a>, anomaly: &str) -> Anomaly<'a> {
+    fn describe(&self, records: &'a Records<'a>, anomaly: &str) -> Anomaly<'a> {
         let count = self.operations.len();
         let name = |number: usize| format!("T{}", number % count + 1);
         let (mut draft, mut transactions, mut reasons) =
@@ -158,7 +158,7 @@ impl<'a> Cycle<'a> {
             });
             let proof = proof.unwrap_or_default();
             let text = format!("{but}{first} comes before {second}: {sentence}{proof}.");
-            let begin = records.whole(operation).0.time;
+            let begin = records.pair(operation).0.time;
             let record = Record::Operation(operation.index);
             draft.event(begin, &records.node(operation), text, record);
             transactions.push(Transaction {
@@ -248,7 +248,7 @@ mod tests {
     use crate::workload::TxnListAppend;
 
     #[test]
-    fn transaction_that_was_half_visible_is_told_by_its_two_writes() {
+    fn fractured_read_is_explained_by_the_two_writes() {
         let history = "
             0 invoke txn [[:append 1 1] [:append 2 1]]
             1 invoke txn [[:r 1 nil] [:r 2 nil]]
@@ -256,13 +256,16 @@ mod tests {
             0 ok txn [[:append 1 1] [:append 2 1]]
             2 invoke txn [[:r 2 nil]]
             2 ok txn [[:r 2 [1]]]";
-        let told = tell(&TxnListAppend, history, &[]).headline();
+        let headline = tell(&TxnListAppend, history, &[]).headline();
         let expected = |writer, reader| {
             format!(
                 "n1 exposed only a part of transaction T{writer}: T{reader} saw its write of value 1 to key 1, but not its \
                  write of value 1 to key 2."
             )
         };
-        assert!([expected(1, 2), expected(2, 1)].contains(&told), "{told}");
+        assert!(
+            [expected(1, 2), expected(2, 1)].contains(&headline),
+            "{headline}"
+        );
     }
 }

@@ -8,7 +8,7 @@ use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::explanation::Tone;
 use crate::explanation::draft::Draft;
-use crate::explanation::phrases::{Use, excerpt};
+use crate::explanation::phrases::{KeyAccess, excerpt};
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
@@ -23,13 +23,14 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let found = &records.contradictions;
     let of = |flaw: Flaw| found.iter().filter(move |found| found.flaw == flaw);
     let mut keys = BTreeSet::new();
-    let disputed = of(Flaw::Disordered).filter(|found| keys.insert(found.key.clone()));
-    let disputed = disputed.take(KEYS_MAX);
-    let mut examples: Vec<Anomaly<'a>> = disputed
-        .filter_map(|found| tell_dispute(records, found))
+    let disordered_keys = of(Flaw::Disordered).filter(|found| keys.insert(found.key.clone()));
+    let disordered_keys = disordered_keys.take(KEYS_MAX);
+    let mut examples: Vec<Anomaly<'a>> = disordered_keys
+        .filter_map(|found| describe_order_conflict(records, found))
         .collect();
     if examples.is_empty() {
-        examples.extend(of(Flaw::Overwritten).find_map(|found| tell_replaced(records, found)));
+        examples
+            .extend(of(Flaw::Overwritten).find_map(|found| describe_overwrites(records, found)));
     }
     examples
 }
@@ -42,7 +43,10 @@ fn elements(list: &Value) -> &[Value] {
 }
 
 /// Describes the two shortest reads of a key whose lists contradict each other.
-fn tell_dispute<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
+fn describe_order_conflict<'a>(
+    records: &'a Records<'a>,
+    found: &'a Contradiction,
+) -> Option<Anomaly<'a>> {
     let key = found.key.as_ref()?;
     let answers = records.history.clients().filter(|op| op.kind == Kind::Ok);
     let reads = answers.flat_map(|read| {
@@ -59,7 +63,7 @@ fn tell_dispute<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Optio
     reads.truncate(LISTS_MAX);
     let pairs = reads.iter().enumerate();
     let pairs = pairs.flat_map(|(at, a)| reads[at + 1..].iter().map(move |b| [*a, *b]));
-    let disputes = pairs.filter_map(|mut pair| {
+    let conflicts = pairs.filter_map(|mut pair| {
         pair.sort_by_key(|(read, _)| read.index);
         let [a, b] = pair.map(|(_, list)| elements(list));
         // Find where the lists diverge. Prefer pairs in which both lists have both elements, and then short lists.
@@ -67,43 +71,43 @@ fn tell_dispute<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Optio
         let is_reversed = a.contains(&b[at]) && b.contains(&a[at]);
         Some(((!is_reversed, a.len() + b.len()), pair, [&a[at], &b[at]]))
     });
-    let (_, [(first, x), (second, y)], parting) = disputes.min_by_key(|(length, ..)| *length)?;
+    let (_, [(first, x), (second, y)], diverging) = conflicts.min_by_key(|(length, ..)| *length)?;
     let mut later = all.iter().filter(|(read, _)| read.index >= second.index);
-    let is_lost = !later.any(|(_, list)| elements(list).contains(parting[0]));
+    let is_lost = !later.any(|(_, list)| elements(list).contains(diverging[0]));
 
     let (mut draft, name) = (Draft::new(records), key.words());
-    let appends = parting.map(|element| appended(records, key, element));
-    for (append, element) in appends.iter().zip(parting) {
+    let appends = diverging.map(|element| appended(records, key, element));
+    for (append, element) in appends.iter().zip(diverging) {
         if let Some(append) = append {
             let (label, at) = (format!("append {}", element.words()), append.time);
             let did = format!("appended {} to key {name}", element.words());
-            let text = records.deed(append, &did, " on ") + ".";
+            let text = records.describe_action(append, &did, " on ") + ".";
             draft.operation(append, at, Tone::Plain, [label, text]);
         }
     }
-    let unaware = appends[0].zip(appends[1]).map(|(first, second)| {
+    let missed_write = appends[0].zip(appends[1]).map(|(first, second)| {
         Symptom::MissedWrite(MissedWrite {
             first,
             second,
             key,
             old: None,
-            new: parting[0],
+            new: diverging[0],
         })
     });
     let disordered = (!is_lost).then_some(Symptom::Disordered {
         key,
         reads: [first, second],
-        elements: parting,
+        elements: diverging,
     });
-    let [x, y] = [(x, parting[0]), (y, parting[1])].map(|(list, at)| excerpt(list, Some(at)));
+    let [x, y] = [(x, diverging[0]), (y, diverging[1])].map(|(list, at)| excerpt(list, Some(at)));
     let events = [(first, &x, Tone::Holds), (second, &y, Tone::Wrong)].map(|(read, list, tone)| {
-        let did = records.deed(read, &format!("read [{list}] from key {name}"), " on ");
+        let did = records.describe_action(read, &format!("read [{list}] from key {name}"), " on ");
         draft.operation(read, read.time, tone, [format!("read {list}"), did + "."])
     });
     draft.clash(events[0], events[1]);
     let is_known = records.knows_nodes(&[first, second]);
     let [a, b] = [first, second].map(|read| records.node(read));
-    let lost = parting[0].words();
+    let lost = diverging[0].words();
     let claim = match (is_lost, is_known) {
         (false, true) => format!("{a} returned [{x}] for key {name}, but {b} returned [{y}]"),
         (false, false) => format!("{a} read [{x}] from key {name}, but {b} read [{y}]"),
@@ -117,7 +121,7 @@ fn tell_dispute<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Optio
         }
     };
     Some(Anomaly {
-        symptoms: unaware.into_iter().chain(disordered).collect(),
+        symptoms: missed_write.into_iter().chain(disordered).collect(),
         ..Anomaly::new(&found.anomaly, claim, draft)
     })
 }
@@ -137,29 +141,32 @@ fn appended<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Option<&
 }
 
 /// Describes transactions that read the same version of a key and then overwrote it.
-fn tell_replaced<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
+fn describe_overwrites<'a>(
+    records: &'a Records<'a>,
+    found: &'a Contradiction,
+) -> Option<Anomaly<'a>> {
     let (key, version) = (found.key.as_ref()?, found.values.first()?);
     let mut operations = records.operations(&found.operations);
     operations.truncate(UPDATES_MAX);
     let both: [&Operation; 2] = *operations.first_chunk()?;
     let mut draft = Draft::new(records);
     draft.subject.key = Some(key);
-    let unaware = MissedWrite {
+    let missed_write = MissedWrite {
         first: both[0],
         second: both[1],
         key,
         old: None,
-        new: Use::of(records, both[0], key)?.set?,
+        new: KeyAccess::of(records, both[0], key)?.set?,
     };
-    let events = both.map(|operation| draft.tell(operation, Tone::Wrong));
+    let events = both.map(|operation| draft.add_operation(operation, Tone::Wrong));
     for operation in &operations[2..] {
-        draft.tell(operation, Tone::Wrong);
+        draft.add_operation(operation, Tone::Wrong);
     }
     draft.clash(events[0], events[1]);
     let claim = replaced(records, key, version, &operations);
     Some(Anomaly {
         detail: Some("neither transaction saw what the other wrote".to_owned()),
-        symptoms: vec![Symptom::MissedWrite(unaware)],
+        symptoms: vec![Symptom::MissedWrite(missed_write)],
         ..Anomaly::new(&found.anomaly, claim, draft)
     })
 }

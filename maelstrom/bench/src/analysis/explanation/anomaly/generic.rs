@@ -24,7 +24,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let found = records.contradictions.first()?;
     let entries = records.operations(&found.operations);
     let mut operations: Vec<&Operation> =
-        entries.iter().map(|entry| records.whole(entry).0).collect();
+        entries.iter().map(|entry| records.pair(entry).0).collect();
     operations.dedup_by_key(|operation| operation.index);
     let mut draft = Draft::new(records);
     let clash = match &*found.anomaly {
@@ -41,7 +41,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         symptom,
     }) = clash
     {
-        let events = operations.map(|operation| draft.tell(operation, Tone::Wrong));
+        let events = operations.map(|operation| draft.add_operation(operation, Tone::Wrong));
         draft.clash(events[0], events[1]);
         return Some(Anomaly {
             detail,
@@ -55,7 +55,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         .copied()
         .filter(|first| first.f == "echo")
     {
-        let (sent, answer) = (&echo.value, echoed(records.whole(echo).1?));
+        let (sent, answer) = (&echo.value, echoed(records.pair(echo).1?));
         claim = match records.known_node(echo) {
             Some(node) => format!("{node} answered the echo {sent} with {answer}"),
             None => format!("the answer to the echo {sent} was {answer}"),
@@ -63,10 +63,10 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         operations.truncate(1);
     }
     for operation in operations.into_iter().take(OPERATIONS_MAX) {
-        draft.tell(operation, Tone::Wrong);
+        draft.add_operation(operation, Tone::Wrong);
     }
-    let is_told = !draft.events.is_empty();
-    is_told.then(|| Anomaly {
+    let has_events = !draft.events.is_empty();
+    has_events.then(|| Anomaly {
         symptoms: entries.into_iter().filter_map(refused_write).collect(),
         ..Anomaly::new(&found.anomaly, claim, draft)
     })
@@ -96,7 +96,7 @@ pub(in crate::analysis::explanation) fn first_operations<'a>(
     }
     let room = EVENTS_MAX - draft.events.len();
     for (invocation, _) in records.history.pairs().take(room) {
-        draft.tell(invocation, Tone::Plain);
+        draft.add_operation(invocation, Tone::Plain);
     }
     draft
 }
@@ -137,7 +137,7 @@ fn duplicate<'a>(
 }
 
 /// Returns the responding node, the reported leader and the term of a `leader` operation.
-fn named(records: &Records<'_>, operation: &Operation) -> Option<[String; 3]> {
+fn leader_reply(records: &Records<'_>, operation: &Operation) -> Option<[String; 3]> {
     let answer = records.answer(operation)?;
     let field = |name: &str| answer.value.get(name).map(Value::words);
     Some([field("node")?, field("leader")?, field("term")?])
@@ -146,7 +146,7 @@ fn named(records: &Records<'_>, operation: &Operation) -> Option<[String; 3]> {
 /// Describes two nodes that were leaders in the same term.
 fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
     let operations = *replies.first_chunk()?;
-    let [first, second] = operations.map(|reply| named(records, reply));
+    let [first, second] = operations.map(|reply| leader_reply(records, reply));
     let ([a, first, term], [b, second, _]) = (first?, second?);
     let detail = match (a == b, a == first && b == second) {
         (true, _) => format!("{a} reported first one and then the other"),
@@ -166,12 +166,15 @@ fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<C
 fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
     let records = draft.records;
     let [a_first, a_last, b_first, b_last] = *replies.first_chunk()?;
-    let ([a, _, first], [b, _, second]) = (named(records, a_first)?, named(records, b_first)?);
+    let ([a, _, first], [b, _, second]) = (
+        leader_reply(records, a_first)?,
+        leader_reply(records, b_first)?,
+    );
     for (node, term, from, to) in [
         (&a, &first, a_first, a_last),
         (&b, &second, b_first, b_last),
     ] {
-        let event = draft.tell(to, Tone::Wrong);
+        let event = draft.add_operation(to, Tone::Wrong);
         let (label, time) = (format!("leads, term {term}"), (from.time, Some(to.time)));
         draft.mark((event, Tone::Holds, &label), Shape::Span, [node; 2], time);
     }
@@ -181,7 +184,7 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
     if let Some(partition) = partition {
         draft.fault(partition, Some([&a, &b]));
     }
-    let [a_end, b_end] = [a_last, b_last].map(|last| records.whole(last).0.time);
+    let [a_end, b_end] = [a_last, b_last].map(|last| records.pair(last).0.time);
     let ms = a_end.min(b_end).saturating_sub(from).as_secs_f64() * 1000.0;
     let detail = format!("in terms {first} and {second}, for at least {ms:.0} ms");
     let claim = format!("{a} and {b} led at the same time");
@@ -196,7 +199,7 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
 /// Describes a node that reported a lower term than before.
 fn term_went_back<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
     let operations = *replies.first_chunk()?;
-    let [old, new] = operations.map(|reply| named(records, reply));
+    let [old, new] = operations.map(|reply| leader_reply(records, reply));
     let ([node, _, old], [_, _, new]) = (old?, new?);
     let claim = format!("{node} went back from term {old} to term {new}");
     Some(Clash {
@@ -233,7 +236,7 @@ mod tests {
     use crate::workload::UniqueIds;
 
     #[test]
-    fn identifiers_that_are_the_time_are_recognized() {
+    fn timestamp_ids_are_recognized() {
         // The history has an entry every 10 ms. The first ID is returned twice.
         let headline = |first: i64, step: i64| {
             let ids = (0..20).map(|number| (number % 2, first + step * number.max(1)));

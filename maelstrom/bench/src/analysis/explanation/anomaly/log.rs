@@ -10,7 +10,7 @@ use crate::check::Contradiction;
 use crate::check::log::LogAnalysis;
 use crate::edn::Value;
 use crate::explanation::draft::Draft;
-use crate::explanation::phrases::{list, told};
+use crate::explanation::phrases::{describe_operation, list};
 use crate::explanation::records::Records;
 use crate::explanation::{Cell, Event, Grid, GridRow, Picture, Record, Tone};
 use crate::history::{Kind, Operation};
@@ -50,20 +50,21 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         sends.filter_map(move |it| Some((key, [latest.insert(it.range(), it.clone())?, it])))
     });
     let clashes = clashes.take(CLASHES_MAX);
-    let same_offsets = clashes.map(|(key, pair)| tell_same_offset(records, key, pair.each_ref()));
+    let same_offsets =
+        clashes.map(|(key, pair)| describe_same_offset(records, key, pair.each_ref()));
     // The grid comes first, because it is more informative if no cause is found.
     find_all(records).take(1).chain(same_offsets).collect()
 }
 
 /// Describes two sends that were assigned the same offset. Other anomalies are consequences of this one.
-fn tell_same_offset<'a>(
+fn describe_same_offset<'a>(
     records: &'a Records<'a>,
     key: &'a Value,
     pair: [&View<'a>; 2],
 ) -> Anomaly<'a> {
     let (mut draft, sends) = (Draft::new(records), pair.map(|send| send.operation));
     let (offset, new) = pair[0].messages[0];
-    let unaware = MissedWrite {
+    let missed_write = MissedWrite {
         first: sends[0],
         second: sends[1],
         key,
@@ -79,7 +80,7 @@ fn tell_same_offset<'a>(
     let (gave, key) = (records.who(&sends, ["assigned", "got"]), key.words());
     let claim = format!("{gave} offset {offset} of key {key} twice");
     Anomaly {
-        symptoms: vec![Symptom::MissedWrite(unaware)],
+        symptoms: vec![Symptom::MissedWrite(missed_write)],
         ..Anomaly::new(CLASH, claim, draft)
     }
 }
@@ -88,10 +89,10 @@ fn tell_same_offset<'a>(
 pub(super) fn find_all<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
     let is_log = records.results.workload_as::<LogAnalysis>().is_some();
     let found = records.contradictions.iter().filter(move |_| is_log);
-    found.filter_map(|found| tell_one(records, found))
+    found.filter_map(|found| describe_in_grid(records, found))
 }
 
-fn tell_one<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
+fn describe_in_grid<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
     let key = found.key.as_ref()?;
     let views: Vec<View<'_>> = View::of_key(records, key);
     let messages = views.iter().flat_map(|view| &view.messages);
@@ -119,9 +120,9 @@ fn tell_one<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<An
     let rows = rows.map(|(view, event)| GridRow {
         event,
         name: if view.is_send {
-            records.deed(view.operation, "sent", " to ")
+            records.describe_action(view.operation, "sent", " to ")
         } else {
-            records.deed(view.operation, "polled", " ")
+            records.describe_action(view.operation, "polled", " ")
         },
         cells: columns.iter().map(|at| subject.cell(view, *at)).collect(),
     });
@@ -150,7 +151,7 @@ fn tell_one<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<An
             let mut sends = views
                 .iter()
                 .filter(|view| view.is_send && found.values.contains(view.messages[0].1));
-            let began = records.whole(poll.operation).0.index;
+            let began = records.pair(poll.operation).0.index;
             let send = sends.find(|send| {
                 send.operation.index < began && !poll.messages.contains(&send.messages[0])
             })?;
@@ -226,7 +227,7 @@ impl<'a> Subject<'a> {
     }
 
     fn refusal(&self, send: &Operation) -> Event {
-        let (at, [_, text]) = told(self.records, send, Default::default());
+        let (at, [_, text]) = describe_operation(self.records, send, Default::default());
         Event {
             at,
             place: self.records.node(send),
@@ -268,7 +269,7 @@ impl<'a> Subject<'a> {
         let text = if view.is_send {
             view.sent(records, &key)
         } else {
-            let did = records.deed(operation, &format!("polled key {key}"), " from ");
+            let did = records.describe_action(operation, &format!("polled key {key}"), " from ");
             let (first, last) = view.range();
             let range = (first != last).then(|| format!("offsets {first} to {last}"));
             let seen = Some(list(seen)).filter(|seen| !seen.is_empty());
@@ -377,7 +378,7 @@ mod tests {
     use crate::workload::Kafka;
 
     #[test]
-    fn same_offset_is_told_by_nodes_that_chose_it_alone() {
+    fn same_offset_is_explained_by_nodes_that_chose_it_alone() {
         let history = r#"
             0 invoke send [[:send "k" 5]]
             1 invoke send [[:send "k" 6]]
@@ -400,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn polls_that_leave_out_the_last_message_of_every_key_are_told() {
+    fn headline_mentions_that_polls_omit_the_last_message_of_every_key() {
         let history = r#"
             0 invoke send [[:send "j" 5] [:send "j" 6]]
             0 ok send [[:send "j" [0 5]] [:send "j" [1 6]]]
@@ -409,10 +410,10 @@ mod tests {
             1 invoke poll [[:poll]]
             1 ok poll [[:poll {"j" [[0 5]] "k" [[0 7]]}]]"#;
         let explanation = tell(&Kafka, history, &[]);
-        let told = explanation.headline();
+        let headline = explanation.headline();
         assert!(
-            told.ends_with(", and no poll returned the last message of any key."),
-            "{told}"
+            headline.ends_with(", and no poll returned the last message of any key."),
+            "{headline}"
         );
     }
 }

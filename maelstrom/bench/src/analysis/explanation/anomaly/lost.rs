@@ -25,7 +25,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         let last = sightings
             .iter()
             .filter(|sighting| nodes.insert(&sighting.node));
-        let misses = last.filter(|last| !last.has && records.whole(last.read).0.index > lost.known);
+        let misses = last.filter(|last| !last.has && records.pair(last.read).0.index > lost.known);
         let mut reads: Vec<&Operation> = misses.map(|last| last.read).collect();
         if reads.is_empty() {
             reads.extend(records.history.get(lost.last_absent));
@@ -51,10 +51,10 @@ fn example<'a>(
     let add = adds.find(|add| add.f != "read" && add.value == *element)?;
     let mut draft = Draft::new(records);
     draft.subject.member = Some(element);
-    let added = draft.tell(add, Tone::Plain);
+    let added = draft.add_operation(add, Tone::Plain);
     let shown = shown.or_else(|| records.history.get(lost.last_present?));
-    let holds = shown.map_or(added, |shown| draft.tell(shown, Tone::Holds));
-    let wrong = draft.tell(read, Tone::Wrong);
+    let holds = shown.map_or(added, |shown| draft.add_operation(shown, Tone::Holds));
+    let wrong = draft.add_operation(read, Tone::Wrong);
     draft.clash(holds, wrong);
     let detail = match (records.answer(add), records.known_node(add)) {
         (None, _) => "another read had returned it".to_owned(),

@@ -4,7 +4,7 @@ use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::explanation::draft::Draft;
-use crate::explanation::phrases::{Use, excerpt};
+use crate::explanation::phrases::{KeyAccess, excerpt};
 use crate::explanation::records::{Records, interval};
 use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
@@ -20,7 +20,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let stale = found.iter().filter(|found| found.flaw == Flaw::Stale);
     let registers = stale.take(KEYS_MAX);
     let registers = registers.filter_map(|found| Register::new(records, found));
-    let mut examples: Vec<Anomaly<'a>> = registers.map(|register| register.tell()).collect();
+    let mut examples: Vec<Anomaly<'a>> = registers.map(|register| register.describe()).collect();
     examples.sort_by_key(|example| example.draft.events.len());
     examples
 }
@@ -31,7 +31,7 @@ struct Call<'a> {
     /// The completion, if the operation succeeded.
     answer: Option<&'a Operation>,
     is_refused: bool,
-    used: Use<'a>,
+    used: KeyAccess<'a>,
 }
 
 impl<'a> Call<'a> {
@@ -59,7 +59,7 @@ struct Register<'a> {
 
 /// The operations that the stuck operation contradicts, and how.
 #[derive(Default)]
-struct Plot<'r, 'a> {
+struct Pattern<'r, 'a> {
     claim: String,
     /// The earlier writes that led to the value in question.
     before: Vec<&'r Call<'a>>,
@@ -78,7 +78,7 @@ impl<'a> Register<'a> {
         let pairs = records.history.pairs();
         let pairs = pairs.take_while(|(invocation, _)| invocation.index < end);
         let calls = pairs.filter_map(|(invocation, completion)| {
-            let used = Use::of(records, invocation, key)?;
+            let used = KeyAccess::of(records, invocation, key)?;
             let is_refused = completion.is_some_and(|done| done.kind == Kind::Fail);
             let answer = completion.filter(|done| done.kind == Kind::Ok);
             Some(Call {
@@ -107,24 +107,24 @@ impl<'a> Register<'a> {
         others.filter(move |call| call.used.set == Some(value) && !call.is_refused)
     }
 
-    fn tell(&self) -> Anomaly<'a> {
+    fn describe(&self) -> Anomaly<'a> {
         let (records, stuck) = (self.records, &self.stuck);
-        let plots = [
+        let patterns = [
             Self::invented,
             Self::replaced_twice,
             Self::stale,
             Self::two_values,
         ];
-        let plot = plots
+        let pattern = patterns
             .iter()
-            .find_map(|plot| plot(self))
+            .find_map(|pattern| pattern(self))
             .unwrap_or_else(|| self.unexplained());
         let mut draft = Draft::new(records);
         draft.subject.key = Some(self.key);
-        for call in &plot.before {
-            draft.tell(call.invocation, Tone::Past);
+        for call in &pattern.before {
+            draft.add_operation(call.invocation, Tone::Past);
         }
-        let unaware = plot.newer.and_then(|newer| {
+        let missed_write = pattern.newer.and_then(|newer| {
             Some(Symptom::MissedWrite(MissedWrite {
                 first: newer.invocation,
                 second: stuck.invocation,
@@ -143,49 +143,56 @@ impl<'a> Register<'a> {
                 to: call.used.set?,
             })
         });
-        let refused = plot.holds.filter(|call| call.is_refused).and_then(|call| {
-            Some(Symptom::Refused {
-                operation: call.invocation,
-                value: call.used.set?,
-            })
-        });
-        let holds = plot.holds.map(|holds| {
-            let event = draft.tell(holds.invocation, Tone::Holds);
+        let refused = pattern
+            .holds
+            .filter(|call| call.is_refused)
+            .and_then(|call| {
+                Some(Symptom::Refused {
+                    operation: call.invocation,
+                    value: call.used.set?,
+                })
+            });
+        let holds = pattern.holds.map(|holds| {
+            let event = draft.add_operation(holds.invocation, Tone::Holds);
             let value = holds.shows().unwrap_or(&Value::Nil).words();
             let has = format!("has {value}");
             let node = records.node(holds.invocation);
             draft.note(event, Shape::Span, Tone::Holds, &has, &node);
             event
         });
-        let wrong = draft.tell(stuck.invocation, Tone::Wrong);
+        let wrong = draft.add_operation(stuck.invocation, Tone::Wrong);
         if let Some(holds) = holds {
             draft.clash(holds, wrong);
         }
         Anomaly {
-            detail: plot.detail.map(str::to_owned),
-            symptoms: unaware.into_iter().chain(refused).chain(swaps).collect(),
-            ..Anomaly::new("not-linearizable", plot.claim, draft)
+            detail: pattern.detail.map(str::to_owned),
+            symptoms: missed_write
+                .into_iter()
+                .chain(refused)
+                .chain(swaps)
+                .collect(),
+            ..Anomaly::new("not-linearizable", pattern.claim, draft)
         }
     }
 
     /// Matches a read of a value that no operation wrote.
-    fn invented(&self) -> Option<Plot<'_, 'a>> {
+    fn invented(&self) -> Option<Pattern<'_, 'a>> {
         let value = self.stuck.used.found.filter(|value| !value.is_nil())?;
         let mut others = self.others.iter();
         let refused = others.rfind(|call| call.used.set == Some(value));
-        self.setters(value).next().is_none().then(|| Plot {
-            claim: self.had("had", "found"),
+        self.setters(value).next().is_none().then(|| Pattern {
+            claim: self.describe_observation("had", "found"),
             holds: refused,
             detail: Some(match refused {
                 Some(_) => "the only operation that wrote it had failed",
                 None => "no client had written it",
             }),
-            ..Plot::default()
+            ..Pattern::default()
         })
     }
 
     /// Matches two operations that both replaced a value that had been written only once.
-    fn replaced_twice(&self) -> Option<Plot<'_, 'a>> {
+    fn replaced_twice(&self) -> Option<Pattern<'_, 'a>> {
         let value = self.stuck.used.found;
         let value = value.filter(|_| self.stuck.used.set.is_some())?;
         let first = self.others.iter().find(|call| {
@@ -194,7 +201,7 @@ impl<'a> Register<'a> {
         });
         let before: Vec<&Call<'_>> = self.setters(value).collect();
         let by = [first?.invocation, self.stuck.invocation];
-        (before.len() == 1).then(|| Plot {
+        (before.len() == 1).then(|| Pattern {
             claim: replaced(self.records, self.key, value, &by),
             before,
             holds: first,
@@ -204,7 +211,7 @@ impl<'a> Register<'a> {
     }
 
     /// Matches a stale read: the value had definitely been replaced before the operation began.
-    fn stale(&self) -> Option<Plot<'_, 'a>> {
+    fn stale(&self) -> Option<Pattern<'_, 'a>> {
         let (value, asked) = (self.stuck.used.found?, self.stuck.invocation);
         let answers: Option<Vec<usize>> = self.setters(value).map(Call::answered).collect();
         let last_set = answers?.into_iter().max();
@@ -222,8 +229,11 @@ impl<'a> Register<'a> {
         let newer = newer.max_by_key(|call| (call.used.set == newest, call.answered()))?;
         let after = interval(asked.time.saturating_sub(newer.answer?.time));
         let was = newer.used.set.map_or("read", |_| "written");
-        let (still_had, new) = (self.had("still had", "still found"), newer.shows()?.words());
-        Some(Plot {
+        let (still_had, new) = (
+            self.describe_observation("still had", "still found"),
+            newer.shows()?.words(),
+        );
+        Some(Pattern {
             claim: format!("{still_had}, {after} after value {new} had been {was}"),
             before: Vec::from_iter(self.setters(value).max_by_key(|call| call.answered())),
             holds: Some(newer),
@@ -234,7 +244,7 @@ impl<'a> Register<'a> {
 
     /// Matches two concurrent reads that returned different values although no write intervened. The checker's proof
     /// consists of only these two reads.
-    fn two_values(&self) -> Option<Plot<'_, 'a>> {
+    fn two_values(&self) -> Option<Pattern<'_, 'a>> {
         let is_proof =
             |call: &&Call<'_>| call.answered().is_some_and(|at| self.proof.contains(&at));
         let other = self.others.iter().find(is_proof)?;
@@ -245,8 +255,12 @@ impl<'a> Register<'a> {
         let current = other.used.found?;
         let setters = self.setters(current).filter(|call| call.answer.is_some());
         let writer = setters.max_by_key(|call| (node(call) == node(&self.stuck), call.answered()));
-        let (had, at, current) = (self.had("had", "found"), node(other), current.words());
-        (are_reads && self.proof.len() == 2).then(|| Plot {
+        let (had, at, current) = (
+            self.describe_observation("had", "found"),
+            node(other),
+            current.words(),
+        );
+        (are_reads && self.proof.len() == 2).then(|| Pattern {
             claim: format!("{had}, while {at} had value {current}"),
             before: Vec::from_iter(writer),
             holds: Some(other),
@@ -256,21 +270,21 @@ impl<'a> Register<'a> {
     }
 
     /// Lists the last writes before the stuck operation, for the case that no pattern matches.
-    fn unexplained(&self) -> Plot<'_, 'a> {
+    fn unexplained(&self) -> Pattern<'_, 'a> {
         let others = self.others.iter();
         let setters = others.filter(|call| call.used.set.is_some() && !call.is_refused);
         let mut before: Vec<&Call<'_>> = setters.collect();
         before.drain(..before.len().saturating_sub(OPERATIONS_MAX));
-        Plot {
-            claim: self.had("had", "found"),
+        Pattern {
+            claim: self.describe_observation("had", "found"),
             before,
             detail: Some("no order of the operations on that key explains it"),
-            ..Plot::default()
+            ..Pattern::default()
         }
     }
 
     /// Describes what the stuck operation observed, such as `n1 still had value 4 for key 0`.
-    fn had(&self, of_node: &str, of_client: &str) -> String {
+    fn describe_observation(&self, of_node: &str, of_client: &str) -> String {
         let found = excerpt(self.stuck.used.found.unwrap_or(&Value::Nil), None);
         let stuck = self.stuck.invocation;
         let had = self.records.who(&[stuck], [of_node, of_client]);

@@ -12,8 +12,8 @@ const MOVEMENTS_MAX: usize = 8;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let analysis = records.results.workload_as::<OrdersAnalysis>()?;
-    let is_it = records.contradictions.first()?.anomaly == "oversold";
-    let oversold = analysis.oversold().filter(|_| is_it)?;
+    let is_oversold = records.contradictions.first()?.anomaly == "oversold";
+    let oversold = analysis.oversold().filter(|_| is_oversold)?;
     let (product, movements) = (&oversold.product, &oversold.movements);
     let mut draft = Draft::new(records);
     let hidden = movements.len().saturating_sub(MOVEMENTS_MAX);
@@ -28,15 +28,15 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
             ..0 => format!("oversold by {}", -stock),
             stock => format!("{stock} left"),
         };
-        let (node, pieces) = (records.node(operation), movement.change.abs());
+        let (node, quantity) = (records.node(operation), movement.change.abs());
         let words = match &movement.order {
             Some(order) => [
-                format!("{order} takes {pieces}: {stock}"),
-                format!("{node} accepted order {order} for {pieces} of {product}: {left}."),
+                format!("{order} takes {quantity}: {stock}"),
+                format!("{node} accepted order {order} for {quantity} of {product}: {left}."),
             ],
             None => [
-                format!("+{pieces}: {stock}"),
-                format!("{node} restocked {pieces} of {product}: {left}."),
+                format!("+{quantity}: {stock}"),
+                format!("{node} restocked {quantity} of {product}: {left}."),
             ],
         };
         let tone = if stock < 0 { Tone::Wrong } else { Tone::Holds };

@@ -33,23 +33,23 @@ fn example<'a>(
     let adds: Vec<&Operation> = adds.filter(|operation| operation.f == "add").collect();
     if adds.len() <= ADDS_MAX {
         for add in adds {
-            draft.tell(add, Tone::Plain);
+            draft.add_operation(add, Tone::Plain);
         }
     }
     let detail = first_impossible_read(records, wrong).map(|(read, limit)| {
-        draft.tell(read, Tone::Wrong);
+        draft.add_operation(read, Tone::Wrong);
         let counted = records.who(&[read], ["already returned", "had already read"]);
         let (value, at) = (&read.value, read.time.as_secs_f64());
         format!(
             "{counted} {value} at {at:.3} s, when the additions so far could only reach {limit}"
         )
     });
-    let right = analysis.final_reads.iter().rev().find(|read| {
+    let correct = analysis.final_reads.iter().rev().find(|read| {
         let mut errors = analysis.errors.iter();
         errors.all(|error| error.index != read.index) && records.node(read) != records.node(wrong)
     });
-    let holds = right.map(|read| draft.tell(read, Tone::Holds));
-    let event = draft.tell(wrong, Tone::Wrong);
+    let holds = correct.map(|read| draft.add_operation(read, Tone::Holds));
+    let event = draft.add_operation(wrong, Tone::Wrong);
     if let Some(holds) = holds {
         draft.clash(holds, event);
     }
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_sum_is_told_by_the_first_read_beyond_all_additions() {
+    fn wrong_sum_is_explained_by_the_first_read_beyond_all_additions() {
         let history = "
             0 invoke add 5
             0 ok add 5

@@ -97,7 +97,7 @@ impl Count<'_> {
         let change = |read: Option<&Access>, write: &Access| Some(number(write)? - number(read?)?);
         let is_add = |read: Option<&Access>, write: &Access| {
             self.adds.iter().any(|add| {
-                change(read, write) == Some(amount(add)) && write.is_of(self.records, add)
+                change(read, write) == Some(amount(add)) && write.belongs_to(self.records, add)
             })
         };
         let can_cause = match change(found.base, found.lost) {
@@ -316,12 +316,12 @@ impl Count<'_> {
         let table = self.records.table;
         let own = self.own_sum();
         let mut ends = table.rows.iter().map(|row| table.ends(row));
-        let has_heard = ends.len() == 0
+        let has_received_messages = ends.len() == 0
             || ends.any(|[from, to]| to == self.node && role(from) != EndpointRole::Client);
         (self.records.knows_nodes(&[self.read]) && own != 0 && own == amount(self.read)).then(
             || Cause::OwnAdditionsOnly {
                 node: self.node.clone(),
-                has_heard,
+                has_received_messages,
             },
         )
     }

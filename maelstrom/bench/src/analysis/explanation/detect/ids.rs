@@ -79,7 +79,7 @@ pub(super) fn restarted(records: &Records<'_>, both: [&Operation; 2]) -> Option<
     let node = first.filter(|node| second.as_ref() == Some(node))?;
     let kill = records.last_kill(
         &node,
-        records.whole(both[0]).0.time,
+        records.pair(both[0]).0.time,
         records.answer(both[1])?.time,
     )?;
     Some(Cause::Killed { kill, node })

@@ -39,8 +39,8 @@ pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
         }
     }
     let mut first = found.first()?.clone();
-    let told = |merge: &Merge| (merge.message, merge.after);
-    if found.iter().any(|other| told(other) != told(&first)) {
+    let outcome = |merge: &Merge| (merge.message, merge.after);
+    if found.iter().any(|other| outcome(other) != outcome(&first)) {
         return None;
     }
     if found
@@ -64,7 +64,7 @@ impl Rule {
 
 /// An event that may change a node's count.
 #[derive(Clone, Copy)]
-enum Step {
+enum CountEvent {
     Added(i128),
     Sent,
     Received,
@@ -82,7 +82,7 @@ struct Read {
 struct CounterTrace<'a> {
     table: &'a MessageTable,
     /// The time, the message row and the kind of each event, sorted by time and row.
-    steps: Vec<(i64, usize, Step)>,
+    events: Vec<(i64, usize, CountEvent)>,
     reads: Vec<Read>,
     /// The additions of each node, in order of arrival.
     adds: BTreeMap<usize, Vec<(&'a Operation, i128)>>,
@@ -94,7 +94,7 @@ impl<'a> CounterTrace<'a> {
         let table = records.table;
         let mut run = CounterTrace {
             table,
-            steps: Vec::new(),
+            events: Vec::new(),
             reads: Vec::new(),
             adds: BTreeMap::new(),
             bodies: BTreeMap::new(),
@@ -126,19 +126,19 @@ impl<'a> CounterTrace<'a> {
         }
         adds.sort_by_key(|&(at, request, ..)| (at, request));
         for (at, request, add, delta) in adds {
-            run.steps.push((at, request, Step::Added(delta)));
+            run.events.push((at, request, CountEvent::Added(delta)));
             let node = table.rows[request].dest;
             run.adds.entry(node).or_default().push((add, delta));
         }
         for (number, row) in table.rows.iter().enumerate() {
             if table.ends(row).map(role) == [EndpointRole::Node; 2] {
                 run.bodies.insert(number, table.data(row));
-                run.steps.push((row.sent_us, number, Step::Sent));
-                let received = row.received_us.map(|at| (at, number, Step::Received));
-                run.steps.extend(received);
+                run.events.push((row.sent_us, number, CountEvent::Sent));
+                let received = row.received_us.map(|at| (at, number, CountEvent::Received));
+                run.events.extend(received);
             }
         }
-        run.steps.sort_by_key(|(at, row, _)| (*at, *row));
+        run.events.sort_by_key(|(at, row, _)| (*at, *row));
         run
     }
 
@@ -149,7 +149,7 @@ impl<'a> CounterTrace<'a> {
     }
 
     /// Returns the sum of the additions in `known`.
-    fn right(&self, known: &Known) -> i128 {
+    fn correct_sum(&self, known: &Known) -> i128 {
         self.known(known).map(|(_, delta)| delta).sum()
     }
 
@@ -180,21 +180,21 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
     let mut sent: BTreeMap<usize, Known> = BTreeMap::new();
     // The number of messages, and the number of messages whose value is not the sender's count.
     let (mut all, mut other, mut wrong) = (0, 0, None);
-    for &(at, row, step) in &run.steps {
+    for &(at, row, event) in &run.events {
         let message = &table.rows[row];
         let counts = run.bodies.get(&row).map(|body| format.read(body));
         let last = states.get(&message.dest).and_then(|states| states.last());
         let mut state = last.cloned().unwrap_or_default();
-        match (step, counts) {
-            (Step::Added(delta), _) => {
+        match (event, counts) {
+            (CountEvent::Added(delta), _) => {
                 let name = Some(&table.endpoints[message.dest]).filter(|_| format.by_node);
-                let is_apart = delta < 0 && format.has_negative();
-                let key = (is_apart, name.cloned().unwrap_or_default());
+                let is_decrement = delta < 0 && format.has_negative();
+                let key = (is_decrement, name.cloned().unwrap_or_default());
                 let count = state.counts.entry(key).or_default();
-                *count += if is_apart { -delta } else { delta };
+                *count += if is_decrement { -delta } else { delta };
                 *state.known.entry(message.dest).or_default() += 1;
             }
-            (Step::Sent, Some(Some(counts))) => {
+            (CountEvent::Sent, Some(Some(counts))) => {
                 let states = states.get(&message.src).map_or(&[][..], Vec::as_slice);
                 let mut latest = states.iter().rev().take(STATES_SEARCHED);
                 match latest.find(|state| sum(&state.counts) == sum(&counts)) {
@@ -204,7 +204,7 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
                 all += 1;
                 continue;
             }
-            (Step::Received, Some(Some(counts))) => {
+            (CountEvent::Received, Some(Some(counts))) => {
                 let (before, received) = (sum(&state.counts), sum(&counts));
                 let own = &table.endpoints[message.dest];
                 let counts = counts.into_iter();
@@ -213,20 +213,21 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
                     *known = rule.merge(*known, count);
                 }
                 let sent = sent.remove(&row).unwrap_or_default();
-                let was_right = run.right(&state.known) == before && run.right(&sent) == received;
+                let was_correct =
+                    run.correct_sum(&state.known) == before && run.correct_sum(&sent) == received;
                 for (node, count) in sent {
                     let known = state.known.entry(node).or_default();
                     *known = count.max(*known);
                 }
-                let (after, right) = (sum(&state.counts), run.right(&state.known));
-                if wrong.is_none() && was_right && after != right {
+                let (after, correct) = (sum(&state.counts), run.correct_sum(&state.known));
+                if wrong.is_none() && was_correct && after != correct {
                     let adds = run.known(&state.known).map(|(add, _)| add.index).collect();
                     wrong = Some(Merge {
                         message: row,
                         before,
                         received,
                         after,
-                        right,
+                        correct,
                         adds,
                         rule: Some(rule),
                         by_node: format.by_node,
@@ -258,7 +259,7 @@ mod tests {
 
     /// Returns the headline of a run in which `n0` adds 3, `n1` adds 4, `n0` sends `message` to `n1`, and `n1` returns
     /// `read`.
-    fn told(message: &str, read: i64) -> String {
+    fn headline(message: &str, read: i64) -> String {
         let history = format!(
             "0 invoke add 3\n0 ok add 3\n1 invoke add 4\n1 ok add 4\n\
              1 invoke read nil :final? true\n1 ok read {read} :final? true"
@@ -283,24 +284,24 @@ mod tests {
     }
 
     #[test]
-    fn wrong_sum_is_told_by_the_message_that_was_merged_wrongly() {
+    fn wrong_sum_is_explained_by_the_message_that_was_merged_wrongly() {
         assert_eq!(
-            told(r#""sum":3"#, 4),
+            headline(r#""sum":3"#, 4),
             "n1 returned a final value of 4 instead of 7: n1 had 4, received 3 from n0, and then counted 4 instead of 7, \
              as if the larger sum included the smaller one."
         );
         assert_eq!(
-            told(r#""sum":3"#, 3),
+            headline(r#""sum":3"#, 3),
             "n1 returned a final value of 3 instead of 7: n1 had 4, received 3 from n0, and then counted 3 instead of 7, \
              as if the last message to arrive were always the newest and complete."
         );
     }
 
     #[test]
-    fn merge_that_no_read_bears_out_is_not_told() {
+    fn merge_is_not_blamed_unless_the_reads_confirm_it() {
         for (message, read) in [(r#""sum":3"#, 5), (r#""counts":{"n0":3}"#, 4)] {
-            let told = told(message, read);
-            assert!(!told.contains("received"), "{told}");
+            let headline = headline(message, read);
+            assert!(!headline.contains("received"), "{headline}");
         }
     }
 }

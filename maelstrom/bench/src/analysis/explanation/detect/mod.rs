@@ -67,14 +67,14 @@ fn explain(
             fields.and_then(|fields| set::fate(records, fields, missing)),
         ],
         Symptom::WrongSum { read } => counter::causes(records, read),
-        Symptom::MissedWrite(unaware) => {
-            let both = [unaware.first, unaware.second];
-            let mut causes = replication::causes(records, unaware);
+        Symptom::MissedWrite(missed_write) => {
+            let both = [missed_write.first, missed_write.second];
+            let mut causes = replication::causes(records, missed_write);
             causes.extend([
-                service::stale_read(records, unaware.second, None),
+                service::stale_read(records, missed_write.second, None),
                 service::lost_update(records, |found| {
                     found.is_between(records, both)
-                        || found.drops(records, unaware.first, unaware.new)
+                        || found.drops(records, missed_write.first, missed_write.new)
                 }),
             ]);
             causes.extend(both.map(|operation| service::ignored_refusal(records, operation)));
@@ -111,7 +111,7 @@ fn explain(
         }
         Symptom::Forgot(both) => vec![replication::killed(records, both)],
         Symptom::Oversold(both) => vec![replication::split_brain(records, both)],
-        Symptom::Unpolled(unaware) => replication::unpolled(records, unaware),
+        Symptom::Unpolled(missed_write) => replication::unpolled(records, missed_write),
         Symptom::BadPolls { key, proof } => polls::causes(records, key, proof),
     }
 }

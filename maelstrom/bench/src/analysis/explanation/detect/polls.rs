@@ -21,8 +21,8 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
     let (sends, polls): (Vec<&View<'_>>, Vec<&View<'_>>) =
         views.iter().partition(|view| view.is_send);
     let starts = starts(records, key, &views);
-    let accused = starts.iter().filter(|poll| proof.contains(&poll.operation));
-    let single = accused.rev().find_map(|start| {
+    let wrong_polls = starts.iter().filter(|poll| proof.contains(&poll.operation));
+    let single = wrong_polls.rev().find_map(|start| {
         let poll = start.clone();
         if poll.first < poll.asked {
             return Some(Cause::PollFromWrongOffset { poll });
@@ -31,7 +31,7 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
             .iter()
             .find(|send| (poll.asked..poll.first).contains(&send.range().0))?;
         let operation = records.history.get(poll.operation)?;
-        let (began, node) = (records.whole(operation).0.index, records.node(operation));
+        let (began, node) = (records.pair(operation).0.index, records.node(operation));
         if send.operation.index > began && records.node(send.operation) == node {
             return Some(Cause::PollOvertookSend {
                 poll,
@@ -139,7 +139,7 @@ fn passed_send(
 ) -> Option<Cause> {
     let mut cause = None;
     for poll in polls {
-        let began = records.whole(poll.operation).0.index;
+        let began = records.pair(poll.operation).0.index;
         let skipped = sends.iter().filter(|send| {
             poll.passes(send.range().0) && !poll.messages.contains(&send.messages[0])
         });

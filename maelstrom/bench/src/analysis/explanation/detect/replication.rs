@@ -13,18 +13,18 @@ use crate::history::Operation;
 use crate::trace::{EndpointRole, role};
 use crate::values::{Facts, ValueFields, entry};
 
-pub(super) fn causes(records: &Records<'_>, unaware: MissedWrite<'_>) -> Vec<Option<Cause>> {
-    let both = [unaware.first, unaware.second];
+pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Vec<Option<Cause>> {
+    let both = [missed_write.first, missed_write.second];
     let mut causes = vec![
         split_brain(records, both),
         killed(records, both),
         no_messages(records, both),
     ];
-    let writer = last_hop(records, unaware.first);
-    let Some((writer, decision)) = writer.zip(decision(records, unaware.second)) else {
+    let writer = last_hop(records, missed_write.first);
+    let Some((writer, decision)) = writer.zip(decision(records, missed_write.second)) else {
         return causes;
     };
-    causes.push(update_in_transit(records, unaware, &writer, &decision));
+    causes.push(update_in_transit(records, missed_write, &writer, &decision));
     if writer.node != decision.node {
         let mut faults = records.faults.iter();
         let partition = faults.position(|fault| {
@@ -40,7 +40,7 @@ pub(super) fn causes(records: &Records<'_>, unaware: MissedWrite<'_>) -> Vec<Opt
         causes.push(Some(Cause::LocalAnswer { decision }));
     } else if writer.arrived < decision.answered
         && decision.arrived < writer.answered
-        && unaware.old.is_none()
+        && missed_write.old.is_none()
     {
         causes.push(Some(Cause::Interleaved {
             node: decision.node,
@@ -50,11 +50,13 @@ pub(super) fn causes(records: &Records<'_>, unaware: MissedWrite<'_>) -> Vec<Opt
 }
 
 /// Detects why a node never received a message of a log, or lost it.
-pub(super) fn unpolled(records: &Records<'_>, unaware: MissedWrite<'_>) -> Vec<Option<Cause>> {
-    let both = [unaware.first, unaware.second];
-    let deciders = last_hop(records, unaware.first).zip(decision(records, unaware.second));
-    let missed = deciders
-        .and_then(|(writer, decision)| update_in_transit(records, unaware, &writer, &decision));
+pub(super) fn unpolled(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Vec<Option<Cause>> {
+    let both = [missed_write.first, missed_write.second];
+    let deciders =
+        last_hop(records, missed_write.first).zip(decision(records, missed_write.second));
+    let missed = deciders.and_then(|(writer, decision)| {
+        update_in_transit(records, missed_write, &writer, &decision)
+    });
     let dropped = missed.filter(|cause| {
         matches!(cause, Cause::MissedUpdate { message, .. } if records.table.rows[*message].received_us.is_none())
     });
@@ -62,7 +64,7 @@ pub(super) fn unpolled(records: &Records<'_>, unaware: MissedWrite<'_>) -> Vec<O
         killed(records, both),
         no_messages(records, both),
         dropped,
-        super::service::ignored_refusal(records, unaware.first),
+        super::service::ignored_refusal(records, missed_write.first),
     ]
 }
 
@@ -96,7 +98,7 @@ pub(super) fn killed(records: &Records<'_>, [first, second]: [&Operation; 2]) ->
     };
     let kill = records.last_kill(
         &node,
-        records.whole(first).0.time,
+        records.pair(first).0.time,
         records.answer(second)?.time,
     )?;
     Some(Cause::Killed { kill, node })
@@ -112,11 +114,11 @@ fn no_messages(records: &Records<'_>, [first, second]: [&Operation; 2]) -> Optio
 /// Finds a late or dropped message with the new value, or a message that restored the old value.
 fn update_in_transit(
     records: &Records<'_>,
-    unaware: MissedWrite<'_>,
+    missed_write: MissedWrite<'_>,
     writer: &Decision,
     decision: &Decision,
 ) -> Option<Cause> {
-    let MissedWrite { key, old, new, .. } = unaware;
+    let MissedWrite { key, old, new, .. } = missed_write;
     let table = records.table;
     let entries = [entry(key, old.unwrap_or(new))?, entry(key, new)?];
     let fields = ValueFields::learn(records.history, table, Facts::Entries, &entries)?;

@@ -36,7 +36,7 @@ pub(super) struct Overwrite<'a> {
 impl Overwrite<'_> {
     /// Returns whether one of the two writes belongs to `a` and the other to `b`.
     pub fn is_between(&self, records: &Records<'_>, [a, b]: [&Operation; 2]) -> bool {
-        let are_of = |a, b| self.lost.is_of(records, a) && self.write.is_of(records, b);
+        let are_of = |a, b| self.lost.belongs_to(records, a) && self.write.belongs_to(records, b);
         are_of(a, b) || are_of(b, a)
     }
 
@@ -44,7 +44,7 @@ impl Overwrite<'_> {
     pub fn drops(&self, records: &Records<'_>, operation: &Operation, element: &Value) -> bool {
         let element = element.to_plain_json();
         let count = |access: &Access| scalars(&access.value).filter(|it| **it == element).count();
-        let is_own = self.lost.is_of(records, operation) && self.lost.value != element;
+        let is_own = self.lost.belongs_to(records, operation) && self.lost.value != element;
         is_own && count(self.lost) > count(self.write)
     }
 }
@@ -76,9 +76,14 @@ pub(super) fn lost_update(
     // In the clearest example, two nodes read the same value in quick succession and then wrote different values.
     let (same, lost, read, write) = overwrites.min_by_key(|(same, lost, read, write)| {
         let first = same.unwrap_or(read);
-        let is_dull = read.value.is_null() || [&read.value, &lost.value].contains(&&write.value);
+        let is_unclear = read.value.is_null() || [&read.value, &lost.value].contains(&&write.value);
         let distance = write.request.abs_diff(first.request);
-        (same.is_none(), lost.node == write.node, is_dull, distance)
+        (
+            same.is_none(),
+            lost.node == write.node,
+            is_unclear,
+            distance,
+        )
     })?;
     Some(Cause::LostUpdate {
         same_read: same.map(|same| same.request),
@@ -106,7 +111,7 @@ pub(super) fn unchecked_write(
         .find(|all| key_of(&all[0]) == Some(name(&key)))?;
     let writes = accesses.iter().filter(|access| !access.is_read);
     let pairs = writes.clone().zip(writes.skip(1));
-    let mut own = pairs.filter(|(_, write)| write.value == to && write.is_of(records, cas));
+    let mut own = pairs.filter(|(_, write)| write.value == to && write.belongs_to(records, cas));
     let (held, write) = own.next().filter(|(held, _)| held.value != from)?;
     let is_plain = own.next().is_none() && table.kinds[table.rows[write.request].kind] == "write";
     is_plain.then(|| Cause::UncheckedWrite {
@@ -157,7 +162,7 @@ pub(super) fn stale_read(
     records.accesses().iter().find_map(|accesses| {
         let last = accesses
             .iter()
-            .rposition(|access| access.is_of(records, operation))?;
+            .rposition(|access| access.belongs_to(records, operation))?;
         let (read, newer) = (
             &accesses[last],
             accesses[..last].iter().rfind(|access| !access.is_read)?,

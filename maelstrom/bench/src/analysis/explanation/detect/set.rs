@@ -69,11 +69,11 @@ pub(super) fn fate(
     let attempts = spread.missing_to(node);
     match attempts.last() {
         Some(&last) => {
-            let way = spread
+            let path = spread
                 .way_to(records.table.rows[last].src)
                 .unwrap_or_default()
                 .into();
-            Some(Cause::NeverResent { way, attempts })
+            Some(Cause::NeverResent { path, attempts })
         }
         None => not_forwarded(records.table, &spread, &sightings, node).or(Some(Cause::NeverSent)),
     }
@@ -83,12 +83,12 @@ fn after_arrival(
     records: &Records<'_>,
     missing: Missing<'_>,
     sightings: &[Sighting<'_>],
-    way: DeliveryPath,
+    path: DeliveryPath,
     received: Duration,
 ) -> Cause {
     let (node, read_at) = (records.node(missing.read), missing.read.time);
     if received >= read_at {
-        return Cause::ArrivedLate { way, received };
+        return Cause::ArrivedLate { path, received };
     }
     let own: Vec<&Sighting<'_>> = sightings
         .iter()
@@ -100,20 +100,20 @@ fn after_arrival(
         .map(|own| own.read.time);
     // The element vanished between the last read that shows it and the next one, so only a kill in between counts.
     let had = last_shown.unwrap_or(received).max(received);
-    let next_read = own.iter().rfind(|own| records.whole(own.read).0.time > had);
+    let next_read = own.iter().rfind(|own| records.pair(own.read).0.time > had);
     if let Some(kill) =
         records.last_kill(&node, had, next_read.map_or(read_at, |own| own.read.time))
     {
         return Cause::KilledWithElement {
-            way,
+            path,
             kill,
             received,
         };
     }
     match replacement(records, missing.element, &node, &own) {
-        Some(message) => Cause::SetReplaced { way, message },
+        Some(message) => Cause::SetReplaced { path, message },
         None => Cause::Discarded {
-            way,
+            path,
             received,
             was_shown: last_shown.is_some(),
         },
@@ -141,18 +141,18 @@ fn not_forwarded(
         .iter()
         .filter(|sighting| sighting.has && nodes.insert(&sighting.node));
     let causes = holders.filter_map(|holder| {
-        let neighbour = table.endpoints.iter().position(|end| *end == holder.node)?;
+        let neighbor = table.endpoints.iter().position(|end| *end == holder.node)?;
         let mut links = table.rows.iter().map(|row| [row.src, row.dest]);
-        let talks = links.any(|link| link == [node, neighbour] || link == [neighbour, node]);
+        let talks = links.any(|link| link == [node, neighbor] || link == [neighbor, node]);
         let is_adjacent =
             adjacent.is_some_and(|adjacent| adjacent.contains(&(&*holder.node).into()));
         Some(Cause::NotForwarded {
             is_only_in_topology: !talks,
-            way: spread
-                .way_to(neighbour)
+            path: spread
+                .way_to(neighbor)
                 .filter(|_| talks || is_adjacent)?
                 .into(),
-            neighbour: holder.node.clone(),
+            neighbor: holder.node.clone(),
             shown_by: holder.read.index,
         })
     });

@@ -15,12 +15,12 @@ pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
         before,
         received,
         after,
-        right,
+        correct,
         ..
     } = *merge;
     if merge.adds.len() <= ADDS_MAX {
         for &add in &merge.adds {
-            draft.tell_index(add, Tone::Plain);
+            draft.add_operation_by_index(add, Tone::Plain);
         }
     }
     let message = &draft.records.table.rows[merge.message];
@@ -30,12 +30,12 @@ pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
         .last_kill(from, Duration::ZERO, time(message.sent_us));
     let restarted = if kill.is_some() { "the restarted " } else { "" };
     let text = format!(
-        "{to} had {before}, received {received} from {restarted}{from}, and then counted {after} instead of {right}"
+        "{to} had {before}, received {received} from {restarted}{from}, and then counted {after} instead of {correct}"
     );
     draft.message(
         message,
         Tone::Wrong,
-        &format!("{received}: now {after}, not {right}"),
+        &format!("{received}: now {after}, not {correct}"),
         format!("{text}."),
     );
     let assumption = match (merge.rule, merge.by_node) {
@@ -95,8 +95,8 @@ pub(super) fn dropped(draft: &mut Draft<'_>, amount: i128, message: Row, count: 
     }
 }
 
-pub(super) fn own_additions_only(node: &str, has_heard: bool) -> String {
-    let rest = if has_heard {
+pub(super) fn own_additions_only(node: &str, has_received_messages: bool) -> String {
+    let rest = if has_received_messages {
         "without what they added on other nodes"
     } else {
         "and no node sent it a message"

@@ -30,7 +30,7 @@ pub(super) fn explanation(
     .flatten()
     .map_or_else(String::new, |kill| format!("; {kill}"));
     let text = cause
-        .map(|cause| tell(&mut anomaly, cause) + &kill)
+        .map(|cause| render_cause(&mut anomaly, cause) + &kill)
         .or(anomaly.detail);
     Explanation {
         cause_name: cause.map(Cause::name),
@@ -40,9 +40,9 @@ pub(super) fn explanation(
 }
 
 /// Adds the events that show a cause, and returns the second half of the headline.
-fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
+fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
     if let Some(&Symptom::Missing(missing)) = anomaly.symptoms.first()
-        && let Some(text) = set::tell(anomaly, missing, cause)
+        && let Some(text) = set::render(anomaly, missing, cause)
     {
         return text;
     }
@@ -81,15 +81,16 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             message,
             count,
         } => counter::dropped(draft, amount, message, count),
-        Cause::OwnAdditionsOnly { node, has_heard } => {
-            counter::own_additions_only(node, *has_heard)
-        }
+        Cause::OwnAdditionsOnly {
+            node,
+            has_received_messages,
+        } => counter::own_additions_only(node, *has_received_messages),
         Cause::SplitBrain {
             partition,
             decisions,
         } => {
             let [a, b] = decisions.each_ref().map(|decision| {
-                tell_hops(draft, decision);
+                add_last_hop(draft, decision);
                 &*decision.node
             });
             draft.fault(&records.faults[*partition], Some([a, b]));
@@ -173,7 +174,7 @@ fn tell(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
         }
         Cause::PollFromWrongOffset { poll } => polls::start(draft, poll),
         Cause::PollOvertookSend { poll, send } => {
-            draft.tell_index(*send, Tone::Holds);
+            draft.add_operation_by_index(*send, Tone::Holds);
             format!(
                 "{}, while the send of an earlier offset was still in progress",
                 polls::start(draft, poll)
@@ -236,7 +237,7 @@ fn entry(key: &Value, value: &Value) -> String {
 }
 
 /// Adds the last message that forwarded an operation to the node that decided it.
-fn tell_hops(draft: &mut Draft<'_>, decision: &Decision) {
+fn add_last_hop(draft: &mut Draft<'_>, decision: &Decision) {
     let table = draft.records.table;
     if let Some(&hop) = decision.hops.last() {
         let ([from, to], f) = (
@@ -253,7 +254,7 @@ fn tell_hops(draft: &mut Draft<'_>, decision: &Decision) {
 }
 
 fn local_answer(draft: &mut Draft<'_>, decision: &Decision) -> String {
-    tell_hops(draft, decision);
+    add_last_hop(draft, decision);
     let forwarded = if decision.hops.is_empty() {
         ""
     } else {

@@ -42,7 +42,7 @@ pub(super) fn out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrder) -> 
 }
 
 pub(super) fn passed_send(draft: &mut Draft<'_>, send: usize, offset: i64) -> String {
-    draft.tell_index(send, Tone::Holds);
+    draft.add_operation_by_index(send, Tone::Holds);
     let node = draft.records.node(draft.records.operation(send));
     format!("the poll skipped offset {offset} while its send on {node} was still in progress")
 }

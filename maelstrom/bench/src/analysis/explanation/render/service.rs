@@ -25,7 +25,7 @@ impl ShownAccess<'_> {
 }
 
 /// Adds a node's read or write of a service, given the row of its request.
-fn tell<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> ShownAccess<'a> {
+fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> ShownAccess<'a> {
     let (records, table) = (draft.records, draft.records.table);
     let mut accesses = records.accesses().iter().flatten();
     let access = accesses
@@ -37,12 +37,12 @@ fn tell<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> ShownAccess<'a> 
         Json::String(text) => text.clone(),
         other => other.to_string(),
     };
-    let told = ShownAccess {
+    let shown = ShownAccess {
         node,
         service,
         value: (value.chars().count() <= VALUE_CHARS_MAX).then_some(value),
     };
-    let value = told.value_or("its state");
+    let value = shown.value_or("its state");
     let (row, text) = if access.is_read {
         (
             access.answer,
@@ -56,10 +56,10 @@ fn tell<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> ShownAccess<'a> 
     draft.message(
         &table.rows[row],
         tone,
-        told.value_or(&table.kinds[table.rows[request].kind]),
+        shown.value_or(&table.kinds[table.rows[request].kind]),
         text,
     );
-    told
+    shown
 }
 
 pub(super) fn lost_update(
@@ -69,11 +69,13 @@ pub(super) fn lost_update(
 ) -> String {
     let rows = &draft.records.table.rows;
     let was_stale = rows[lost].received_us < rows[read].received_us;
-    let is_same = same_read.map(|row| tell(draft, row, Tone::Past)).is_some();
-    let read = tell(draft, read, Tone::Past);
+    let is_same = same_read
+        .map(|row| add_access(draft, row, Tone::Past))
+        .is_some();
+    let read = add_access(draft, read, Tone::Past);
     let (lost, write) = (
-        tell(draft, lost, Tone::Holds),
-        tell(draft, write, Tone::Wrong),
+        add_access(draft, lost, Tone::Holds),
+        add_access(draft, write, Tone::Wrong),
     );
     let (a, b, service, old) = (
         lost.node,
@@ -103,8 +105,8 @@ pub(super) fn unchecked_write(
     expected: &Value,
 ) -> String {
     let (held, write) = (
-        tell(draft, held, Tone::Holds),
-        tell(draft, write, Tone::Wrong),
+        add_access(draft, held, Tone::Holds),
+        add_access(draft, write, Tone::Wrong),
     );
     format!(
         "{} changed {expected} to {} with a plain write, when {} already held value {} from {}",
@@ -120,7 +122,7 @@ pub(super) fn ignored_refusal(draft: &mut Draft<'_>, operation: usize, refusal: 
     let (records, refusal) = (draft.records, &draft.records.table.rows[refusal]);
     let [service, node] = records.table.ends(refusal);
     let text = format!("{service} refused a compare-and-set of {node}");
-    draft.tell_index(operation, Tone::Plain);
+    draft.add_operation_by_index(operation, Tone::Plain);
     draft.message(refusal, Tone::Wrong, "cas refused", format!("{text}."));
     format!(
         "{text}, which still acknowledged the {}",
@@ -134,7 +136,10 @@ pub(super) fn overwrote_after_restart(
     new: Row,
     kill: usize,
 ) -> String {
-    let (old, new) = (tell(draft, old, Tone::Holds), tell(draft, new, Tone::Wrong));
+    let (old, new) = (
+        add_access(draft, old, Tone::Holds),
+        add_access(draft, new, Tone::Wrong),
+    );
     draft.fault(&draft.records.faults[kill], Some([new.node; 2]));
     let (before, after) = (old.value_or("count"), new.value_or("a lower count"));
     format!(
@@ -144,17 +149,17 @@ pub(super) fn overwrote_after_restart(
 }
 
 pub(super) fn stored_twice(draft: &mut Draft<'_>, add: usize, first: Row, again: Row) -> String {
-    draft.tell_index(add, Tone::Plain);
-    tell(draft, first, Tone::Holds);
-    let ShownAccess { node, service, .. } = tell(draft, again, Tone::Wrong);
+    draft.add_operation_by_index(add, Tone::Plain);
+    add_access(draft, first, Tone::Holds);
+    let ShownAccess { node, service, .. } = add_access(draft, again, Tone::Wrong);
     let amount = &draft.records.operation(add).value;
     format!("{node} added {amount} to {service} again, although its first write had succeeded")
 }
 
 pub(super) fn stale_read(draft: &mut Draft<'_>, newer: Row, read: Row) -> String {
     let (newer, read) = (
-        tell(draft, newer, Tone::Holds),
-        tell(draft, read, Tone::Wrong),
+        add_access(draft, newer, Tone::Holds),
+        add_access(draft, read, Tone::Wrong),
     );
     format!(
         "{} answered {} with {}, although {} had written {}",

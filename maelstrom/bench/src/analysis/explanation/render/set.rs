@@ -8,10 +8,10 @@ use crate::explanation::spread::failed_attempts;
 use crate::explanation::{Record, Shape, Tone};
 
 /// The maximum number of messages that are shown of an element's path. The last ones are kept.
-const WAY_MAX: usize = 3;
+const PATH_MESSAGES_MAX: usize = 3;
 
 /// Renders a cause of a missing element, and makes the claim more specific. Returns `None` for any other cause.
-pub(super) fn tell(
+pub(super) fn render(
     anomaly: &mut Anomaly<'_>,
     missing: Missing<'_>,
     cause: &Cause,
@@ -23,8 +23,8 @@ pub(super) fn tell(
         records.node(missing.read),
         missing.read.time,
     );
-    let tell_way = |draft: &mut Draft<'_>, rows: &[Row]| {
-        let added = draft.tell(missing.add, Tone::Plain);
+    let add_path = |draft: &mut Draft<'_>, rows: &[Row]| {
+        let added = draft.add_operation(missing.add, Tone::Plain);
         mark(
             draft,
             added,
@@ -32,11 +32,11 @@ pub(super) fn tell(
             Tone::Holds,
             &value,
         );
-        tell_messages(draft, rows, &value).unwrap_or(added)
+        add_messages(draft, rows, &value).unwrap_or(added)
     };
     let (verb, text) = match cause {
-        Cause::ArrivedLate { way, received } => {
-            tell_way(draft, &way.rows);
+        Cause::ArrivedLate { path, received } => {
+            add_path(draft, &path.rows);
             (
                 "did not have",
                 format!(
@@ -46,11 +46,11 @@ pub(super) fn tell(
             )
         }
         Cause::KilledWithElement {
-            way,
+            path,
             kill,
             received,
         } => {
-            tell_way(draft, &way.rows);
+            add_path(draft, &path.rows);
             let kill = &records.faults[*kill];
             draft.fault(kill, Some([&node, &node]));
             draft.end_states(&node, kill.from);
@@ -62,8 +62,8 @@ pub(super) fn tell(
                 ),
             )
         }
-        Cause::SetReplaced { way, message } => {
-            tell_way(draft, &way.rows);
+        Cause::SetReplaced { path, message } => {
+            add_path(draft, &path.rows);
             let (message, set) = (&table.rows[*message], format!("a set without {value}"));
             draft.end_states(&node, time(message.received_us.unwrap_or_default()));
             draft.delivery(message, Tone::Wrong, &format!("no {value}"), &set);
@@ -74,13 +74,13 @@ pub(super) fn tell(
             )
         }
         Cause::Discarded {
-            way,
+            path,
             received,
             was_shown,
         } => {
-            tell_way(draft, &way.rows);
+            add_path(draft, &path.rows);
             draft.end_states(&node, read_at);
-            let text = match way.rows.last() {
+            let text = match path.rows.last() {
                 None => "it had acknowledged it to a client".to_owned(),
                 Some(&row) => {
                     let [from, _] = table.ends(&table.rows[row]);
@@ -93,31 +93,31 @@ pub(super) fn tell(
             (if *was_shown { "lost" } else { "never returned" }, text)
         }
         Cause::NotForwarded {
-            way,
-            neighbour,
+            path,
+            neighbor,
             shown_by,
             ..
         } => {
-            let event = tell_way(draft, &way.rows);
-            draft.add_to(event, &format!(", but {neighbour} never sent it to {node}"));
+            let event = add_path(draft, &path.rows);
+            draft.add_to(event, &format!(", but {neighbor} never sent it to {node}"));
             draft.note(
                 event,
                 Shape::Note,
                 Tone::Wrong,
                 &format!("does not send {value} to {node}"),
-                neighbour,
+                neighbor,
             );
             mark(draft, event, &node, Tone::Missing, &value);
-            draft.tell_index(*shown_by, Tone::Holds);
+            draft.add_operation_by_index(*shown_by, Tone::Holds);
             (
                 "never got",
-                format!("{neighbour} had it, and did not pass it on to {node}"),
+                format!("{neighbor} had it, and did not pass it on to {node}"),
             )
         }
-        Cause::NeverResent { way, attempts } => {
-            tell_way(draft, &way.rows);
-            tell_messages(draft, &attempts[..1], &value);
-            tell_messages(draft, &attempts[1.max(attempts.len() - 1)..], &value);
+        Cause::NeverResent { path, attempts } => {
+            add_path(draft, &path.rows);
+            add_messages(draft, &attempts[..1], &value);
+            add_messages(draft, &attempts[1.max(attempts.len() - 1)..], &value);
             let last = &table.rows[*attempts.last()?];
             let [sender, _] = table.ends(last);
             if let Some(fault) = draft.culprit(last)
@@ -136,7 +136,7 @@ pub(super) fn tell(
             ("never got", failed_attempts(table, attempts))
         }
         Cause::NeverSent => {
-            tell_way(draft, &[]);
+            add_path(draft, &[]);
             ("never got", failed_attempts(table, &[]))
         }
         _ => return None,
@@ -156,10 +156,10 @@ fn mark(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str
 }
 
 /// Adds the last few of these messages, which carry the value, and marks their receivers. Returns the last event.
-fn tell_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usize> {
+fn add_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usize> {
     let table = draft.records.table;
     let mut last = None;
-    for &row in &rows[rows.len().saturating_sub(WAY_MAX)..] {
+    for &row in &rows[rows.len().saturating_sub(PATH_MESSAGES_MAX)..] {
         let message = &table.rows[row];
         let [tone, state] = match message.received_us {
             Some(_) => [Tone::Holds; 2],

@@ -10,7 +10,11 @@ use crate::workload::GSet;
 /// immediately, or is dropped if its line starts with `x`. The history has an entry every 10 ms, so the time of a
 /// client's request identifies its operation. A message of type `error` or `*_ok` replies to the oldest open request in
 /// the opposite direction.
-pub(super) fn told(workload: &dyn Workload, history: &str, messages: &str) -> Explanation {
+pub(super) fn explain_with_messages(
+    workload: &dyn Workload,
+    history: &str,
+    messages: &str,
+) -> Explanation {
     let (mut log, mut open) = (Vec::new(), Vec::new());
     for (id, line) in messages.trim().lines().enumerate() {
         let dropped = line.trim().strip_prefix("x ");
@@ -46,8 +50,10 @@ fn adds([first, second]: [i64; 2], read: &str) -> String {
 }
 
 #[test]
-fn random_values_that_force_a_fresh_read_are_no_lost_update() {
-    let cause = |values| told(&GCounter, &adds([3, 4], "4"), &race("n1", values)).cause_name;
+fn random_values_that_force_a_fresh_read_are_not_a_lost_update() {
+    let cause = |values| {
+        explain_with_messages(&GCounter, &adds([3, 4], "4"), &race("n1", values)).cause_name
+    };
     assert_eq!(cause(["0", "3", "4"]), Some("lost-update"));
     assert_eq!(cause(["0", "918273645", "546372819"]), None);
     assert_eq!(cause(["null", "\"n0-a\"", "\"n1-b\""]), None);
@@ -70,8 +76,8 @@ fn race(other: &str, [old, first, second]: [&str; 3]) -> String {
 }
 
 #[test]
-fn overwritten_addition_of_zero_is_no_cause() {
-    let explanation = told(
+fn overwritten_addition_of_zero_is_not_a_cause() {
+    let explanation = explain_with_messages(
         &GCounter,
         &adds([0, 4], "1"),
         &race("n1", ["null", "0", "4"]),
@@ -81,7 +87,9 @@ fn overwritten_addition_of_zero_is_no_cause() {
 
 #[test]
 fn handlers_of_one_node_lose_an_update_unless_the_second_write_has_both() {
-    let cause = |last| told(&GCounter, &adds([3, 4], "1"), &race("n0", ["0", "3", last])).cause;
+    let cause = |last| {
+        explain_with_messages(&GCounter, &adds([3, 4], "1"), &race("n0", ["0", "3", last])).cause
+    };
     assert_eq!(
         cause("4").unwrap(),
         "n0 read 0 from lin-kv twice, and its second write overwrote its first"
@@ -90,9 +98,9 @@ fn handlers_of_one_node_lose_an_update_unless_the_second_write_has_both() {
 }
 
 #[test]
-fn lost_element_is_told_by_the_write_without_it() {
+fn lost_element_is_explained_by_the_write_without_it() {
     let cause = |last| {
-        told(
+        explain_with_messages(
             &GSet,
             &adds([3, 4], "[4]"),
             &race("n1", ["[]", "[3]", last]),
@@ -113,7 +121,7 @@ fn same_offset_shows_the_reads_and_writes_of_the_log() {
         1 invoke send [[:send "k" 6]]
         0 ok send [[:send "k" [0 5]]]
         1 ok send [[:send "k" [0 6]]]"#;
-    let explanation = told(&Kafka, history, &race("n1", ["[]", "[5]", "[6]"]));
+    let explanation = explain_with_messages(&Kafka, history, &race("n1", ["[]", "[5]", "[6]"]));
     assert_eq!(
         explanation.claim,
         "n0 and n1 assigned offset 0 of key k twice"
@@ -127,11 +135,11 @@ fn same_offset_shows_the_reads_and_writes_of_the_log() {
 }
 
 #[test]
-fn refused_compare_and_set_is_a_cause_unless_it_was_repeated() {
+fn refused_compare_and_set_is_a_cause_unless_it_was_retried() {
     let cause = |then: &str| {
         let refused = "0 c0 n0 add\n1 n0 lin-kv cas\n2 lin-kv n0 error \"code\": 22";
         let messages = format!("{refused}{then}\n9 n0 c0 add_ok");
-        told(&GCounter, &adds([3, 4], "1"), &messages).cause
+        explain_with_messages(&GCounter, &adds([3, 4], "1"), &messages).cause
     };
     assert_eq!(
         cause("").unwrap(),
@@ -141,13 +149,13 @@ fn refused_compare_and_set_is_a_cause_unless_it_was_repeated() {
 }
 
 #[test]
-fn repeated_addition_is_a_cause_if_the_copies_make_the_sum() {
+fn duplicate_addition_is_a_cause_if_it_accounts_for_the_sum() {
     let messages = r#"
         1 n0 n2 plus "by": 3
         11 n1 n2 plus "by": 4
         25 n0 n2 plus "by": 3
         40 c2 n2 read"#;
-    let cause = |read| told(&GCounter, &adds([3, 4], read), messages).cause;
+    let cause = |read| explain_with_messages(&GCounter, &adds([3, 4], read), messages).cause;
     assert_eq!(
         cause("10").unwrap(),
         "n0 sent an addition of 3 twice, and n2 counted both copies"
@@ -156,7 +164,7 @@ fn repeated_addition_is_a_cause_if_the_copies_make_the_sum() {
 }
 
 #[test]
-fn hub_is_blamed_before_a_neighbour_of_a_topology_that_nodes_ignore() {
+fn actual_peer_is_blamed_rather_than_a_neighbor_in_an_unused_topology() {
     let history = "
         1 invoke broadcast 7
         1 ok broadcast 7
@@ -171,12 +179,12 @@ fn hub_is_blamed_before_a_neighbour_of_a_topology_that_nodes_ignore() {
         1 n1 n0 share "value": 7
         2 n2 n0 hello
         99 c9 n2 topology "topology": {"n2": ["n1"]}"#;
-    let cause = told(&Broadcast, history, messages).cause;
+    let cause = explain_with_messages(&Broadcast, history, messages).cause;
     assert_eq!(cause.unwrap(), "n0 had it, and did not pass it on to n2");
 }
 
 #[test]
-fn lists_in_different_orders_are_told_by_the_copies_that_crossed() {
+fn lists_in_different_orders_are_explained_by_crossed_updates() {
     let history = "
         0 invoke txn [[:append 9 1]]
         1 invoke txn [[:append 9 2]]
@@ -198,13 +206,15 @@ fn lists_in_different_orders_are_told_by_the_copies_that_crossed() {
         60 c1 n1 txn
         61 n1 c1 txn_ok"#;
     assert_eq!(
-        told(&TxnListAppend, history, messages).cause.unwrap(),
+        explain_with_messages(&TxnListAppend, history, messages)
+            .cause
+            .unwrap(),
         "n0 received element 1 first, n1 received element 2 first, and each kept its order"
     );
 }
 
 #[test]
-fn compare_and_set_in_two_steps_is_told_by_the_value_that_it_did_not_expect() {
+fn non_atomic_compare_and_set_is_explained_by_the_unexpected_value() {
     let history = "
         0 invoke write [0 1]
         0 ok write [0 1]
@@ -218,13 +228,15 @@ fn compare_and_set_in_two_steps_is_told_by_the_value_that_it_did_not_expect() {
         33 n1 lin-kv write "key": 0, "value": 3
         34 lin-kv n1 write_ok"#;
     assert_eq!(
-        told(&LinKv, history, messages).cause.unwrap(),
+        explain_with_messages(&LinKv, history, messages)
+            .cause
+            .unwrap(),
         "n1 changed 1 to 3 with a plain write, when lin-kv already held value 2 from n0"
     );
 }
 
 #[test]
-fn lost_value_is_told_by_the_set_that_replaced_its_own() {
+fn lost_value_is_explained_by_a_received_set_that_replaced_the_local_set() {
     let explanation = |first_read: &str, sent: &str| {
         let history = format!(
             "0 invoke add 7\n0 ok add 7\n1 invoke add 8\n1 ok add 8\n0 invoke read nil\n0 {first_read}\n\
@@ -236,7 +248,7 @@ fn lost_value_is_told_by_the_set_that_replaced_its_own() {
             30 n0 n1 state "set": {sent}
             55 n1 n0 state "set": [8]"#
         );
-        told(&GSet, &history, &messages).headline()
+        explain_with_messages(&GSet, &history, &messages).headline()
     };
     let replaced = "n0 lost the value 7: it received a set without 7 from n1, and replaced its own set with it.";
     assert_eq!(explanation("ok read [7]", "[]"), replaced);
@@ -250,7 +262,7 @@ fn first_update_is_lost_by_a_node_that_found_no_key() {
     let messages = race("n1", ["null", "3", "4"]);
     let messages = messages.replace(r#"read_ok "value": null"#, r#"error "code": 20"#);
     assert_eq!(
-        told(&GCounter, &adds([3, 4], "4"), &messages)
+        explain_with_messages(&GCounter, &adds([3, 4], "4"), &messages)
             .cause
             .unwrap(),
         "n0 and n1 both read nothing from lin-kv, n0 wrote 3, and n1 overwrote that with 4"
@@ -258,7 +270,7 @@ fn first_update_is_lost_by_a_node_that_found_no_key() {
 }
 
 #[test]
-fn old_answer_explains_too_little_and_not_too_much() {
+fn stale_service_read_explains_a_low_sum_but_not_a_high_sum() {
     let messages = r#"
         11 n1 seq-kv write "key": 0, "value": 7
         12 seq-kv n1 write_ok
@@ -266,7 +278,7 @@ fn old_answer_explains_too_little_and_not_too_much() {
         41 n2 seq-kv read "key": 0
         42 seq-kv n2 error "code": 20"#;
     let cause = |read| {
-        told(&GCounter, &adds([3, 4], read), messages)
+        explain_with_messages(&GCounter, &adds([3, 4], read), messages)
             .cause
             .unwrap_or_default()
     };
@@ -279,18 +291,18 @@ fn old_answer_explains_too_little_and_not_too_much() {
 }
 
 #[test]
-fn dropped_addition_explains_too_little_and_not_too_much() {
+fn dropped_addition_explains_a_low_sum_but_not_a_high_sum() {
     let messages = r#"
         x 1 n0 n2 plus "by": 3
         11 n1 n2 plus "by": 4
         40 c2 n2 read"#;
-    let cause = |read| told(&GCounter, &adds([3, 4], read), messages).cause_name;
+    let cause = |read| explain_with_messages(&GCounter, &adds([3, 4], read), messages).cause_name;
     assert_eq!(cause("4"), Some("additions-dropped"));
     assert_eq!(cause("10"), None);
 }
 
 #[test]
-fn retry_after_a_dropped_acknowledgement_explains_too_much() {
+fn retry_after_a_dropped_acknowledgement_explains_a_high_sum() {
     let messages = r#"
         1 n0 n2 plus "by": 3
         x 2 n2 n0 plus_ok
@@ -299,7 +311,7 @@ fn retry_after_a_dropped_acknowledgement_explains_too_much() {
         31 n1 n2 plus "by": 4
         40 c2 n2 read"#;
     assert_eq!(
-        told(&GCounter, &adds([3, 4], "10"), messages)
+        explain_with_messages(&GCounter, &adds([3, 4], "10"), messages)
             .cause
             .unwrap(),
         "the acknowledgement of an addition of 3 was dropped, n0 retried, and n2 counted both copies"
@@ -325,7 +337,7 @@ fn stale_read_is_blamed_on_the_node_that_served_it() {
             44 n0 n2 read_ok "value": 7
             45 n2 c2 read_ok "value": 7"#
         );
-        told(&LinKv, history, &messages)
+        explain_with_messages(&LinKv, history, &messages)
     };
     assert_eq!(
         explanation("").cause.unwrap(),
@@ -356,7 +368,7 @@ fn polls_that_always_skip_the_requested_offset_are_a_cause() {
         let polls = format!(
             "40 c0 n0 poll \"offsets\": {{\"k\": 0}}\n100 c0 n0 poll \"offsets\": {{\"k\": {second}}}"
         );
-        told(&Kafka, history, &polls)
+        explain_with_messages(&Kafka, history, &polls)
     };
     assert_eq!(
         explanation(2).cause.unwrap(),

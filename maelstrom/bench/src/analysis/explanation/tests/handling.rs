@@ -1,7 +1,7 @@
 //! Tests the detection of mistakes in the handling of a single request. Most tests pair a run that shows the mistake
 //! with a similar run that does not.
 
-use super::causes::told;
+use super::causes::explain_with_messages;
 use crate::workload::{Kafka, LinKv, TxnListAppend};
 
 #[test]
@@ -17,7 +17,9 @@ fn definite_error_for_a_forwarded_write_is_a_cause_unless_the_write_was_rejected
             1 n1 n0 write "key": 3, "value": 7{reply}
             9 n1 c1 error "code": 11"#
         );
-        told(&LinKv, history, &messages).cause.unwrap()
+        explain_with_messages(&LinKv, history, &messages)
+            .cause
+            .unwrap()
     };
     assert_eq!(
         cause(""),
@@ -30,7 +32,7 @@ fn definite_error_for_a_forwarded_write_is_a_cause_unless_the_write_was_rejected
 }
 
 #[test]
-fn stale_transaction_is_blamed_on_a_node_that_asked_nobody() {
+fn stale_transaction_is_blamed_on_a_node_that_answered_locally() {
     let history = "
         0 invoke txn [[:append 8 3]]
         0 ok txn [[:append 8 3]]
@@ -42,7 +44,7 @@ fn stale_transaction_is_blamed_on_a_node_that_asked_nobody() {
         let messages = format!(
             "0 c0 n0 txn\n1 n0 lin-kv cas\n2 lin-kv n0 cas_ok\n3 n0 c0 txn_ok\n20 c1 n1 txn{on_n1}\n23 n1 c1 txn_ok"
         );
-        told(&TxnListAppend, history, &messages).cause_name
+        explain_with_messages(&TxnListAppend, history, &messages).cause_name
     };
     assert_eq!(cause(""), Some("local-answer"));
     assert_eq!(cause("\n21 n1 n0 confirm\n22 n0 n1 confirm_ok"), None);
@@ -62,7 +64,7 @@ fn gap_in_a_poll_is_blamed_on_a_send_only_while_it_is_in_progress() {
             2 invoke poll [[:poll]]
             2 ok poll [[:poll {{"k" [[0 5] [1 6] [2 7]]}}]]"#
         );
-        told(&Kafka, &history, "0 n0 n1 hello").cause_name
+        explain_with_messages(&Kafka, &history, "0 n0 n1 hello").cause_name
     };
     let acknowledgement = "\n1 ok send [[:send \"k\" [1 6]]]";
     assert_eq!(cause("", acknowledgement), Some("poll-overtook-send"));
@@ -76,7 +78,7 @@ fn skipped_first_offsets_of_two_keys_are_a_cause() {
         0 ok send [[:send "j" [0 5]] [:send "j" [1 6]] [:send "k" [0 7]] [:send "k" [1 8]]]
         0 invoke poll [[:poll]]
         0 ok poll [[:poll {"j" [[1 6]] "k" [[1 8]]}]]"#;
-    let explanation = told(
+    let explanation = explain_with_messages(
         &Kafka,
         history,
         r#"20 c0 n0 poll "offsets": {"j": 0, "k": 0}"#,
@@ -93,7 +95,9 @@ fn order_of_a_missorted_poll_is_named() {
             0 invoke poll [[:poll]]
             0 ok poll [[:poll {{"k" [{polled}]}}]]"#
         );
-        told(&Kafka, &history, "0 n0 n1 hello").cause.unwrap()
+        explain_with_messages(&Kafka, &history, "0 n0 n1 hello")
+            .cause
+            .unwrap()
     };
     assert!(cause("[1 5] [10 7] [2 6]").contains("sorted as strings"));
     assert!(cause("[10 7] [2 6] [1 5]").contains("descending"));

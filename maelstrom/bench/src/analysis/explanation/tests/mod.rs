@@ -15,10 +15,10 @@ use eddy_judge::notation;
 /// Explains a run on the nodes `n0`, `n1` and `n2`, with one client thread each. The message log may be empty.
 pub(super) fn tell(workload: &dyn Workload, history: &str, log: &[&str]) -> Explanation {
     let nodes = ["n0", "n1", "n2"].map(str::to_owned).to_vec();
-    tell_with(&Settings::new(workload, nodes), workload, history, log)
+    explain_with_settings(&Settings::new(workload, nodes), workload, history, log)
 }
 
-fn tell_with(
+fn explain_with_settings(
     settings: &Settings,
     workload: &dyn Workload,
     history: &str,
@@ -80,7 +80,7 @@ const REQUESTS: [&str; 4] = [
 ];
 
 #[test]
-fn lost_value_is_told_by_the_message_that_was_dropped() {
+fn lost_value_is_explained_by_the_message_that_was_dropped() {
     let log = [
         r#"[40100,3,"n1","n0",null,{"type":"share","value":8}]"#,
         "[41000,3]",
@@ -160,7 +160,7 @@ fn messages_are_not_blamed_if_values_also_travel_in_an_unknown_form() {
 #[test]
 fn name_of_a_node_is_never_capitalized() {
     let settings = Settings::new(&Echo, vec!["alpha".to_owned()]);
-    let explanation = tell_with(
+    let explanation = explain_with_settings(
         &settings,
         &Echo,
         "0 invoke echo 1\n0 ok echo {:echo 2}",
@@ -170,7 +170,7 @@ fn name_of_a_node_is_never_capitalized() {
 }
 
 #[test]
-fn without_messages_only_what_the_history_shows_is_said() {
+fn explanation_without_messages_uses_only_the_history() {
     let explanation = tell(&Broadcast, LOST, &[]);
     assert_eq!(
         explanation.headline(),
@@ -180,8 +180,9 @@ fn without_messages_only_what_the_history_shows_is_said() {
 
 #[test]
 fn node_that_is_not_known_is_left_out() {
-    let tell = |workload: &dyn Workload, history: &str| {
-        let explanation = tell_with(&Settings::of_history(workload), workload, history, &[]);
+    let texts = |workload: &dyn Workload, history: &str| {
+        let explanation =
+            explain_with_settings(&Settings::of_history(workload), workload, history, &[]);
         let events: Vec<String> = explanation
             .events
             .iter()
@@ -190,7 +191,7 @@ fn node_that_is_not_known_is_left_out() {
         [explanation.headline(), events.join(" ")]
     };
     assert_eq!(
-        tell(&Broadcast, LOST),
+        texts(&Broadcast, LOST),
         [
             "Client 2 did not read the value 8: it had been acknowledged.",
             "Client 1 sent 8, and it was acknowledged. Client 1 read: 8 is there. Client 2 read: 8 is missing."
@@ -202,7 +203,7 @@ fn node_that_is_not_known_is_left_out() {
         1 invoke poll [[:poll]]
         1 ok poll [[:poll {\"k\" [[0 5] [1 5]]}]]";
     assert_eq!(
-        tell(&Kafka, log),
+        texts(&Kafka, log),
         [
             "Message 5 of key k has several offsets: 0 and 1.",
             "Client 0 sent 5 to key k, at offset 0. Client 1 polled key k: offsets 0 to 1, with 5 at offset 0 and 5 at offset 1."
@@ -216,7 +217,7 @@ fn node_that_is_not_known_is_left_out() {
         2 invoke read [3 nil]
         2 ok read [3 7]";
     assert_eq!(
-        tell(&LinKv, register),
+        texts(&LinKv, register),
         [
             "Client 2 still found value 7 for key 3, 10 ms after value 8 had been written.",
             "Client 0 wrote value 7 to key 3. Client 1 wrote value 8 to key 3. Client 2 read value 7 from key 3."
@@ -225,7 +226,7 @@ fn node_that_is_not_known_is_left_out() {
 }
 
 #[test]
-fn stale_read_is_told_by_the_copy_that_came_late() {
+fn stale_read_is_explained_by_late_replication() {
     let history = "
         1 invoke write [3 7]
         1 ok write [3 7]
@@ -263,7 +264,7 @@ fn stale_read_is_told_by_the_copy_that_came_late() {
 }
 
 #[test]
-fn value_that_was_never_written_is_no_stale_read() {
+fn read_of_an_unwritten_value_is_not_a_stale_read() {
     let explanation = tell(&LinKv, "2 invoke read [3 nil]\n2 ok read [3 9]", &[]);
     assert_eq!(
         explanation.headline(),
@@ -272,7 +273,7 @@ fn value_that_was_never_written_is_no_stale_read() {
 }
 
 #[test]
-fn duplicate_id_is_told_by_both_nodes() {
+fn duplicate_id_is_explained_by_both_nodes() {
     let history = "0 invoke generate nil\n0 ok generate 5\n1 invoke generate nil\n1 ok generate 5";
     let explanation = tell(&UniqueIds, history, &[]);
     assert_eq!(
@@ -375,7 +376,7 @@ fn lost_message_of_a_log_is_a_gap_between_offsets() {
 }
 
 #[test]
-fn split_brain_is_told_by_two_reigns() {
+fn split_brain_is_explained_by_overlapping_leaderships() {
     let reply = |process: usize, leader: &str, term: usize| {
         format!(
             "{process} invoke leader \"n{process}\"\n\
@@ -394,7 +395,7 @@ fn split_brain_is_told_by_two_reigns() {
 }
 
 #[test]
-fn oversold_product_is_told_by_its_stock() {
+fn oversold_product_is_explained_by_its_stock() {
     let history = "
         0 invoke restock {:restock \"r1\" :product \"p\" :quantity 3}
         0 ok restock {:restock \"r1\" :product \"p\" :quantity 3 :node \"n0\"}
@@ -429,7 +430,7 @@ fn value_that_arrives_after_the_read_is_late_and_not_lost() {
 }
 
 #[test]
-fn finding_without_a_plot_is_told_by_its_operations() {
+fn anomaly_without_a_dedicated_module_is_explained_by_its_operations() {
     let history = "
         0 invoke restock {:restock \"r1\" :product \"p\" :quantity 9}
         0 ok restock {:restock \"r1\" :product \"p\" :quantity 9 :node \"n0\"}
@@ -446,7 +447,7 @@ fn finding_without_a_plot_is_told_by_its_operations() {
 }
 
 #[test]
-fn value_that_a_neighbour_keeps_to_itself_is_told_by_the_neighbour() {
+fn unforwarded_value_is_blamed_on_the_neighbor() {
     let history = "
         1 invoke broadcast 8
         1 ok broadcast 8
@@ -468,7 +469,7 @@ fn value_that_a_neighbour_keeps_to_itself_is_told_by_the_neighbour() {
 }
 
 #[test]
-fn local_read_in_a_partition_is_told_by_the_partition() {
+fn local_read_in_a_partition_is_explained_by_the_partition() {
     let history = "
         1 invoke write [3 7]
         1 ok write [3 7]
@@ -498,7 +499,7 @@ fn local_read_in_a_partition_is_told_by_the_partition() {
 }
 
 #[test]
-fn lost_update_is_told_by_the_two_reads_of_the_same_value() {
+fn lost_update_is_explained_by_the_two_reads_of_the_same_value() {
     let history = "
         0 invoke add 3
         1 invoke add 1
@@ -534,7 +535,7 @@ fn lost_update_is_told_by_the_two_reads_of_the_same_value() {
 }
 
 #[test]
-fn lists_in_different_orders_are_no_cycle() {
+fn lists_in_different_orders_are_not_a_cycle() {
     let history = "
         0 invoke txn [[:append 1 1]]
         1 invoke txn [[:append 1 2]]

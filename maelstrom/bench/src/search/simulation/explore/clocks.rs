@@ -21,7 +21,7 @@ pub(super) struct Clocks {
     /// Whether each host may have work to do.
     is_busy: Vec<bool>,
     /// The time by which each host must still advance to finish the current slice.
-    owed: Vec<Duration>,
+    remaining: Vec<Duration>,
     is_shared: bool,
 }
 
@@ -44,7 +44,7 @@ impl Clocks {
         let hosts: Vec<SimulatedHost> = groups.iter().map(host).collect::<Result<_>>()?;
         Ok(Clocks {
             is_busy: vec![true; hosts.len()],
-            owed: vec![Duration::ZERO; hosts.len()],
+            remaining: vec![Duration::ZERO; hosts.len()],
             hosts,
             is_shared,
         })
@@ -75,7 +75,7 @@ impl Clocks {
             let now = host.now();
             match host.wait(Some(now))? {
                 Event::TimeReached => self.is_busy[clock] = false,
-                event => return Ok(Some(self.rename(clock, event))),
+                event => return Ok(Some(self.to_cluster_index(clock, event))),
             }
         }
         Ok(None)
@@ -95,21 +95,25 @@ impl Clocks {
         self.is_busy[clock] = true;
         let event = match event {
             Event::TimeReached => None,
-            event => Some(self.rename(clock, event)),
+            event => Some(self.to_cluster_index(clock, event)),
         };
         Ok((passed, event))
     }
 
     /// Advances all clocks in turn until a node produces output or `limit` has elapsed. Returns the elapsed time and
     /// the output.
-    pub(super) fn flow(&mut self, limit: Duration) -> Result<(Duration, Option<Event>)> {
+    pub(super) fn run_freely(&mut self, limit: Duration) -> Result<(Duration, Option<Event>)> {
         let mut passed = Duration::ZERO;
         loop {
-            while let Some(clock) = self.owed.iter().position(|owed| !owed.is_zero()) {
-                let (elapsed, event) = self.pass(clock, self.owed[clock])?;
-                self.owed[clock] = self.owed[clock].saturating_sub(elapsed);
+            while let Some(clock) = self
+                .remaining
+                .iter()
+                .position(|remaining| !remaining.is_zero())
+            {
+                let (elapsed, event) = self.pass(clock, self.remaining[clock])?;
+                self.remaining[clock] = self.remaining[clock].saturating_sub(elapsed);
                 match event {
-                    None => self.owed[clock] = Duration::ZERO,
+                    None => self.remaining[clock] = Duration::ZERO,
                     event => return Ok((passed, event)),
                 }
             }
@@ -118,12 +122,12 @@ impl Clocks {
                 return Ok((passed, None));
             }
             passed += slice;
-            self.owed.fill(slice);
+            self.remaining.fill(slice);
         }
     }
 
     /// Translates the node index in an event from the host's numbering to the cluster's.
-    fn rename(&self, clock: usize, mut event: Event) -> Event {
+    fn to_cluster_index(&self, clock: usize, mut event: Event) -> Event {
         if let Event::Line { node, .. } | Event::Exited { node, .. } = &mut event
             && !self.is_shared
         {

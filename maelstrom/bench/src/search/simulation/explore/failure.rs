@@ -2,7 +2,7 @@
 
 use super::step::{Packet, Step, to_text};
 use super::trace::{Strategy, Trace};
-use super::{Judgement, Order, Scope};
+use super::{CheckResult, Order, Scope};
 use crate::edn::json_text;
 use crate::history::{Kind, Operation, Process};
 use crate::panics::quietly;
@@ -32,7 +32,7 @@ pub(in crate::search::simulation) struct Failure {
 
 /// A schedule for which the scenario panicked.
 struct Failed {
-    judgement: Judgement,
+    check_result: CheckResult,
     steps: Vec<Step>,
 }
 
@@ -55,7 +55,7 @@ pub(super) fn smallest(
     let trace = order.0.trace.take().unwrap_or_default();
     Failure {
         replay,
-        steps: Failure::tell(&trace),
+        steps: Failure::describe(&trace),
         page: order.0.page.take(),
     }
 }
@@ -69,7 +69,7 @@ pub(super) fn shorten(scope: &Scope, steps: Vec<Step>, scenario: &impl Fn(&Order
     // Reverse the steps for delta debugging, because the steps after the failure are the most likely to be unnecessary.
     let reversed = |steps: Vec<Step>| -> Vec<Step> { steps.into_iter().rev().collect() };
     let test = |steps| match perform(reversed(steps)) {
-        Some(failed) if failed.judgement.is_like(&original.judgement) => {
+        Some(failed) if failed.check_result.fails_like(&original.check_result) => {
             Tested::Fails(reversed(failed.steps))
         }
         _ => Tested::Passes,
@@ -90,13 +90,16 @@ fn attempt(order: &Order, scenario: &impl Fn(&Order)) -> Option<Failed> {
     let ended = quietly(|| scenario(order));
     crate::simulation::tally::take();
     let steps = order.0.trace.borrow().as_ref().map(Trace::steps)?;
-    let judgement = order.0.judgement.take()?;
-    ended.err().map(|_| Failed { judgement, steps })
+    let check_result = order.0.check_result.take()?;
+    ended.err().map(|_| Failed {
+        check_result,
+        steps,
+    })
 }
 
 impl Failure {
     /// Describes a schedule with one line per step. A request and its reply share a line if they are consecutive.
-    pub(super) fn tell(trace: &Trace) -> Vec<String> {
+    pub(super) fn describe(trace: &Trace) -> Vec<String> {
         let mut lines: Vec<String> = Vec::new();
         for (at, (taken, content)) in trace.taken.iter().zip(&trace.contents).enumerate() {
             let before = at

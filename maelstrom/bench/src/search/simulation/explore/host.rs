@@ -22,7 +22,7 @@ const STEP: Duration = Duration::from_millis(1);
 const TIMEOUT_MAX: Duration = Duration::from_secs(10);
 
 /// The maximum time that nodes run freely without an event. After that, the run is considered stuck.
-const FLOW_MAX: Duration = Duration::from_secs(3600);
+const FREE_RUN_MAX: Duration = Duration::from_secs(3600);
 
 /// The maximum number of steps in a schedule.
 const STEPS_MAX: usize = 400;
@@ -36,7 +36,7 @@ pub(super) struct ScheduledHost {
     steps_begin_at: Option<Duration>,
     is_warm: bool,
     /// Whether the nodes run freely after the last step.
-    runs_on: bool,
+    runs_after_last_step: bool,
     strategy: Strategy,
     next_given: usize,
     /// The sleep set: steps that need not be taken now, because another schedule covers them.
@@ -52,11 +52,11 @@ impl ScheduledHost {
         node_count: usize,
         (script, in_flight): (Script, InFlight),
         mut strategy: Strategy,
-        (warm_up, runs_on): (Duration, bool),
+        (warm_up, runs_after_last_step): (Duration, bool),
     ) -> ScheduledHost {
         script.control();
         in_flight.hold_new(true);
-        if let Continuation::Draw(sampler) = &mut strategy.then {
+        if let Continuation::Sample(sampler) = &mut strategy.then {
             sampler.begin(node_count);
         }
         let mut ledger = Ledger::new(node_count, script, in_flight);
@@ -69,7 +69,7 @@ impl ScheduledHost {
             warm_up,
             steps_begin_at: None,
             is_warm: false,
-            runs_on,
+            runs_after_last_step,
             asleep: strategy.asleep(),
             strategy,
             next_given: 0,
@@ -86,12 +86,12 @@ impl ScheduledHost {
 
     /// Lets the nodes run freely. Messages arrive in the order in which they were sent, and time passes if none are in
     /// flight.
-    fn flow(&mut self, until: Option<Duration>) -> Result<Event> {
+    fn run_freely(&mut self, until: Option<Duration>) -> Result<Event> {
         if self.ledger.in_flight.deliver_first() {
             return Ok(Event::TimeReached);
         }
-        let limit = until.map_or(FLOW_MAX, |until| until.saturating_sub(self.now));
-        let (passed, event) = self.clocks.flow(limit)?;
+        let limit = until.map_or(FREE_RUN_MAX, |until| until.saturating_sub(self.now));
+        let (passed, event) = self.clocks.run_freely(limit)?;
         self.now += passed;
         match event {
             None if until.is_none() => bail!("the run does not end: all nodes wait for messages"),
@@ -145,7 +145,7 @@ impl ScheduledHost {
                 let is_awake = |step: &Step| !self.asleep.iter().any(|asleep| asleep.step == *step);
                 steps.clone().find(is_awake).ok_or(End::Asleep)
             }
-            Continuation::Draw(sampler) => Ok(sampler.draw(&possible)),
+            Continuation::Sample(sampler) => Ok(sampler.sample(&possible)),
         }
     }
 
@@ -208,7 +208,7 @@ impl Host for ScheduledHost {
         }
         if self.is_warming_up() {
             let until = until.into_iter().chain(self.steps_begin_at).min();
-            return self.flow(until);
+            return self.run_freely(until);
         }
         if self.end.is_none() {
             self.close_step();
@@ -222,8 +222,8 @@ impl Host for ScheduledHost {
                 Err(end) => return self.give_up(end),
             }
         }
-        if self.runs_on {
-            return self.flow(until);
+        if self.runs_after_last_step {
+            return self.run_freely(until);
         }
         // Operations that are still open time out.
         self.now = until.unwrap_or(self.now).max(self.now);

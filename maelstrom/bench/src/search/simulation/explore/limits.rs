@@ -28,7 +28,7 @@ pub(super) struct Silence(Mutex<BTreeSet<(Place, u64)>>);
 
 impl Silence {
     /// Records the state before the last step of `trace`, which must be a timeout that had no effect.
-    pub(super) fn note(&self, trace: &Trace) {
+    pub(super) fn record(&self, trace: &Trace) {
         let last = trace.taken.last().expect("a schedule ends in a timeout");
         let state = match last.effect.place {
             Place::Everywhere => trace.states[trace.taken.len() - 1],

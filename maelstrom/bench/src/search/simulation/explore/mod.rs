@@ -213,32 +213,32 @@ impl fmt::Display for Explored {
 
 /// One schedule of a scope.
 #[derive(Clone)]
-pub struct Order(Rc<Performance>);
+pub struct Order(Rc<OrderState>);
 
-struct Performance {
+struct OrderState {
     scope: Scope,
     strategy: RefCell<Option<Strategy>>,
     /// The command that replays the run. If it is set, the run's pages are written.
     command: Option<String>,
     trace: RefCell<Option<Trace>>,
     /// The result of checking the run, once that is known.
-    judgement: RefCell<Option<Judgement>>,
+    check_result: RefCell<Option<CheckResult>>,
     /// Where the pages were written.
     page: RefCell<Option<String>>,
 }
 
 /// The result of checking a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Judgement {
+struct CheckResult {
     verdict: Verdict,
     /// The anomalies that the workload's checker found.
     failures: BTreeSet<String>,
 }
 
-impl Judgement {
+impl CheckResult {
     /// Returns whether both runs fail in the same way. The verdicts must match, because a run in which nothing happened
     /// has an unknown verdict and is not a smaller example of an anomaly.
-    fn is_like(&self, other: &Judgement) -> bool {
+    fn fails_like(&self, other: &CheckResult) -> bool {
         // Exhaustive search does not attribute a failure to faults.
         let faults = BTreeSet::new();
         self.verdict == other.verdict
@@ -251,12 +251,12 @@ struct NotNeeded;
 
 impl Order {
     fn new(scope: &Scope, strategy: Strategy, command: Option<String>) -> Order {
-        Order(Rc::new(Performance {
+        Order(Rc::new(OrderState {
             scope: scope.clone(),
             strategy: RefCell::new(Some(strategy)),
             command,
             trace: RefCell::default(),
-            judgement: RefCell::default(),
+            check_result: RefCell::default(),
             page: RefCell::default(),
         }))
     }
@@ -296,18 +296,18 @@ pub(super) fn perform(simulation: Simulation, mut load: Load, order: &Order) -> 
     simulation.script = Some(script.clone());
     let times = (scope.warm_up, load.final_operation.is_some());
     let mut host = ScheduledHost::new(clocks, names.len(), (script, in_flight), strategy, times);
-    let (plan, judge) = simulation.plan(load);
+    let (plan, check) = simulation.plan(load);
     let outcome = runner::run(plan, &mut host, &mut NoopObserver);
     let now = host.now();
     let trace = host.into_trace();
-    let is_judged = matches!(trace.end, None | Some(End::Complete));
+    let needs_check = matches!(trace.end, None | Some(End::Complete));
     order.0.trace.replace(Some(trace));
-    if !is_judged {
+    if !needs_check {
         // `resume_unwind` does not call the panic hook, so nothing is printed.
         resume_unwind(Box::new(NotNeeded));
     }
-    let run = judge(outcome, now);
-    order.0.judgement.replace(Some(Judgement {
+    let run = check(outcome, now);
+    order.0.check_result.replace(Some(CheckResult {
         verdict: run.verdict(),
         failures: super::reduced_run::failures(&run),
     }));

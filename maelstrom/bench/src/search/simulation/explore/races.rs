@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn untangled_answer_follows_its_question() {
+    fn untangled_reply_follows_its_request() {
         // Two requests, and then both replies.
         let run = [
             arrival(0, 0, None),
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn other_order_begins_with_what_the_later_step_needs() {
+    fn reversal_begins_with_the_step_that_enables_the_later_step() {
         // The last message was sent when node 1 received its message.
         let run = [
             arrival(0, 0, None),

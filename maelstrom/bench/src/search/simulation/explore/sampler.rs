@@ -78,19 +78,19 @@ impl Sampler {
     }
 
     /// Returns one of the `possible` steps, or an optional step such as a crash.
-    pub(super) fn draw(&mut self, possible: &[Possible]) -> Step {
+    pub(super) fn sample(&mut self, possible: &[Possible]) -> Step {
         let optional = self.optional(possible);
-        let drawn = match (optional, self.sampling) {
+        let sampled = match (optional, self.sampling) {
             (Some(step), _) => (step, None),
             (None, Sampling::Uniform) => *possible
                 .choose(&mut self.rng)
                 .expect("some step is possible"),
-            (None, Sampling::Priorities) => self.draw_chain(possible),
-            (None, Sampling::PartialOrder) => self.draw_step(possible),
+            (None, Sampling::Priorities) => self.sample_by_chain(possible),
+            (None, Sampling::PartialOrder) => self.sample_by_step(possible),
         };
-        let chain = self.chain(drawn);
+        let chain = self.chain(sampled);
         self.chains.push(chain);
-        drawn.0
+        sampled.0
     }
 
     /// Returns the chain of a step. A step continues the chain of the step that enabled it, unless another step already
@@ -104,7 +104,7 @@ impl Sampler {
         }
     }
 
-    fn draw_chain(&mut self, possible: &[Possible]) -> Possible {
+    fn sample_by_chain(&mut self, possible: &[Possible]) -> Possible {
         loop {
             let mut best: Option<(f64, Possible, Key)> = None;
             for &step in possible {
@@ -135,31 +135,31 @@ impl Sampler {
         }
     }
 
-    fn draw_step(&mut self, possible: &[Possible]) -> Possible {
+    fn sample_by_step(&mut self, possible: &[Possible]) -> Possible {
         let nodes = self.limits.nodes;
         let mut priority = |step: &Possible| {
-            let drawn = self.priorities.entry(Key::Step(step.0));
-            *drawn.or_insert_with(|| self.rng.random())
+            let sampled = self.priorities.entry(Key::Step(step.0));
+            *sampled.or_insert_with(|| self.rng.random())
         };
         let best = possible.iter().map(|step| (priority(step), *step));
         let best = best.max_by(|(a, _), (b, _)| a.total_cmp(b));
-        let (_, drawn) = best.expect("some step is possible");
+        let (_, sampled) = best.expect("some step is possible");
         let place = |step: Step| step.place(nodes, false);
         self.priorities.retain(|key, _| match key {
-            Key::Step(step) => place(*step) != place(drawn.0),
+            Key::Step(step) => place(*step) != place(sampled.0),
             Key::Chain(_) => true,
         });
-        drawn
+        sampled
     }
 
     /// Occasionally returns an optional step, within the limits of the scope.
     fn optional(&mut self, possible: &[Possible]) -> Option<Step> {
         let nodes = self.limits.nodes;
         let node = self.rng.random_range(0..nodes);
-        if self.is_due(|limits| &mut limits.crashes) {
+        if self.should_take(|limits| &mut limits.crashes) {
             return Some(Step::Crash(node));
         }
-        if self.is_due(|limits| &mut limits.timeouts) {
+        if self.should_take(|limits| &mut limits.timeouts) {
             let clock = if self.limits.has_shared_clock {
                 0
             } else {
@@ -172,18 +172,18 @@ impl Sampler {
             .filter_map(|(step, _)| step.packet_between(nodes));
         let packets: Vec<_> = packets.collect();
         let packet = *packets.choose(&mut self.rng)?;
-        if self.is_due(|limits| &mut limits.losses) {
+        if self.should_take(|limits| &mut limits.losses) {
             return Some(Step::Drop(packet));
         }
-        self.is_due(|limits| &mut limits.copies)
+        self.should_take(|limits| &mut limits.copies)
             .then_some(Step::Copy(packet))
     }
 
     /// Decides at random whether to take an optional step now, and if so decrements the budget that `left` selects.
-    fn is_due(&mut self, left: fn(&mut Limits) -> &mut usize) -> bool {
+    fn should_take(&mut self, left: fn(&mut Limits) -> &mut usize) -> bool {
         let left = left(&mut self.limits);
-        let is_due = *left > 0 && self.rng.random_bool(OPTIONAL_PROBABILITY);
-        *left -= usize::from(is_due);
-        is_due
+        let should_take = *left > 0 && self.rng.random_bool(OPTIONAL_PROBABILITY);
+        *left -= usize::from(should_take);
+        should_take
     }
 }

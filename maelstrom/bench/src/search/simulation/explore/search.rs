@@ -54,7 +54,7 @@ pub fn sample(
     let name = Scenario::current().name;
     let numbers = Shard::from_env().seeds(&name, count);
     let jobs = numbers.rev();
-    let jobs = jobs.map(|number| Job::Drawn(sampling, number)).collect();
+    let jobs = jobs.map(|number| Job::Sampled(sampling, number)).collect();
     search(&scope.clone().schedules_max(u64::MAX), jobs, scenario)
 }
 
@@ -91,7 +91,7 @@ fn replay(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) -> Explored
     let order = Order::new(scope, Strategy::only(steps.to_vec()), None);
     let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
     if let Some(trace) = order.0.trace.take() {
-        eprintln!("{}", Failure::tell(&trace).join("\n"));
+        eprintln!("{}", Failure::describe(&trace).join("\n"));
     }
     if let Err(panic) = outcome {
         resume_unwind(panic);
@@ -109,7 +109,7 @@ enum Job {
     /// A schedule of the exhaustive search, or `None` for the first one.
     All(Option<Task>),
     /// The random schedule with this number.
-    Drawn(Sampling, u64),
+    Sampled(Sampling, u64),
 }
 
 impl Job {
@@ -117,9 +117,9 @@ impl Job {
         let (given, then) = match self {
             Job::All(Some(task)) => return task.strategy(limits),
             Job::All(None) => (Vec::new(), Continuation::Search { asleep: Vec::new() }),
-            Job::Drawn(sampling, number) => (
+            Job::Sampled(sampling, number) => (
                 Vec::new(),
-                Continuation::Draw(Box::new(Sampler::new(*sampling, limits, *number))),
+                Continuation::Sample(Box::new(Sampler::new(*sampling, limits, *number))),
             ),
         };
         Strategy { given, then }
@@ -213,12 +213,12 @@ impl<'a> Search<'a> {
             let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
             crate::simulation::tally::take();
             let trace = order.0.trace.take();
-            self.note(&job, trace, outcome.err());
+            self.record(&job, trace, outcome.err());
         }
     }
 
     /// Records the outcome of a schedule, and queues the new schedules that branch off from it.
-    fn note(&self, job: &Job, trace: Option<Trace>, panic: Option<Box<dyn Any + Send>>) {
+    fn record(&self, job: &Job, trace: Option<Trace>, panic: Option<Box<dyn Any + Send>>) {
         let Some(trace) = trace else {
             let panic = panic.unwrap_or_else(|| Box::new("the scenario ran no simulation"));
             return self.fail(Vec::new(), panic);
@@ -232,7 +232,7 @@ impl<'a> Search<'a> {
             return self.fail(steps, Box::new(text));
         }
         match trace.end {
-            Some(End::Silent) => self.silence.note(&trace),
+            Some(End::Silent) => self.silence.record(&trace),
             None | Some(End::Complete) => {
                 if let Some(panic) = panic {
                     return self.fail(steps, panic);
@@ -249,9 +249,9 @@ impl<'a> Search<'a> {
                 };
                 grow(task.as_ref(), &trace, &limits, &self.silence)
             }
-            Job::Drawn(..) => Vec::new(),
+            Job::Sampled(..) => Vec::new(),
         };
-        let is_own = matches!(job, Job::Drawn(..)) || self.is_own(&steps);
+        let is_own = matches!(job, Job::Sampled(..)) || self.is_own(&steps);
         let own = tasks
             .into_iter()
             .filter(|task| is_own || task.depth() < SPLIT);
@@ -264,11 +264,11 @@ impl<'a> Search<'a> {
         });
     }
 
-    fn end_run(&self, note: impl FnOnce(&mut State)) {
+    fn end_run(&self, record: impl FnOnce(&mut State)) {
         let mut state = self.state();
         state.busy -= 1;
         state.runs += 1;
-        note(&mut state);
+        record(&mut state);
         self.changed.notify_all();
     }
 

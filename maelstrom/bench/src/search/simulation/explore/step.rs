@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn steps_are_read_as_they_were_written() {
+    fn steps_round_trip_through_text() {
         let text = "b0,d0-1.2,c3-0.0,x1-2.10,t1,k2";
         assert_eq!(to_text(&from_text(text).unwrap()), text);
         assert_eq!(from_text(""), Ok(Vec::new()));

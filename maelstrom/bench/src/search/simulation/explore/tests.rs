@@ -155,7 +155,7 @@ impl Node for SendsOnce {
 }
 
 #[test]
-fn schedule_shrinks_to_what_made_the_run_invalid_whatever_is_asserted() {
+fn schedule_shrinks_to_the_anomaly_regardless_of_the_assertion() {
     let steps = step::from_text("b1,d1-0.0,b0,x0-1.0").unwrap();
     let assertions: [fn(&Run); 2] = [Run::assert_safe, Run::assert_valid];
     for assertion in assertions {

@@ -26,7 +26,7 @@ pub(super) enum Continuation {
     /// Stops after the given steps. Given steps that are not possible are skipped.
     Stop,
     /// Takes random steps.
-    Draw(Box<Sampler>),
+    Sample(Box<Sampler>),
 }
 
 /// How a schedule ended.
@@ -80,7 +80,7 @@ impl Strategy {
     pub(super) fn asleep(&self) -> Vec<Effect> {
         match &self.then {
             Continuation::Search { asleep } => asleep.clone(),
-            Continuation::Stop | Continuation::Draw(_) => Vec::new(),
+            Continuation::Stop | Continuation::Sample(_) => Vec::new(),
         }
     }
 }

@@ -85,7 +85,7 @@ struct Search<'a> {
 impl Search<'_> {
     fn round(&mut self) {
         if self.observed.attack.is_some() {
-            return self.round_beside_attack();
+            return self.round_keeping_attack();
         }
         while self.reduce_to_excerpt() {}
         self.reduce_list(|reduction| &mut reduction.faults, |it| it.faults);
@@ -102,7 +102,7 @@ impl Search<'_> {
 
     /// Reduces everything except the attack. Excerpts and single messages are not tried, because they would disturb the
     /// timing that the attack needs.
-    fn round_beside_attack(&mut self) {
+    fn round_keeping_attack(&mut self) {
         self.reduce_list(|reduction| &mut reduction.faults, |it| it.faults);
         self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
         if self.observed.decisions.operations > 0 {

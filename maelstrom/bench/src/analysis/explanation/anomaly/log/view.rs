@@ -52,7 +52,8 @@ impl<'a> View<'a> {
     pub fn sent(&self, records: &Records<'_>, key: &str) -> String {
         let sent = list(self.messages.iter().map(|(_, message)| message.words()));
         let offsets = list(self.messages.iter().map(|(offset, _)| offset.to_string()));
-        let did = records.deed(self.operation, &format!("sent {sent} to key {key}"), " on ");
+        let did =
+            records.describe_action(self.operation, &format!("sent {sent} to key {key}"), " on ");
         format!("{did}, at offset {offsets}.")
     }
 
