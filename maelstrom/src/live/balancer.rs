@@ -61,7 +61,7 @@ mod tests {
         assert_eq!(
             balancer.candidates(now, |node| node != 2).len(),
             3,
-            "none answers"
+            "all nodes timed out"
         );
         let later = now + AVOID_FOR;
         balancer.record_reply(3, true, later);

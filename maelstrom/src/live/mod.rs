@@ -119,7 +119,9 @@ impl Live {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("the state takes any news")
+        self.state
+            .lock()
+            .expect("updating the state does not panic")
     }
 
     /// Processes the run's updates once per tick, until the process exits.

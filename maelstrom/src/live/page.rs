@@ -66,7 +66,7 @@ fn bar(workload: &str) -> Markup {
 fn stage() -> Markup {
     html! {
         section id="stage" aria-label="Cluster" {
-            div class="tools" role="toolbar" aria-label="Faults of the network" {
+            div class="tools" role="toolbar" aria-label="Network faults" {
                 button id="split" title="Partitions the nodes into two halves" { "Partition" }
                 button id="heal" { "Heal" }
                 button id="lose" aria-pressed="false" title="Loses a tenth of the messages between nodes" { "Lose 10 %" }
@@ -79,7 +79,7 @@ fn stage() -> Markup {
             form id="clock" {
                 output id="time" { "0.0 s" }
                 fieldset {
-                    legend.unseen { "Pace of time" }
+                    legend.unseen { "Clock speed" }
                     @for (pace, name) in PACES {
                         label { input type="radio" name="pace" value=(pace) checked[pace == "1"]; (name) }
                     }
@@ -107,7 +107,7 @@ fn side() -> Markup {
             section id="table" hidden {}
             section id="why" {
                 h2 { "Verdict so far" }
-                p id="judged" class="quiet" { "The checkers look every few seconds." }
+                p id="judged" class="quiet" { "The checkers run every few seconds." }
                 pre id="explanation" class="why" hidden {}
             }
             section id="happenings" {
@@ -117,7 +117,7 @@ fn side() -> Markup {
                         option value="operations" { "operations" }
                         option value="messages" { "messages between nodes" }
                         option value="lost" { "lost messages" }
-                        option value="commands" { "what was done by hand" }
+                        option value="commands" { "manual commands" }
                         option value="notes" { "warnings" }
                     }
                     input id="find" type="search" placeholder="n2, read …" aria-label="Find in the log";

@@ -131,10 +131,10 @@ impl Live {
             Ok(steering::Response::Refused(why)) => Response::problem(409, &why),
             Ok(steering::Response::Timeout) => Response::problem(
                 504,
-                "The node did not answer in time. Whether it did what was asked is unknown.",
+                "The node did not answer in time. The request may or may not have taken effect.",
             ),
             Err(RecvTimeoutError::Timeout) => {
-                Response::problem(504, "There was no answer in two minutes.")
+                Response::problem(504, "There was no answer within two minutes.")
             }
             Err(RecvTimeoutError::Disconnected) => {
                 Response::problem(503, "The cluster is ending, or has ended.")

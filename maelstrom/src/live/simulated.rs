@@ -81,7 +81,7 @@ impl Api {
         let _ = self.questions.send((question, answer_to));
         match answer.recv() {
             Ok(answer) => Response::of("application/json", answer),
-            Err(_) => Response::problem(503, "Eddy is ending."),
+            Err(_) => Response::problem(503, "Eddy is shutting down."),
         }
     }
 }
@@ -100,7 +100,7 @@ pub(crate) fn show(
     let server = Server::listen("127.0.0.1", port)?;
     let guard = Guard::new(server.address());
     print(&format!(
-        "The cluster is there until Ctrl-C. Watch it at\n\n  {}/\n",
+        "The cluster runs until Ctrl-C. Watch it at\n\n  {}/\n",
         guard.base()
     ));
     let (questions, asked) = channel();
@@ -208,7 +208,10 @@ pub(crate) fn play_with(
             .and_then(|all| all.with_rates_up_to(MAX_RATE.max(settings.rate)))
             .map_err(anyhow::Error::msg)?;
         let seconds = question.seconds.unwrap_or(SECONDS);
-        anyhow::ensure!(seconds <= MAX_SECONDS, "a run lasts up to {MAX_SECONDS} s");
+        anyhow::ensure!(
+            seconds <= MAX_SECONDS,
+            "a run can last at most {MAX_SECONDS} s"
+        );
         let variant = Variant {
             commands,
             seed: question.seed,
@@ -229,7 +232,7 @@ pub(crate) fn play_with(
         steps: json!([]),
     };
     show(&setting, port, |question| {
-        let question = serde_json::from_str::<Question>(question).context("the question");
+        let question = serde_json::from_str::<Question>(question).context("invalid request");
         match question.and_then(|question| perform(&question)) {
             Ok(run) => {
                 last = run;

@@ -109,7 +109,7 @@ impl Tracker for WorkerLoad {
         });
         Some(Table {
             title: "Jobs".to_owned(),
-            columns: &["node", "given and waiting", "run", "slots in use"],
+            columns: &["node", "waiting", "completed", "slots in use"],
             rows: rows.collect(),
         })
     }

@@ -68,7 +68,7 @@ impl Tracker for Leader {
                 let names = claims.iter();
                 let names = names.map(|(leader, term)| format!("{leader} (term {term})"));
                 let names: Vec<String> = names.collect();
-                format!("{} say that they lead", names.join(" and "))
+                format!("{} claim to be the leader", names.join(" and "))
             }
         };
         let rows = self.nodes.iter().map(|node| {
@@ -86,7 +86,7 @@ impl Tracker for Leader {
         });
         Some(Table {
             title,
-            columns: &["node", "names", ""],
+            columns: &["node", "reported leader", ""],
             rows: rows.collect(),
         })
     }

@@ -285,7 +285,7 @@ impl<'a> Draft<'a> {
         let events: Vec<Event> = events.collect();
         debug_assert!(
             events.len() <= EVENTS_MAX,
-            "an explanation is short: {events:?}"
+            "too many events in an explanation: {events:?}"
         );
         Explanation {
             anomaly: anomaly.to_owned(),

@@ -61,7 +61,7 @@ impl<'a> Records<'a> {
     pub fn operation(&self, index: usize) -> &'a Operation {
         self.history
             .get(index)
-            .expect("the index is that of an entry")
+            .expect("the index refers to an entry of the history")
     }
 
     /// Returns the index of an endpoint in the message table.

@@ -111,7 +111,7 @@ fn lost_value_is_explained_by_the_message_that_was_dropped() {
         "{shown:?}"
     );
     let Picture::Timeline(timeline) = &explanation.picture else {
-        panic!("nodes are drawn over time");
+        panic!("the picture should be a timeline");
     };
     assert_eq!(
         timeline
@@ -346,7 +346,7 @@ fn cycle_names_the_read_that_proves_the_order() {
         "{explanation:#?}"
     );
     let Picture::Cycle(transactions) = &explanation.picture else {
-        panic!("a cycle is drawn as one");
+        panic!("the picture should be a cycle");
     };
     assert_eq!(transactions.len(), 2);
     assert_eq!(transactions[0].parts[1].unseen.as_deref(), Some("1"));
@@ -369,7 +369,7 @@ fn lost_message_of_a_log_is_a_gap_between_offsets() {
         "No poll returned message 6 of key k: n1 had acknowledged it at offset 1, and polls returned later offsets."
     );
     let Picture::Grid(grid) = &explanation.picture else {
-        panic!("a log is drawn as a grid");
+        panic!("the picture should be a grid");
     };
     assert_eq!(grid.columns, ["0", "1", "2"]);
     assert_eq!(grid.rows.last().unwrap().cells[1].tone, Tone::Missing);

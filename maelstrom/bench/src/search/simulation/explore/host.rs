@@ -174,7 +174,7 @@ impl ScheduledHost {
                 };
             }
             (Step::Deliver(_) | Step::Copy(_) | Step::Drop(_), None) => {
-                unreachable!("a message on its way has a number")
+                unreachable!("a message in flight has a number")
             }
         }
         Ok(Event::TimeReached)

@@ -135,7 +135,7 @@ impl Ledger {
         let place = step.place(nodes, has_shared_clock);
         let pending = |packet: Packet| {
             let found = self.pending.iter().find(|(_, it)| it.packet == packet);
-            found.expect("only a message on its way can be chosen")
+            found.expect("only a message in flight can be chosen")
         };
         let (number, enabled_by, content) = match step {
             Step::Begin(thread) => {

@@ -34,12 +34,12 @@ impl Silence {
             Place::Everywhere => trace.states[trace.taken.len() - 1],
             _ => last.local_state,
         };
-        let mut states = self.0.lock().expect("noting a state does not panic");
+        let mut states = self.0.lock().expect("recording a state does not panic");
         states.insert((last.effect.place, state));
     }
 
     fn contains(&self, place: Place, state: u64) -> bool {
-        let states = self.0.lock().expect("noting a state does not panic");
+        let states = self.0.lock().expect("recording a state does not panic");
         states.contains(&(place, state))
     }
 }

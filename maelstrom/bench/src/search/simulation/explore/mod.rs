@@ -204,7 +204,7 @@ impl fmt::Display for Explored {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} schedules", self.schedules)?;
         match (self.open, self.endless) {
-            (0, 0) => f.write_str(", which are all"),
+            (0, 0) => f.write_str(" (exhaustive)"),
             (0, endless) => write!(f, ", of which {endless} did not end"),
             (open, _) => write!(f, ", and at least {open} more"),
         }
@@ -275,10 +275,10 @@ impl Order {
 pub(super) fn perform(simulation: Simulation, mut load: Load, order: &Order) -> Run {
     let (scope, command) = (&order.0.scope, &order.0.command);
     let strategy = order.0.strategy.take();
-    let strategy = strategy.expect("a scenario performs one run for each order");
+    let strategy = strategy.expect("a scenario must run exactly one simulation per order");
     let script = load
         .script(simulation.count)
-        .expect("an exploration needs clients with operations of their own: Load::client");
+        .expect("exhaustive search needs scripted clients: use Load::client");
     // No schedule takes as long as this.
     load.settings.time_limit = secs(86_400);
     let names = simulation.names();

@@ -94,7 +94,7 @@ pub(super) fn untangled(run: &[Taken]) -> Vec<Step> {
         let follows = |step: &&usize| last.is_some() && run[**step].enabled_by == last;
         let next = left.iter().filter(is_free).find(follows);
         let next = next.or_else(|| left.iter().find(is_free));
-        let next = *next.expect("the first step that is left follows from none of them");
+        let next = *next.expect("the first remaining step has no remaining predecessor");
         left.retain(|&step| step != next);
         steps.push(run[next].effect.step);
         last = Some(next);
