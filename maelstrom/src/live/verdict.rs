@@ -20,8 +20,8 @@ const PAUSE_FACTOR: u32 = 20;
 /// The verdict for an unfinished history that proves no anomaly so far.
 const NOTHING_WRONG: &str = "nothing wrong";
 
-/// Repeatedly checks the history so far, and passes each verdict to `publish`. Returns when the sender of `operations` is
-/// dropped.
+/// Repeatedly checks the history so far, and passes each verdict to `publish`. Returns when the sender of `operations`
+/// is dropped.
 pub(super) fn check_periodically(
     workload: &AnyWorkload,
     settings: &Settings,

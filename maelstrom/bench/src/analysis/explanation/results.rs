@@ -20,8 +20,8 @@ impl Results {
         self.name_clients(clients.collect());
     }
 
-    /// Explains a deterministic run, and tests the cause by replays. [`explain`](Results::explain) keeps the
-    /// outcome.
+    /// Explains a deterministic run, and tests the cause by replays. [`explain`](Results::explain) keeps this
+    /// tested explanation if it is called later.
     #[doc(hidden)]
     pub fn explain_by_replay(
         &mut self,
@@ -35,7 +35,7 @@ impl Results {
         }
     }
 
-    /// Adds the states that nodes reported, in order of time, to the picture of the explanation.
+    /// Adds the states that nodes reported, sorted by time, to the picture of the explanation.
     #[doc(hidden)]
     pub fn show_states(&mut self, states: &StateLog) {
         self.explained = self.explained.take().map(|it| it.with_state_log(states));

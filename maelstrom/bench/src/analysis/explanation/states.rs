@@ -1,4 +1,4 @@
-//! Adds the states that nodes reported to the picture of an anomaly, where they explain it.
+//! Annotates the picture of an anomaly with the states that nodes reported, if those help to explain it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,8 +9,8 @@ use super::{Explanation, Picture, Shape, Timeline};
 use crate::trace::{LEADING, NodeState, StateLog};
 
 impl Explanation {
-    /// Adds to the picture what nodes said of themselves: whether a set has the value that is missing, or who led when
-    /// operations contradict each other. `states` are in order of time.
+    /// Annotates the picture with the states that nodes reported: whether a node's set has the missing value, or which
+    /// node was the leader when operations contradict each other. `states` must be sorted by time.
     pub fn with_states(self, states: &[NodeState]) -> Explanation {
         self.with_state_log(&StateLog::of(states))
     }
@@ -27,7 +27,7 @@ impl Explanation {
     }
 }
 
-/// Adds to the operation of an event whether the set of its node has a value.
+/// Annotates the operation of `event` with whether its node's set contains `value`.
 fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, value: &str) {
     let marks = timeline.marks.iter_mut();
     for mark in marks.filter(|mark| mark.event == event && mark.shape == Shape::Operation) {
@@ -38,8 +38,8 @@ fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, valu
     }
 }
 
-/// Adds to the last operation of each node which role it had, unless the only leader gave the last answer: then roles
-/// explain nothing.
+/// Annotates the last operation of each node with that node's role. Does nothing if the only leader served the last
+/// operation, because the roles then explain nothing.
 fn add_roles(timeline: &mut Timeline, states: &StateLog) {
     let mut last: BTreeMap<usize, (Duration, usize)> = BTreeMap::new();
     for (number, mark) in timeline.marks.iter().enumerate() {
@@ -64,12 +64,12 @@ fn add_roles(timeline: &mut Timeline, states: &StateLog) {
     }
 }
 
-/// Returns the last state that a node reported up to a time.
+/// Returns the last state that `node` reported up to time `at`.
 fn said_until(states: &StateLog, node: &str, at: Duration) -> Option<Json> {
     states.state_at(node, at.as_micros() as i64)
 }
 
-/// Says whether the set `has` of a state contains a value.
+/// Describes whether the field `has` of a state contains `value`.
 fn membership(said: &Json, value: &str) -> Option<String> {
     let member: Json = serde_json::from_str(value).ok()?;
     let verb = match said["has"].as_array()?.contains(&member) {
@@ -79,7 +79,7 @@ fn membership(said: &Json, value: &str) -> Option<String> {
     Some(format!("{verb} {value}"))
 }
 
-/// Returns the role of a state with its term: `leader, term 2`.
+/// Formats the role and the term of a state, as in `leader, term 2`.
 fn role(said: &Json) -> Option<String> {
     let role = said["role"].as_str()?;
     let term = said.get("term").filter(|term| !term.is_null());
@@ -92,7 +92,7 @@ mod tests {
     use crate::explanation::tests::{LOST, tell};
     use crate::workload::{Broadcast, LinKv};
 
-    /// Returns what the picture says that nodes said, each with its node.
+    /// Returns the state annotations in the picture, each prefixed with its node.
     fn shown(explanation: Explanation, states: &[(i64, &str, &str)]) -> Vec<String> {
         let states = states.iter().map(|&(at_us, node, state)| NodeState {
             at_us,

@@ -9,7 +9,7 @@ use crate::explanation::records::{Records, interval};
 use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
 
-/// The maximum number of earlier writes that are shown if no simple pattern applies, or checked for a cause.
+/// The maximum number of writes that are checked for a cause, and that are shown if no pattern matches.
 const OPERATIONS_MAX: usize = 6;
 
 /// The maximum number of keys that are searched for the clearest explanation.
@@ -269,7 +269,7 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// Lists the last writes before the stuck operation, for the case that no pattern matches.
+    /// Lists the last writes before the stuck operation. This is the fallback if no pattern matches.
     fn unexplained(&self) -> Pattern<'_, 'a> {
         let others = self.others.iter();
         let setters = others.filter(|call| call.used.set.is_some() && !call.is_refused);

@@ -7,7 +7,7 @@ use crate::explanation::records::{interval, time};
 use crate::explanation::spread::failed_attempts;
 use crate::explanation::{Record, Shape, Tone};
 
-/// The maximum number of messages that are shown of an element's path. The last ones are kept.
+/// The maximum number of messages that are shown from an element's path. The last ones are kept.
 const PATH_MESSAGES_MAX: usize = 3;
 
 /// Renders a cause of a missing element, and makes the claim more specific. Returns `None` for any other cause.
