@@ -31,8 +31,8 @@ impl Explanation {
 fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, value: &str) {
     let marks = timeline.marks.iter_mut();
     for mark in marks.filter(|mark| mark.event == event && mark.shape == Shape::Operation) {
-        let said = said_until(states, &timeline.lanes[mark.lanes[0]], mark.from);
-        let membership = said.and_then(|said| membership(&said, value));
+        let reported = last_state(states, &timeline.lanes[mark.lanes[0]], mark.from);
+        let membership = reported.and_then(|reported| membership(&reported, value));
         mark.beside
             .extend(membership.map(|has| format!("state: {has}")));
     }
@@ -49,9 +49,9 @@ fn add_roles(timeline: &mut Timeline, states: &StateLog) {
         }
     }
     let roles = last.into_iter().filter_map(|(lane, (at, number))| {
-        let said = said_until(states, &timeline.lanes[lane], at)?;
-        let leads = LEADING.contains(&said["role"].as_str()?);
-        Some(((at, number), leads, role(&said)?))
+        let reported = last_state(states, &timeline.lanes[lane], at)?;
+        let leads = LEADING.contains(&reported["role"].as_str()?);
+        Some(((at, number), leads, role(&reported)?))
     });
     let mut roles: Vec<_> = roles.collect();
     roles.sort();
@@ -65,14 +65,14 @@ fn add_roles(timeline: &mut Timeline, states: &StateLog) {
 }
 
 /// Returns the last state that `node` reported up to time `at`.
-fn said_until(states: &StateLog, node: &str, at: Duration) -> Option<Json> {
+fn last_state(states: &StateLog, node: &str, at: Duration) -> Option<Json> {
     states.state_at(node, at.as_micros() as i64)
 }
 
 /// Describes whether the field `has` of a state contains `value`.
-fn membership(said: &Json, value: &str) -> Option<String> {
+fn membership(reported: &Json, value: &str) -> Option<String> {
     let member: Json = serde_json::from_str(value).ok()?;
-    let verb = match said["has"].as_array()?.contains(&member) {
+    let verb = match reported["has"].as_array()?.contains(&member) {
         true => "has",
         false => "lacks",
     };
@@ -80,16 +80,16 @@ fn membership(said: &Json, value: &str) -> Option<String> {
 }
 
 /// Formats the role and the term of a state, as in `leader, term 2`.
-fn role(said: &Json) -> Option<String> {
-    let role = said["role"].as_str()?;
-    let term = said.get("term").filter(|term| !term.is_null());
+fn role(reported: &Json) -> Option<String> {
+    let role = reported["role"].as_str()?;
+    let term = reported.get("term").filter(|term| !term.is_null());
     Some(term.map_or_else(|| role.to_owned(), |term| format!("{role}, term {term}")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::explanation::tests::{LOST, tell};
+    use crate::explanation::tests::{LOST, explain_run};
     use crate::workload::{Broadcast, LinKv};
 
     /// Returns the state annotations in the picture, each prefixed with its node.
@@ -103,17 +103,17 @@ mod tests {
         let Picture::Timeline(timeline) = explanation.picture else {
             panic!("the nodes of this explanation have lanes");
         };
-        let said = timeline.marks.iter().flat_map(|mark| {
+        let reported = timeline.marks.iter().flat_map(|mark| {
             let states = mark.beside.iter();
             let states = states.filter_map(|text| text.strip_prefix("state: "));
             states.map(|state| format!("{}: {state}", timeline.lanes[mark.lanes[0]]))
         });
-        said.collect()
+        reported.collect()
     }
 
     #[test]
     fn picture_shows_that_the_set_of_a_node_lacks_the_value() {
-        let lost = || tell(&Broadcast, LOST, &[]);
+        let lost = || explain_run(&Broadcast, LOST, &[]);
         let states = [
             (0, "n2", r#"{"has":[7,8]}"#),
             (9, "n2", r#"{"has":[7]}"#),
@@ -139,7 +139,7 @@ mod tests {
             (0, "n1", r#"{"role":"leader","term":1}"#),
             (900_000_000, "n1", r#"{"role":"follower"}"#),
         ];
-        let stale = || tell(&LinKv, history, &[]);
+        let stale = || explain_run(&LinKv, history, &[]);
         assert_eq!(
             shown(stale(), &states),
             ["n0: leader, term 2", "n1: leader, term 1"]

@@ -244,7 +244,7 @@ fn proof<'a>(records: &Records<'a>, link: &Dependency) -> Option<&'a Operation> 
 
 #[cfg(test)]
 mod tests {
-    use crate::explanation::tests::tell;
+    use crate::explanation::tests::explain_run;
     use crate::workload::TxnListAppend;
 
     #[test]
@@ -256,7 +256,7 @@ mod tests {
             0 ok txn [[:append 1 1] [:append 2 1]]
             2 invoke txn [[:r 2 nil]]
             2 ok txn [[:r 2 [1]]]";
-        let headline = tell(&TxnListAppend, history, &[]).headline();
+        let headline = explain_run(&TxnListAppend, history, &[]).headline();
         let expected = |writer, reader| {
             format!(
                 "n1 exposed only a part of transaction T{writer}: T{reader} saw its write of value 1 to key 1, but not its \

@@ -232,7 +232,7 @@ fn claim(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::explanation::tests::tell;
+    use crate::explanation::tests::explain_run;
     use crate::workload::UniqueIds;
 
     #[test]
@@ -245,7 +245,7 @@ mod tests {
                     format!("{client} invoke generate nil\n{client} ok generate {id}")
                 })
                 .collect();
-            tell(&UniqueIds, &history.join("\n"), &[]).headline()
+            explain_run(&UniqueIds, &history.join("\n"), &[]).headline()
         };
         assert_eq!(
             headline(1_800_000_000_010, 20),

@@ -374,7 +374,7 @@ impl<'a> Subject<'a> {
 
 #[cfg(test)]
 mod tests {
-    use crate::explanation::tests::tell;
+    use crate::explanation::tests::explain_run;
     use crate::workload::Kafka;
 
     #[test]
@@ -395,7 +395,7 @@ mod tests {
             "[29000,4]",
         ];
         assert_eq!(
-            tell(&Kafka, history, &log).headline(),
+            explain_run(&Kafka, history, &log).headline(),
             "n0 and n1 assigned offset 0 of key k twice: the nodes sent each other no messages."
         );
     }
@@ -409,7 +409,7 @@ mod tests {
             0 ok send [[:send "k" [0 7]] [:send "k" [1 8]]]
             1 invoke poll [[:poll]]
             1 ok poll [[:poll {"j" [[0 5]] "k" [[0 7]]}]]"#;
-        let explanation = tell(&Kafka, history, &[]);
+        let explanation = explain_run(&Kafka, history, &[]);
         let headline = explanation.headline();
         assert!(
             headline.ends_with(", and no poll returned the last message of any key."),

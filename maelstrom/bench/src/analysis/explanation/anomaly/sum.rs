@@ -102,7 +102,7 @@ fn first_impossible_read<'a>(
 
 #[cfg(test)]
 mod tests {
-    use crate::explanation::tests::tell;
+    use crate::explanation::tests::explain_run;
     use crate::workload::GCounter;
 
     #[test]
@@ -114,7 +114,7 @@ mod tests {
             nemesis info kill {\"n0\" :killed}
             1 invoke read nil :final? true
             1 ok read 0 :final? true";
-        let headline = tell(&GCounter, history, &[]).headline();
+        let headline = explain_run(&GCounter, history, &[]).headline();
         assert!(headline.contains("n0 was killed at"), "{headline}");
     }
 
@@ -130,7 +130,7 @@ mod tests {
             1 invoke read nil :final? true
             1 ok read 11 :final? true";
         assert_eq!(
-            tell(&GCounter, history, &[]).headline(),
+            explain_run(&GCounter, history, &[]).headline(),
             "n1 returned a final value of 11 instead of 6: n1 already returned 10 at 0.030 s, when the additions so far could only reach 5."
         );
     }

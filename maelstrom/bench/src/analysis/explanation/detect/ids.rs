@@ -102,7 +102,7 @@ pub(super) fn same_sequence(records: &Records<'_>, both: [&Operation; 2]) -> Opt
 
 #[cfg(test)]
 mod tests {
-    use crate::explanation::tests::tell;
+    use crate::explanation::tests::explain_run;
     use crate::workload::UniqueIds;
 
     #[test]
@@ -115,7 +115,11 @@ mod tests {
             let history: String = ["7300000000000000000", "7300000000000000000", other]
                 .map(|id| format!("0 invoke generate nil\n0 ok generate {id}\n"))
                 .concat();
-            assert_eq!(tell(&UniqueIds, &history, &[]).cause_name, cause, "{other}");
+            assert_eq!(
+                explain_run(&UniqueIds, &history, &[]).cause_name,
+                cause,
+                "{other}"
+            );
         }
     }
 }

@@ -254,7 +254,7 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
 
 #[cfg(test)]
 mod tests {
-    use crate::explanation::tests::tell;
+    use crate::explanation::tests::explain_run;
     use crate::workload::GCounter;
 
     /// Returns the headline of a run in which `n0` adds 3, `n1` adds 4, `n0` sends `message` to `n1`, and `n1` returns
@@ -280,7 +280,7 @@ mod tests {
             &answer,
             "[41100,5]",
         ];
-        tell(&GCounter, &history, &log).headline()
+        explain_run(&GCounter, &history, &log).headline()
     }
 
     #[test]

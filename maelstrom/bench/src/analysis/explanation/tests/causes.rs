@@ -38,7 +38,7 @@ pub(super) fn explain_with_messages(
         log.push(fate.to_string());
     }
     let log: Vec<&str> = log.iter().map(String::as_str).collect();
-    tell(workload, history, &log)
+    explain_run(workload, history, &log)
 }
 
 /// Returns a history with two concurrent additions and a final read on `n2`.

@@ -13,7 +13,7 @@ use crate::workload::{
 use eddy_judge::notation;
 
 /// Explains a run on the nodes `n0`, `n1` and `n2`, with one client thread each. The message log may be empty.
-pub(super) fn tell(workload: &dyn Workload, history: &str, log: &[&str]) -> Explanation {
+pub(super) fn explain_run(workload: &dyn Workload, history: &str, log: &[&str]) -> Explanation {
     let nodes = ["n0", "n1", "n2"].map(str::to_owned).to_vec();
     explain_with_settings(&Settings::new(workload, nodes), workload, history, log)
 }
@@ -87,7 +87,7 @@ fn lost_value_is_explained_by_the_message_that_was_dropped() {
         r#"[40200,4,"n1","n2",null,{"type":"share","value":8}]"#,
         r#"[41200,4,"partitioned"]"#,
     ];
-    let explanation = tell(&Broadcast, LOST, &[&REQUESTS[..], &log].concat());
+    let explanation = explain_run(&Broadcast, LOST, &[&REQUESTS[..], &log].concat());
     assert_eq!(
         explanation.headline(),
         "n2 never got the value 8: n1 sent it once, a partition dropped the message, and no node sent it again."
@@ -134,7 +134,7 @@ fn equal_number_in_another_field_does_not_carry_the_value() {
         r#"[50000,4,"n0","n2",null,{"type":"share","value":7,"waited":8}]"#,
         "[51000,4]",
     ];
-    let explanation = tell(&Broadcast, LOST, &log);
+    let explanation = explain_run(&Broadcast, LOST, &log);
     assert_eq!(
         explanation.headline(),
         "n2 never got the value 8: no node sent it there."
@@ -152,7 +152,7 @@ fn messages_are_not_blamed_if_values_also_travel_in_an_unknown_form() {
         r#"[41200,3,"partitioned"]"#,
     ];
     assert_eq!(
-        tell(&Broadcast, &history, &[&REQUESTS[..], &log].concat()).cause_name,
+        explain_run(&Broadcast, &history, &[&REQUESTS[..], &log].concat()).cause_name,
         None
     );
 }
@@ -171,7 +171,7 @@ fn name_of_a_node_is_never_capitalized() {
 
 #[test]
 fn explanation_without_messages_uses_only_the_history() {
-    let explanation = tell(&Broadcast, LOST, &[]);
+    let explanation = explain_run(&Broadcast, LOST, &[]);
     assert_eq!(
         explanation.headline(),
         "n2 did not return the value 8: n1 had acknowledged it."
@@ -248,7 +248,7 @@ fn stale_read_is_explained_by_late_replication() {
         "[41000,6]",
         "[62000,3]",
     ];
-    let explanation = tell(&LinKv, history, &log);
+    let explanation = explain_run(&LinKv, history, &log);
     assert_eq!(
         explanation.headline(),
         "n1 still had value 7 for key 3, 10 ms after value 8 had been written: n1 answered the read from its own state, and the message with value 8 from n0 arrived 21 ms later."
@@ -256,7 +256,7 @@ fn stale_read_is_explained_by_late_replication() {
     // The same run, except that the write is not replicated to n1.
     let log = log.map(|line| line.replace("\"n0\",\"n1\"", "\"n0\",\"n2\""));
     let log: Vec<&str> = log.iter().map(String::as_str).collect();
-    let explanation = tell(&LinKv, history, &log);
+    let explanation = explain_run(&LinKv, history, &log);
     assert_eq!(
         explanation.cause.as_deref(),
         Some("n1 answered the read from its own state, without asking another node")
@@ -265,7 +265,7 @@ fn stale_read_is_explained_by_late_replication() {
 
 #[test]
 fn read_of_an_unwritten_value_is_not_a_stale_read() {
-    let explanation = tell(&LinKv, "2 invoke read [3 nil]\n2 ok read [3 9]", &[]);
+    let explanation = explain_run(&LinKv, "2 invoke read [3 nil]\n2 ok read [3 9]", &[]);
     assert_eq!(
         explanation.headline(),
         "n2 had value 9 for key 3: no client had written it."
@@ -275,7 +275,7 @@ fn read_of_an_unwritten_value_is_not_a_stale_read() {
 #[test]
 fn duplicate_id_is_explained_by_both_nodes() {
     let history = "0 invoke generate nil\n0 ok generate 5\n1 invoke generate nil\n1 ok generate 5";
-    let explanation = tell(&UniqueIds, history, &[]);
+    let explanation = explain_run(&UniqueIds, history, &[]);
     assert_eq!(
         explanation.headline(),
         "n0 and n1 both handed out the id 5: the replies were 20 ms apart."
@@ -289,7 +289,7 @@ fn duplicate_id_is_explained_by_both_nodes() {
         nemesis info start {\"n0\" :started}
         0 invoke generate nil
         0 ok generate 5";
-    let explanation = tell(&UniqueIds, history, &[]);
+    let explanation = explain_run(&UniqueIds, history, &[]);
     assert_eq!(
         explanation.headline(),
         "n0 handed out the id 5 twice: n0 was killed in between."
@@ -298,7 +298,7 @@ fn duplicate_id_is_explained_by_both_nodes() {
 
 #[test]
 fn wrong_echo_is_one_event() {
-    let explanation = tell(&Echo, "0 invoke echo \"a\"\n0 ok echo {:echo \"b\"}", &[]);
+    let explanation = explain_run(&Echo, "0 invoke echo \"a\"\n0 ok echo {:echo \"b\"}", &[]);
     assert_eq!(
         explanation.headline(),
         "n0 answered the echo \"a\" with \"b\"."
@@ -317,7 +317,7 @@ fn addition_of_the_missing_amount_is_not_blamed() {
         0 ok read 8 :final? true
         2 invoke read nil :final? true
         2 ok read 5 :final? true";
-    let explanation = tell(&GCounter, history, &[]);
+    let explanation = explain_run(&GCounter, history, &[]);
     assert_eq!(
         explanation.headline(),
         "n2 returned a final value of 5 instead of 8."
@@ -333,7 +333,7 @@ fn cycle_names_the_read_that_proves_the_order() {
         1 ok txn [[:append 2 1] [:r 1 []]]
         2 invoke txn [[:r 1 nil] [:r 2 nil]]
         2 ok txn [[:r 1 [1]] [:r 2 [1]]]";
-    let explanation = tell(&TxnListAppend, history, &[]);
+    let explanation = explain_run(&TxnListAppend, history, &[]);
     assert_eq!(
         explanation.headline(),
         "Two transactions on n0 and n1 did not see each other's writes: T1 read key 1 and missed value 1, which T2 wrote, and T2 \
@@ -363,7 +363,7 @@ fn lost_message_of_a_log_is_a_gap_between_offsets() {
         0 ok send [[:send \"k\" [2 7]]]
         2 invoke poll [[:poll]]
         2 ok poll [[:poll {\"k\" [[0 5] [2 7]]}]]";
-    let explanation = tell(&Kafka, history, &[]);
+    let explanation = explain_run(&Kafka, history, &[]);
     assert_eq!(
         explanation.headline(),
         "No poll returned message 6 of key k: n1 had acknowledged it at offset 1, and polls returned later offsets."
@@ -387,7 +387,7 @@ fn split_brain_is_explained_by_overlapping_leaderships() {
     let history = replies
         .map(|(process, leader, term)| reply(process, leader, term))
         .concat();
-    let explanation = tell(&LeaderElection, &history, &[]);
+    let explanation = explain_run(&LeaderElection, &history, &[]);
     assert_eq!(
         explanation.headline(),
         "n0 and n1 led at the same time: in terms 1 and 2, for at least 10 ms."
@@ -403,7 +403,7 @@ fn oversold_product_is_explained_by_its_stock() {
         1 invoke order {:order \"o2\" :lines [[\"p\" 2]]}
         0 ok order {:order \"o1\" :lines [[\"p\" 2]] :status \"accepted\" :node \"n0\"}
         1 ok order {:order \"o2\" :lines [[\"p\" 2]] :status \"accepted\" :node \"n1\"}";
-    let explanation = tell(&Orders, history, &[]);
+    let explanation = explain_run(&Orders, history, &[]);
     assert_eq!(
         explanation.headline(),
         "n1 oversold product p by 1: n0 and n1 took orders for it."
@@ -422,7 +422,7 @@ fn value_that_arrives_after_the_read_is_late_and_not_lost() {
         r#"[40100,3,"n1","n2",null,{"type":"share","value":8}]"#,
         "[140000,3]",
     ];
-    let explanation = tell(&Broadcast, LOST, &[&REQUESTS[..], &log].concat());
+    let explanation = explain_run(&Broadcast, LOST, &[&REQUESTS[..], &log].concat());
     assert_eq!(
         explanation.headline(),
         "n2 did not have the value 8: it received it 30 ms after its last read."
@@ -438,7 +438,7 @@ fn anomaly_without_a_dedicated_module_is_explained_by_its_operations() {
         0 ok order {:order \"o1\" :lines [[\"p\" 2]] :status \"rejected\" :node \"n0\"}
         1 invoke order {:order \"o1\" :lines [[\"p\" 2]]}
         1 ok order {:order \"o1\" :lines [[\"p\" 2]] :status \"accepted\" :node \"n1\"}";
-    let explanation = tell(&Orders, history, &[]);
+    let explanation = explain_run(&Orders, history, &[]);
     assert!(explanation.claim.contains("o1"), "{}", explanation.claim);
     assert_eq!(
         explanation.events[0].text,
@@ -461,7 +461,7 @@ fn unforwarded_value_is_blamed_on_the_neighbor() {
         r#"[1000,1,"c6","n1",0,{"type":"broadcast","message":8}]"#,
         "[1000,1]",
     ];
-    let explanation = tell(&Broadcast, history, &log);
+    let explanation = explain_run(&Broadcast, history, &log);
     assert_eq!(
         explanation.headline(),
         "n2 never got the value 8: n1 had it, and did not pass it on to n2."
@@ -491,7 +491,7 @@ fn local_read_in_a_partition_is_explained_by_the_partition() {
         r#"[61000,5,"n1","c1",null,{"type":"read_ok","value":7,"in_reply_to":2}]"#,
         "[61000,5]",
     ];
-    let explanation = tell(&LinKv, history, &log);
+    let explanation = explain_run(&LinKv, history, &log);
     assert_eq!(
         explanation.cause.as_deref(),
         Some("n1 answered the read from its own state, while a partition separated it from n0")
@@ -527,7 +527,7 @@ fn lost_update_is_explained_by_the_two_reads_of_the_same_value() {
         answer(1700, 8, "n1", 7, r#""type":"write_ok""#),
     ];
     let log: Vec<&str> = log.iter().flatten().map(String::as_str).collect();
-    let explanation = tell(&GCounter, history, &log);
+    let explanation = explain_run(&GCounter, history, &log);
     assert_eq!(
         explanation.headline(),
         "n2 returned a final value of 1 instead of 4: n0 and n1 both read 0 from seq-kv, n0 wrote 3, and n1 overwrote that with 1."
@@ -545,7 +545,7 @@ fn lists_in_different_orders_are_not_a_cycle() {
         0 ok txn [[:r 1 [1 2]]]
         1 invoke txn [[:r 1 nil]]
         1 ok txn [[:r 1 [2 1]]]";
-    let explanation = tell(&TxnListAppend, history, &[]);
+    let explanation = explain_run(&TxnListAppend, history, &[]);
     assert_eq!(
         explanation.headline(),
         "n0 returned [1 2] for key 1, but n1 returned [2 1]."
@@ -555,7 +555,7 @@ fn lists_in_different_orders_are_not_a_cycle() {
         r#"[100,1,"c0","n0",0,{"type":"txn","txn":[["append",1,1]],"msg_id":1}]"#,
         "[100,1]",
     ];
-    let explanation = tell(&TxnListAppend, history, &log);
+    let explanation = explain_run(&TxnListAppend, history, &log);
     assert_eq!(
         explanation.cause.as_deref(),
         Some("the nodes sent each other no messages")
@@ -573,7 +573,7 @@ fn partition_is_not_blamed_without_messages() {
         0 ok order {:order \"o1\" :lines [[\"p\" 2]] :status \"accepted\" :node \"n0\"}
         1 invoke order {:order \"o2\" :lines [[\"p\" 2]]}
         1 ok order {:order \"o2\" :lines [[\"p\" 2]] :status \"accepted\" :node \"n1\"}";
-    let explanation = tell(&Orders, history, &[]);
+    let explanation = explain_run(&Orders, history, &[]);
     assert_eq!(
         explanation.headline(),
         "n1 oversold product p by 1: n0 and n1 took orders for it."
