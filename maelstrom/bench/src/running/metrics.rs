@@ -14,9 +14,9 @@ use crate::store::{stable_latency, value_at};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(try_from = "String")]
 pub enum Metric {
-    /// The fraction of operations that ended ok.
+    /// The fraction of operations that succeeded.
     Ok,
-    /// Messages between servers for each operation.
+    /// Messages between servers per operation.
     MsgsPerOp,
     /// The median latency, in ms.
     Median,
@@ -24,7 +24,7 @@ pub enum Metric {
     P95,
     /// The 99th percentile of the latencies, in ms.
     P99,
-    /// The greatest latency, in ms.
+    /// The maximum latency, in ms.
     Max,
     /// Kafka's worst realtime lag, in ms.
     Lag,
@@ -62,7 +62,7 @@ impl Metric {
         }
     }
 
-    /// Returns whether a value reaches a target.
+    /// Returns whether a value meets a target.
     pub fn is_within(&self, value: f64, target: f64) -> bool {
         match self.is_least() {
             true => value >= target,
@@ -102,9 +102,9 @@ pub struct Metrics {
     pub verdict: Verdict,
     /// The time from the first operation to the last; zero if it is not known.
     pub length: Duration,
-    /// The number of operations that clients began.
+    /// The number of operations that clients invoked.
     pub operations: usize,
-    /// The metrics; those that the workload does not have are missing.
+    /// The value of each metric that applies to the workload.
     pub values: BTreeMap<Metric, f64>,
     /// The metrics of the workload that this run could not measure, such as the time of a failover
     /// if no leader failed.
@@ -112,7 +112,7 @@ pub struct Metrics {
 }
 
 impl Metrics {
-    /// Reads the metrics from a results map with Maelstrom's keys and the history that it is about.
+    /// Reads the metrics from a results map with Maelstrom's keys, and from the corresponding history.
     pub fn read(results: &Value, history: &History) -> Metrics {
         let mut values = BTreeMap::new();
         let number = |path: &str| value_at(results, path).and_then(Value::as_number);
@@ -123,7 +123,8 @@ impl Metrics {
         note(Metric::MsgsPerOp, number("net servers msgs-per-op"));
         let seconds = number("workload worst-realtime-lag lag");
         note(Metric::Lag, seconds.map(|seconds| seconds * 1000.0));
-        // A run in which no value became stable has no stable latency. That of its requests would flatter it.
+        // A run in which no value became stable has no stable latency. Falling back to request latencies would make it
+        // look better than it is.
         let has_stable = ["workload stable-count", "workload stable-latencies"]
             .iter()
             .any(|path| value_at(results, path).is_some());

@@ -127,7 +127,7 @@ impl Example<'_> {
     }
 }
 
-/// Returns the node that a process is a client of.
+/// Returns the node that a client process talks to.
 fn node_of(process: Process) -> Value {
     Value::from(&*format!("n{process}"))
 }

@@ -24,7 +24,7 @@ fn source_files(path: &Path) -> Vec<PathBuf> {
     }
 }
 
-/// Returns the names that follow `crate::` outside comments. Of `crate::{a, b::c}` it returns all three.
+/// Returns the names that follow `crate::` outside comments. For `crate::{a, b::c}`, it returns all three names.
 fn imported_names(source: &str) -> Vec<String> {
     let lines = source.lines();
     let code: String = lines

@@ -1,4 +1,4 @@
-//! The bench as those who test nodes use it.
+//! Integration tests of the harness, through its public API.
 
 mod adversary;
 mod anomalies;

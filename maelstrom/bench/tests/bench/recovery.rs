@@ -1,4 +1,5 @@
-//! The end of a run: nodes that are slow, stuck or forgetful, each beside a twin that recovers.
+//! Tests of the recovery check at the end of a run. Nodes that are slow, get stuck or lose data are compared with
+//! similar nodes that recover.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -36,24 +37,24 @@ fn refusal() -> Value {
     json!({ "type": "error", "code": ErrorCode::TemporarilyUnavailable, "text": "busy" })
 }
 
-/// How the nodes of a set behave.
+/// How the nodes of a set spread its elements.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Spread {
     /// Every node sends its whole set to every other node at this interval.
     Gossip(Duration),
     /// A node sends its whole set once after each write.
     OnWrite,
-    /// A node sends each value until it is acknowledged within a second, and never again.
+    /// A node resends each value until an acknowledgement arrives within a second, and never sends it after that.
     ImpatientRetries,
-    /// As gossip, but each round adds one more copy of the message.
+    /// Like `Gossip`, but each round adds one more copy of the message.
     Storm,
-    /// As gossip, but value 3 is acknowledged and dropped.
+    /// Like `Gossip`, but value 3 is acknowledged and dropped.
     DropsValue,
-    /// As gossip, but only n0 answers reads.
+    /// Like `Gossip`, but only n0 answers reads.
     OneReader,
-    /// As gossip, but only one read in five is answered.
+    /// Like `Gossip`, but only one read in five is answered.
     FewReads,
-    /// As gossip, but a node panics when it is written to after 10 s.
+    /// Like `Gossip`, but a node panics on any write after 10 s.
     PanicsLater,
 }
 
@@ -273,11 +274,11 @@ fn growing_traffic_is_noted_and_steady_gossip_is_not() {
 enum Service {
     /// n0 serves, and the others redirect.
     Leader,
-    /// The same, but n0 takes half a second for each request.
+    /// Like `Leader`, but n0 takes half a second per request.
     SlowLeader,
     /// Each key belongs to n1 or n2, and the others redirect.
     Shards,
-    /// No node serves from the second second until this time.
+    /// No node serves requests between 2 s and this time.
     PausesUntil(Duration),
     /// n2 refuses everything after 8 s.
     LosesOneNode,
@@ -285,7 +286,7 @@ enum Service {
     Rarely,
     /// Each node serves if its peer answers within this time.
     AsksPeer(Duration),
-    /// The others forward to n0, and nobody takes over.
+    /// The other nodes depend on n0, and none of them takes over.
     NeedsLeader,
 }
 

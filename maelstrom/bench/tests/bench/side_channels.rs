@@ -169,7 +169,7 @@ fn shared_memory_is_reported_in_every_workload_that_stores_values() {
     assert_only_shared_memory_is_reported(workload::TxnListAppend);
 }
 
-/// How a node of a set tells the others about its elements.
+/// How a node shares its elements with the other nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Channel {
     /// In a bitmap, in which no element appears as a number.

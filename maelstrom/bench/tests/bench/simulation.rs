@@ -1,4 +1,4 @@
-//! Tests of the simulator itself: runs repeat exactly, and nodes that never yield fail a run.
+//! Tests of the simulator itself: runs are reproducible, and nodes that keep time from advancing fail the run.
 
 use std::cell::{Cell, RefCell};
 
@@ -96,7 +96,7 @@ fn storm_in(simulation: Simulation) -> Run {
         )
 }
 
-/// The faults are part of the run, so they must happen again in the same way.
+/// Faults are part of the run, so they must be reproduced too.
 #[test]
 fn same_seed_gives_same_messages() {
     let first = storm(7);
@@ -109,7 +109,7 @@ fn same_seed_gives_same_messages() {
     assert!(first.kills() > 0 && first.pauses() > 0);
 }
 
-/// What a node says has the time of the message that taught it to the node, to the microsecond.
+/// Each state report has the timestamp of the message that caused it, to the microsecond.
 #[test]
 fn watched_run_is_the_same_and_has_the_states_of_its_nodes() {
     let watched = storm_in(Simulation::new(7).watch_states());
@@ -130,7 +130,7 @@ fn watched_run_is_the_same_and_has_the_states_of_its_nodes() {
                 && messages.body(row).contains(value.trim_matches(['{', '}']))
         })
     };
-    // A node that was paused says it when it goes on.
+    // A paused node reports its state only after it resumes.
     let at_once = states.iter().filter(follows_at_once).count();
     assert!(
         at_once * 10 > states.len() * 8,
@@ -145,7 +145,7 @@ fn different_seed_gives_a_different_run() {
     storm(7).assert_same(&storm(8));
 }
 
-/// A node that yields without end, so that virtual time would never pass.
+/// A node that yields in an endless loop, so that virtual time never advances.
 struct Spinner;
 
 impl Node for Spinner {
@@ -178,7 +178,7 @@ fn failed_assertion_begins_with_the_seed() {
         .assert_valid();
 }
 
-/// Two nodes that answer each other without end, without latency.
+/// A node that bounces every message to its peer, so that two such nodes loop forever at zero latency.
 struct PingPong;
 
 impl Node for PingPong {
@@ -257,7 +257,7 @@ fn paused_node_does_not_tick_and_killed_node_starts_from_zero() {
     assert!((790..=802).contains(&killed), "{killed}");
 }
 
-/// A script begins a cut, which ends when its guard is dropped.
+/// A script starts a cut, which ends when its guard is dropped.
 #[test]
 fn scripted_cut_lasts_as_long_as_its_guard() {
     for_each_seed(|seed| {
@@ -271,7 +271,7 @@ fn scripted_cut_lasts_as_long_as_its_guard() {
             })
             .run(Load::of(workload::Broadcast).rate(50.0).time_limit(secs(6)));
         let dropped = run.net().dropped;
-        // About a third of the 150 broadcasts falls into the cut.
+        // About a third of the 150 broadcasts happen during the cut.
         assert!(
             (20..90).contains(&dropped),
             "{dropped} messages were dropped"
@@ -280,7 +280,7 @@ fn scripted_cut_lasts_as_long_as_its_guard() {
     });
 }
 
-/// The end of one of two schedules of a kind leaves the other in force.
+/// When one of two schedules of the same kind ends, the other stays active.
 #[test]
 fn overlapping_faults_of_one_kind_compose() {
     let run = Simulation::new(1)
@@ -290,6 +290,6 @@ fn overlapping_faults_of_one_kind_compose() {
         .record_all_messages()
         .run(Load::of(workload::Broadcast).rate(50.0).time_limit(secs(8)));
     let lost = run.net().lost;
-    // One message for each broadcast, which is half of the operations, in all but the first second.
+    // Half of the operations are broadcasts. Each loses one message, except during the first second.
     assert!((120..220).contains(&lost), "{lost} messages were lost");
 }

@@ -1,4 +1,4 @@
-//! Runs that follow commands, as a person or a schedule gives them.
+//! Tests of runs that follow commands from a person or a schedule.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -12,7 +12,7 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use serde_json::json;
 
-/// Stores values, tells each to every other node once, and answers `ping`, which no workload knows.
+/// Stores values, sends each value once to every other node, and answers `ping`, which is not part of any workload.
 #[derive(Default)]
 struct Gossip {
     values: RefCell<Vec<Value>>,
@@ -43,7 +43,7 @@ impl Node for Gossip {
     }
 }
 
-/// Runs three nodes without traffic of the workload's own, unless the schedule asks for it.
+/// Runs three nodes with no generated traffic, unless the schedule turns it on.
 fn run(schedule: &str) -> Run {
     let nodes = ["n0", "n1", "n2"].map(str::to_owned);
     let schedule = Schedule::parse(schedule, &nodes).expect("the schedule is well-formed");
@@ -179,7 +179,7 @@ fn faults_by_hand_last_until_they_are_ended() {
         r#"{"at":8,"do":"stop"}"#.to_owned(),
     ];
     let run = run(&schedule.join("\n"));
-    // The value that was sent to the killed node was refused, and no operation began.
+    // The request to the killed node was refused, so it did not start an operation.
     assert_eq!(completions(&run).len(), 3, "{:?}", completions(&run));
     let last_read = |node: u64| {
         let mut reads = run.history().clients().rev();

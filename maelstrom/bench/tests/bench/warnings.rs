@@ -1,4 +1,4 @@
-//! Broken nodes that pass Maelstrom's checkers, each of which must get a warning, and their correct twins.
+//! Tests that broken nodes that pass Maelstrom's checkers get a warning, and that their correct versions do not.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -53,7 +53,7 @@ enum Request {
 struct Replica {
     flaw: Flaw,
     values: RefCell<BTreeMap<String, Versioned>>,
-    /// The messages of kafka. All nodes share them, so that only the committed offsets need replication.
+    /// The Kafka logs. All nodes share them, so that only the committed offsets need replication.
     logs: Rc<RefCell<BTreeMap<String, Vec<i64>>>>,
 }
 

@@ -1,5 +1,5 @@
-//! Runs every workload that stores something, from its generator to its checker, against small
-//! nodes that are correct by construction. A failure here is a bug of the workbench.
+//! Runs every workload that stores data, from its generator to its checker, against small nodes that are correct by
+//! construction. A failure here is a bug in the harness.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,7 @@ use eddy_bench::workload::{self, AnyWorkload};
 use glomers::prelude::*;
 use serde_json::json;
 
-/// A node that answers each request with a function of it and of all requests before.
+/// A node that computes each reply with a stateful closure.
 struct Plain<F>(RefCell<F>);
 
 impl<F: FnMut(&Value) -> Value + 'static> Node for Plain<F> {
@@ -46,7 +46,7 @@ where
     run
 }
 
-/// Asserts that all operations ended ok, except those of these functions.
+/// Asserts that all operations succeeded, except those whose function is in `exceptions`.
 fn assert_ok_but(run: &Run, exceptions: &[&str]) {
     for operation in run.history().clients() {
         let excepted = exceptions.contains(&operation.f.as_ref());
@@ -204,7 +204,7 @@ fn lin_kv_service_behind_three_nodes_is_accepted() {
             .run(Load::of(workload::LinKv).rate(100.0).concurrency(12));
         assert!(run.failure().is_none(), "{:?}", run.failure());
         assert_eq!(run.protocol_violations(), 0);
-        // A compare-and-set fails if the key has another value, and a read if it has none.
+        // A compare-and-set fails if the key has a different value, and a read fails if the key does not exist.
         assert_ok_but(&run, &["cas", "read"]);
         let denied = run.history().clients().filter_map(|op| op.error.as_ref());
         for error in denied {

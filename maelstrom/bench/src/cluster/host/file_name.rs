@@ -7,12 +7,12 @@ use std::fmt::Write;
 /// some of that.
 const MAX_BYTES: usize = 200;
 
-/// Returns a file name for each node. Names may be any text. A file name never leads out of its directory, and
-/// different names give different file names, also where file systems ignore case.
+/// Returns a file name for each node. Node names may be any text. A file name never escapes its directory, and
+/// different node names give different file names, even on case-insensitive file systems.
 ///
-/// Letters, digits, `-`, `_` and inner dots stay as they are; every other byte becomes `%` and two
-/// hexadecimal digits: `../x` becomes `%2E.%2Fx`. So do the capital letters of names that differ only by
-/// them: `n1` and `N1` become `n1` and `%4E1`. Names that would be too long end in a hash of the whole name.
+/// Letters, digits, `-`, `_` and inner dots are kept. Every other byte is percent-encoded: `../x` becomes `%2E.%2Fx`.
+/// Capital letters are also encoded in names that differ only in case: `n1` and `N1` become `n1` and `%4E1`. Names that
+/// are too long are truncated and end in a hash of the whole name.
 pub fn file_names(names: &[String]) -> Vec<String> {
     let mut alike: BTreeMap<String, usize> = BTreeMap::new();
     for name in names {

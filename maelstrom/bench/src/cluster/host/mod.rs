@@ -1,8 +1,7 @@
 //! Hosts run nodes: as processes in real time, as supervised processes in virtual time, or as tasks in virtual time.
 //!
-//! A host starts nodes, hands them lines, and returns what they write. It also owns the clock:
-//! [`Host::wait`] is the only place where time passes, so the runner, the network, the workloads
-//! and the nemesis are the same for all of them.
+//! A host starts nodes, delivers their input, and returns their output. It also owns the clock: time passes only in
+//! [`Host::wait`], so the runner, the network, the workloads and the nemesis work with every host.
 
 mod file_name;
 #[cfg(unix)]
@@ -31,7 +30,7 @@ pub use simulated::{NodeFactory, SimulatedHost};
 #[cfg(unix)]
 pub use supervised::{CannotSimulate, SupervisedHost, TooManyMessages};
 
-/// An event outside of the run loop.
+/// An event that a host reports to the event loop.
 #[derive(Debug)]
 pub enum Event {
     /// A node wrote a line.
@@ -41,14 +40,14 @@ pub enum Event {
         /// The line, without its line break.
         line: String,
     },
-    /// A node ended by itself.
+    /// A node exited on its own.
     Exited {
         /// The node's number.
         node: usize,
-        /// A description of how it ended, and its last output.
+        /// A description of the exit, with the node's last output.
         report: String,
     },
-    /// The host decided that a node is killed and starts again; the run carries it out.
+    /// The host asks the runner to kill and restart a node.
     Crash {
         /// The node's number.
         node: usize,
@@ -59,7 +58,7 @@ pub enum Event {
     Woken,
 }
 
-/// The error of a run that the user interrupted. A command that performs several runs stops then.
+/// The error returned when the user interrupts a run. A command that performs several runs stops at this error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Interrupted;
 
@@ -71,7 +70,7 @@ impl std::fmt::Display for Interrupted {
 
 impl std::error::Error for Interrupted {}
 
-/// The last output of a running node, to explain why it does not answer.
+/// The recent output of a running node, used to explain why it does not reply.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecentOutput {
     /// The last complete lines of its standard output, oldest first.
@@ -87,7 +86,7 @@ pub struct RecentOutput {
 pub struct StderrLine {
     /// The node's number.
     pub node: usize,
-    /// The time on the clock of the host.
+    /// The time on the host's clock.
     pub at: Duration,
     /// The line, without its line break.
     pub text: String,
@@ -95,68 +94,68 @@ pub struct StderrLine {
 
 /// An environment that runs nodes.
 pub trait Host {
-    /// Returns the time since the host was made.
+    /// Returns the time since the host was created.
     fn now(&self) -> Duration;
 
     /// Starts a node that is not running.
     ///
     /// # Errors
     ///
-    /// The node's program cannot be run.
+    /// Returns an error if the node's program cannot be run.
     fn start(&mut self, node: usize) -> Result<()>;
 
-    /// Passes a line to a node. Never blocks: lines that the node does not read yet are buffered.
+    /// Passes a line to a node. Never blocks: lines are buffered until the node reads them.
     fn deliver(&mut self, node: usize, line: Vec<u8>);
 
     /// Waits for the next event, at most until `until`.
     ///
     /// # Errors
     ///
-    /// The run cannot continue: it was interrupted, or an in-process node spins or panics.
+    /// Returns an error if the run was interrupted, or if an in-process node spins or panics.
     fn wait(&mut self, until: Option<Duration>) -> Result<Event>;
 
-    /// Waits as [`wait`](Host::wait) does, on a host that cannot block: one whose nodes run where this thread has to
-    /// return to before they can go on. While it is pending, the run is suspended. The program that polls the run
-    /// decides when to poll it again; no waker is called. Other hosts are never pending.
+    /// Waits like [`wait`](Host::wait), but without blocking. This is for hosts whose nodes can only run after this
+    /// thread yields. All other hosts never return `Pending`.
+    ///
+    /// The run is suspended while the result is pending. No waker is called, so the caller decides when to poll again.
     fn poll_wait(&mut self, until: Option<Duration>) -> Poll<Result<Event>> {
         Poll::Ready(self.wait(until))
     }
 
-    /// Ends a node at once; its memory is lost.
+    /// Kills a node, which loses its in-memory state.
     ///
     /// # Errors
     ///
-    /// The node is not running.
+    /// Returns an error if the node is not running.
     fn kill(&mut self, node: usize) -> Result<()>;
 
-    /// Stops a node from running until it is resumed.
+    /// Pauses a node until it is resumed.
     ///
     /// # Errors
     ///
-    /// The node is not running.
+    /// Returns an error if the node is not running.
     fn pause(&mut self, node: usize) -> Result<()>;
 
     /// Resumes a paused node.
     ///
     /// # Errors
     ///
-    /// The node is not running.
+    /// Returns an error if the node is not running.
     fn resume(&mut self, node: usize) -> Result<()>;
 
-    /// Returns whether a wait takes as long as it says. In virtual time it costs only the nodes' work.
+    /// Returns whether the host runs in real time. In virtual time, a wait takes only as long as the nodes compute.
     fn is_real_time(&self) -> bool {
         false
     }
 
-    /// Sets how much time passes on this clock in a second of real time; none at 0. Hosts whose clock has
-    /// one pace ignore it.
+    /// Sets the speed of the host's clock relative to real time. A pace of 0 stops the clock. Hosts with a fixed pace
+    /// ignore this call.
     fn set_pace(&mut self, _pace: f64) {}
 
-    /// Goes on after an interrupt, so that only another one ends the run.
+    /// Clears a pending interrupt, so that the run continues until the next interrupt.
     fn continue_after_interrupt(&mut self) {}
 
-    /// Sets a node's wall clock off by `offset_ms` milliseconds. Hosts whose clocks cannot be
-    /// changed ignore it.
+    /// Offsets a node's wall clock by `offset_ms` milliseconds. Hosts that cannot change clocks ignore this call.
     fn set_clock_offset(&mut self, _node: usize, _offset_ms: i64) {}
 
     /// Returns the last output of a node. Empty on hosts that do not keep it.
@@ -164,13 +163,13 @@ pub trait Host {
         RecentOutput::default()
     }
 
-    /// Returns the lines that nodes wrote to stderr since the last call, in the order of time.
+    /// Returns the lines that nodes wrote to stderr since the last call, oldest first.
     fn take_stderr(&mut self) -> Vec<StderrLine> {
         Vec::new()
     }
 
-    /// Returns how many stack traces a node wrote to its standard error, and the first one in a line; `None` if there
-    /// are none.
+    /// Returns the number of stack traces that a node wrote to stderr and a one-line summary of the first trace, or
+    /// `None` if there are none.
     fn stack_traces(&self, _node: usize) -> Option<(u64, String)> {
         None
     }

@@ -6,12 +6,12 @@ use std::os::unix::fs::PermissionsExt;
 use anyhow::{Context, Result};
 use tempfile::TempDir;
 
-/// Creates a private temporary directory. All have absolute paths of the same length, so the name cannot change a
-/// simulated run.
+/// Creates a private temporary directory. Its absolute path always has the same length, so the random name cannot
+/// affect a simulated run.
 ///
 /// # Errors
 ///
-/// The directory for temporary files cannot be written.
+/// Returns an error if the system's temporary directory is not writable.
 pub fn scratch_directory() -> Result<TempDir> {
     tempfile::Builder::new()
         .prefix("eddy-")

@@ -1,4 +1,4 @@
-//! The one list of all named faults, which the command line, simulations and reports read.
+//! The catalog of named faults, shared by the command line, simulations and reports.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -20,10 +20,10 @@ pub struct FaultSpec {
     pub label: Cow<'static, str>,
     /// What happens, in one line.
     pub description: Cow<'static, str>,
-    /// The function that its start has in the history, such as `start-partition`. Kinds that share
-    /// it are drawn as one.
+    /// The `:f` of the history entry that starts the fault, such as `start-partition`. Plots show kinds with the same
+    /// `:f` as one kind.
     pub start: Cow<'static, str>,
-    /// The function that its end has in the history.
+    /// The `:f` of the history entry that stops the fault.
     pub stop: Cow<'static, str>,
     /// Whether only simulated nodes can be affected.
     pub is_simulated_only: bool,
@@ -31,7 +31,7 @@ pub struct FaultSpec {
 }
 
 impl FaultSpec {
-    /// Describes the fault that `make` creates. It starts and stops in turn; see [`Fault::every`].
+    /// Describes the fault that `make` creates. The fault alternately starts and stops; see [`Fault::every`].
     ///
     /// ```
     /// use eddy_bench::nemesis::{FaultSpec, Faults, LatencySpike};
@@ -69,8 +69,7 @@ impl FaultSpec {
         self
     }
 
-    /// Sets the functions of its [records](super::FaultRecord); by default `start-NAME` and
-    /// `stop-NAME`.
+    /// Sets the `:f` of the fault's [records](super::FaultRecord). The defaults are `start-NAME` and `stop-NAME`.
     pub fn recorded_as(
         mut self,
         start: impl Into<Cow<'static, str>>,
@@ -99,12 +98,12 @@ impl fmt::Debug for FaultSpec {
     }
 }
 
-/// A list of kinds of faults in which each is found by its name.
+/// The available kinds of faults, which can be looked up by name.
 #[derive(Clone, Debug)]
 pub struct Faults(Vec<FaultSpec>);
 
 impl Default for Faults {
-    /// The built-in kinds. Upstream's command line has the first one only.
+    /// Returns the built-in kinds. Maelstrom's command line supports only the first.
     fn default() -> Faults {
         Faults(built_in())
     }
@@ -115,7 +114,7 @@ impl Faults {
     ///
     /// # Panics
     ///
-    /// If there is one of the same name.
+    /// Panics if a kind with the same name exists.
     pub fn add(&mut self, spec: FaultSpec) {
         let name = &spec.name;
         assert!(
@@ -134,7 +133,7 @@ impl Faults {
     ///
     /// # Errors
     ///
-    /// There is none; the error lists the existing ones.
+    /// Returns an error that lists the known names if there is no such kind.
     pub fn find(&self, name: &str) -> Result<&FaultSpec, String> {
         let found = self.iter().find(|spec| spec.name == name);
         found.ok_or_else(|| {
@@ -185,7 +184,7 @@ fn built_in() -> Vec<FaultSpec> {
             .recorded_as("bump-clock", "reset-clock")
             .simulated_only(),
         FaultSpec {
-            // It chooses its own times.
+            // The adversary does its own scheduling.
             build: Arc::new(|_| Adversary::new().always()),
             ..FaultSpec::new(Adversary::NAME, Adversary::new).describe(
                 Adversary::NAME,

@@ -1,4 +1,4 @@
-//! What the faults of a seed will do, computed without running any node.
+//! Predicts the faults of a seed without running any node.
 
 use std::time::Duration;
 
@@ -8,7 +8,8 @@ use crate::seed::Seed;
 impl Nemesis {
     /// Returns how long a partition cuts at least one link in the first `time_limit` of a run with this seed.
     ///
-    /// That can be zero although partitions start: like Maelstrom's, they may isolate a third of two nodes.
+    /// The result can be zero even though partitions start. As in Maelstrom, a partition may isolate a third of two
+    /// nodes, which rounds down to none.
     pub fn time_partitioned(
         mut self,
         nodes: &[String],

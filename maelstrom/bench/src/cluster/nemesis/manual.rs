@@ -12,10 +12,10 @@ use crate::net::FaultId;
 use crate::steering::Command;
 use crate::trace::Faults;
 
-/// The faults in force that were started by hand.
+/// The active faults that were started manually.
 #[derive(Default)]
 pub(super) struct ManualFaults {
-    /// The nodes that are killed or paused, with what lets them go on.
+    /// The killed or paused nodes, each with the transition that revives it.
     stopped: BTreeMap<usize, Transition>,
     /// The links that are cut.
     blocked: Blocked,
@@ -26,7 +26,7 @@ pub(super) struct ManualFaults {
 }
 
 impl ManualFaults {
-    /// Follows a command that starts or ends a fault; does nothing for any other.
+    /// Executes a command that starts or ends a fault. Ignores all other commands.
     pub(super) fn follow(
         &mut self,
         command: &Command,
@@ -52,7 +52,8 @@ impl ManualFaults {
         }
     }
 
-    /// Takes over the faults that were in force at the end of a history. Those that affect random messages end.
+    /// Takes over the faults that were active at the end of a history. Faults that affect random messages are stopped
+    /// instead.
     pub(super) fn adopt(
         &mut self,
         history: &[Operation],
@@ -119,7 +120,7 @@ impl ManualFaults {
         vec![record(cx, &[node], manual(), deed)]
     }
 
-    /// Cuts the links between groups, beside those that are cut already.
+    /// Cuts the links between groups, in addition to the links that are already cut.
     fn cut(
         &mut self,
         groups: &[Vec<String>],
@@ -141,7 +142,7 @@ impl ManualFaults {
         }
         let (cut, result) = isolate(&self.blocked, cx);
         let mut records = Vec::new();
-        // A partition that changes is one that ends and another that begins.
+        // A changed partition is recorded as the end of the old partition and the start of a new one.
         if let Some(earlier) = self.cut.replace(cut) {
             cx.faults.borrow_mut().remove(earlier);
             records.push(healed());
@@ -169,7 +170,7 @@ impl ManualFaults {
     }
 }
 
-/// The faults that affect random messages, and the records of their ends.
+/// The faults that affect random messages, each with the `:f` that stops it.
 const RANDOM: [(&str, &str); 4] = [
     ("delays", "stop-delays"),
     ("duplication", "stop-duplication"),
@@ -177,7 +178,7 @@ const RANDOM: [(&str, &str); 4] = [
     ("loss", "stop-loss"),
 ];
 
-/// Ends the fault in force, if there is one, and starts another in its place unless its share is 0.
+/// Stops the active fault, if any, and starts `fault` in its place unless `share` is 0.
 fn replace(
     place: &mut Option<Box<dyn Fault>>,
     share: f64,
@@ -196,7 +197,7 @@ fn number(name: &str, cx: &FaultContext<'_>) -> usize {
     found.expect("the names of nodes were checked with the command")
 }
 
-/// The request of a record whose fault was not drawn.
+/// Returns the request value in the record of a manual fault.
 fn manual() -> Value {
     Value::keyword("by-hand")
 }

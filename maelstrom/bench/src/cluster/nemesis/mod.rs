@@ -1,9 +1,8 @@
 //! The nemesis: the faults of a run, and their times.
 //!
-//! A [`Fault`] is a value that can start and stop; a [`Schedule`] says when it does. Schedules
-//! compose: a run may have any number of them, each with its own times, and several of one kind of
-//! fault. The kinds that have a name on the command line are listed in [`Faults`]. The [`Adversary`] is the one fault
-//! that reacts to the run.
+//! A [`Fault`] can be started and stopped, and a [`Schedule`] determines when. A run may have any number of independent
+//! schedules, including several for the same kind of fault. [`Faults`] lists the kinds that have a name on the command
+//! line. The [`Adversary`] is the only fault that reacts to the run.
 
 mod adversary;
 mod catalog;
@@ -49,7 +48,7 @@ pub struct FaultContext<'a> {
     pub nodes: &'a [String],
     /// The network's faults.
     pub faults: Rc<RefCell<net::Faults>>,
-    /// The nemesis' randomness.
+    /// The nemesis's random number generator.
     pub rng: &'a mut ChaCha8Rng,
     /// Actions on nodes, which the runner performs.
     pub actions: Vec<Action>,
@@ -74,18 +73,17 @@ impl<'a> FaultContext<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Action {
-    /// Ends the node at once; its memory is lost.
+    /// Kills the node, which loses its in-memory state.
     Kill(usize),
-    /// Starts the node again and initialises it.
+    /// Restarts the node and initializes it.
     Restart(usize),
     /// Pauses the node.
     Pause(usize),
     /// Resumes a paused node.
     Resume(usize),
-    /// Sets the node's wall clock off by this many milliseconds.
+    /// Offsets the node's wall clock by this many milliseconds.
     SetClock(usize, i64),
-    /// Sends the node a request with this body from a client of the workbench, which ignores the
-    /// answer.
+    /// Sends the node a request with this body from one of the harness's clients, which ignores the reply.
     Request(usize, serde_json::Value),
     /// Lets an adversary watch the run and attack it.
     StartAdversary(Adversary),
@@ -106,17 +104,17 @@ pub struct FaultRecord {
 
 /// A fault that can be started and undone.
 pub trait Fault {
-    /// Starts the fault. It replaces what an earlier start left in force.
+    /// Starts the fault, replacing the effects of any earlier start.
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord;
 
-    /// Undoes the fault; harmless if it is not in force.
+    /// Stops the fault. Has no effect if the fault is not active.
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord;
 
     /// Describes the fault in a word or two, such as `loss 5 %`.
     fn name(&self) -> String;
 
-    /// Starts and stops the fault in turn. The times between are uniform in [0, 2 · interval), and
-    /// the first start is at once.
+    /// Alternately starts and stops the fault, starting immediately. The time between two changes is uniform in [0, 2 ·
+    /// interval).
     fn every(self, interval: Duration) -> Schedule
     where
         Self: Sized + 'static,
@@ -124,8 +122,8 @@ pub trait Fault {
         self.every_for(interval, interval)
     }
 
-    /// Starts the fault again and again, and stops it each time after a while of its own. The times without it are
-    /// uniform in [0, 2 · interval), those with it in [0, 2 · duration).
+    /// Alternately starts and stops the fault. Healthy periods are uniform in [0, 2 · interval), and faulty periods in
+    /// [0, 2 · duration).
     fn every_for(self, interval: Duration, duration: Duration) -> Schedule
     where
         Self: Sized + 'static,
@@ -133,7 +131,7 @@ pub trait Fault {
         Schedule::new(Box::new(self), Timing::Every(interval, duration))
     }
 
-    /// Starts the fault with the run's main phase and stops it at its end.
+    /// Keeps the fault active for the whole main phase of the run.
     fn always(self) -> Schedule
     where
         Self: Sized + 'static,
@@ -190,9 +188,9 @@ impl Fault for Box<dyn Fault> {
 /// When a fault starts and stops.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Timing {
-    /// By turns: the mean time without the fault, and the mean time with it.
+    /// Alternating, with the mean lengths of the healthy and the faulty periods.
     Every(Duration, Duration),
-    /// Once, and at the end of the main phase if no other time is given.
+    /// Once, from a start time until a stop time. The default stop time is the end of the main phase.
     Between(Duration, Option<Duration>),
 }
 
@@ -222,8 +220,8 @@ impl Schedule {
         }
     }
 
-    /// Starts or stops a fault that is left out, on a network that no message uses. That consumes the same random
-    /// numbers as the real fault, so all later faults keep their times and targets.
+    /// Starts or stops an omitted fault on a dummy network. This consumes the same random numbers as the real fault, so
+    /// all later faults keep their times and targets.
     fn rehearse(&mut self, cx: &mut FaultContext<'_>) {
         let mut unused = FaultContext::detached(cx.nodes, cx.rng);
         if self.active {
@@ -270,7 +268,7 @@ impl Nemesis {
         }
     }
 
-    /// Leaves out the starts of faults that are not kept, by their number.
+    /// Keeps only the given fault starts, which are identified by their sequence numbers.
     pub fn keep(self, kept_starts: Kept) -> Nemesis {
         Nemesis {
             kept_starts,
@@ -278,12 +276,12 @@ impl Nemesis {
         }
     }
 
-    /// Returns how many faults were started, those that were left out included.
+    /// Returns the number of fault starts so far, including omitted starts.
     pub fn start_count(&self) -> u64 {
         self.start_count
     }
 
-    /// Returns whether no fault is in force and none will be.
+    /// Returns whether no fault is active or scheduled.
     pub fn is_over(&self) -> bool {
         let over = |schedule: &Schedule| !schedule.active && schedule.next_at.is_none();
         self.schedules.iter().all(over)
@@ -327,7 +325,7 @@ impl Nemesis {
         })
     }
 
-    /// Starts or ends a fault that is given by hand; does nothing for any other command.
+    /// Executes a command that starts or ends a fault. Ignores all other commands.
     pub(crate) fn follow(
         &mut self,
         command: &Command,
@@ -336,8 +334,7 @@ impl Nemesis {
         self.manual.follow(command, cx)
     }
 
-    /// Takes over the faults that were in force at the end of these entries of a history, as if they had been
-    /// started by hand.
+    /// Takes over the faults that were active at the end of `history`, as if they had been started manually.
     pub(crate) fn adopt(
         &mut self,
         history: &[Operation],

@@ -1,4 +1,4 @@
-//! Faults of the links between nodes, short of a partition.
+//! Link faults other than partitions: loss, duplication, delays and latency spikes.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ impl Loss {
 }
 
 impl Duplication {
-    /// Repeats each message with this probability, up to 50 ms later.
+    /// Duplicates each message with this probability. The duplicate arrives up to 50 ms later.
     pub fn of(probability: f64) -> Duplication {
         Duplication(OfLinks::new(LinkFault::Duplication(probability)))
     }
@@ -48,12 +48,12 @@ impl LatencySpike {
 /// A fault of all links between nodes.
 struct OfLinks {
     fault: LinkFault,
-    /// The id of the fault in force; `None` if there is none.
+    /// The ID of the fault while it is active.
     id: Option<FaultId>,
 }
 
 impl OfLinks {
-    /// Returns the functions that the start and the end of the fault have in the history.
+    /// Returns the `:f` of the history entries that start and stop the fault.
     fn functions(&self) -> [&'static str; 2] {
         match self.fault {
             LinkFault::Loss(_) => ["start-loss", "stop-loss"],

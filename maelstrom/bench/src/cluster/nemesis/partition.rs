@@ -1,4 +1,4 @@
-//! Partitions: nodes that receive no messages from each other.
+//! Network partitions, which cut the links between groups of nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,8 +19,7 @@ pub(super) type Blocked = BTreeMap<usize, BTreeSet<usize>>;
 pub enum PartitionKind {
     /// One node against the rest.
     One,
-    /// A third of the nodes, rounded down so that it is a minority, against the rest. With three
-    /// nodes or less no node is cut off.
+    /// A third of the nodes, rounded down, against the rest. With three or fewer nodes, no node is cut off.
     MinorityThird,
     /// One half, rounded down, against the other.
     Majority,
@@ -31,7 +30,7 @@ pub enum PartitionKind {
 }
 
 impl PartitionKind {
-    /// The four kinds that upstream draws from.
+    /// The four kinds that Maelstrom chooses from.
     pub const UPSTREAM: [PartitionKind; 4] = [
         PartitionKind::One,
         PartitionKind::MinorityThird,
@@ -79,8 +78,8 @@ pub(super) fn split(nodes: &[usize], size: usize) -> Blocked {
     blocked
 }
 
-/// Forms windows of a majority of consecutive nodes; the middle of each receives messages only from
-/// its window.
+/// Slides a majority-sized window around the ring. The node in the middle of each window receives messages only from
+/// that window.
 fn small_ring(ring: &[usize]) -> Blocked {
     let count = ring.len();
     let majority = count / 2 + 1;
@@ -100,15 +99,13 @@ fn small_ring(ring: &[usize]) -> Blocked {
         .collect()
 }
 
-/// Adds links between the nodes with the fewest until every node is linked to a majority, itself
-/// included.
+/// Links the nodes with the lowest degree until every node is linked to a majority, including itself.
 fn large_ring(count: usize, rng: &mut ChaCha8Rng) -> Blocked {
     let majority = count / 2 + 1;
     let mut links = Links::new(count);
     for degree in 1..majority {
         while let Some(node) = links.draw(degree, None, rng) {
-            // A node without a majority is not linked to all others. It links to one with the
-            // fewest links.
+            // A node that lacks a majority has unlinked peers. Link it to a peer with the lowest degree.
             let other = (degree..count).find_map(|other| links.draw(other, Some(node), rng));
             links.add(node, other.expect("the node is not linked to all others"));
         }
@@ -120,23 +117,23 @@ fn large_ring(count: usize, rng: &mut ChaCha8Rng) -> Blocked {
     (0..count).map(|node| (node, deaf_to(node))).collect()
 }
 
-/// Links between nodes, from which nodes are drawn by the number of their links in constant time on
-/// average: a network of a thousand nodes takes a quarter of a million links.
+/// A graph of links that can sample a node of a given degree in expected constant time. This matters because a thousand
+/// nodes need a quarter of a million links.
 struct Links {
     count: usize,
     linked: Vec<bool>,
-    /// The nodes by the number of their links.
+    /// The nodes, grouped by degree.
     by_degree: Vec<Vec<usize>>,
     degree: Vec<usize>,
-    /// The position of each node among those of its degree.
+    /// The position of each node in its `by_degree` list.
     position: Vec<usize>,
 }
 
-/// The number of random draws after which a list is searched instead.
+/// The number of rejected samples after which the list is scanned instead.
 const MAX_DRAWS: usize = 16;
 
 impl Links {
-    /// Creates links of each node to itself only.
+    /// Creates a graph in which each node is linked only to itself.
     fn new(count: usize) -> Links {
         let mut by_degree = vec![Vec::new(); count + 1];
         by_degree[1] = (0..count).collect();
@@ -154,7 +151,7 @@ impl Links {
         self.linked[a * self.count + b]
     }
 
-    /// Draws a node with this number of links, and without one to `unlinked_to`.
+    /// Samples a node of this degree that is not linked to `unlinked_to`.
     fn draw(
         &self,
         degree: usize,
@@ -195,7 +192,7 @@ pub struct Partition {
 }
 
 impl Partition {
-    /// Creates a partition of one of these kinds, drawn at each start.
+    /// Creates a partition whose kind is sampled from `kinds` at each start.
     pub fn of(kinds: impl Into<Vec<PartitionKind>>) -> Partition {
         Partition {
             kinds: kinds.into(),
@@ -203,7 +200,7 @@ impl Partition {
         }
     }
 
-    /// Creates upstream's partitions: any of its four kinds.
+    /// Creates a partition of any of Maelstrom's four kinds.
     pub fn any() -> Partition {
         Partition::of(PartitionKind::UPSTREAM)
     }
@@ -213,7 +210,7 @@ impl Partition {
         Partition::of([PartitionKind::Majority])
     }
 
-    /// One node against the rest.
+    /// Creates a partition of one node against the rest.
     pub fn one() -> Partition {
         Partition::of([PartitionKind::One])
     }
@@ -265,7 +262,7 @@ impl Fault for Partition {
     }
 }
 
-/// Cuts links. Returns the cut, and its record.
+/// Cuts links. Returns the fault's ID and the value to record in the history.
 pub(super) fn isolate(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, Value) {
     let name = |node: &usize| Value::from(cx.nodes[*node].as_str());
     let shown = blocked

@@ -1,4 +1,4 @@
-//! Faults of the nodes themselves: kills, pauses, and wrong wall clocks.
+//! Node faults: kills, pauses and clock skew.
 
 use std::fmt;
 
@@ -17,7 +17,7 @@ pub enum Target {
     One,
     /// Between one node and the largest minority.
     Minority,
-    /// The node of this number.
+    /// The node with this index.
     Node(usize),
 }
 
@@ -49,10 +49,10 @@ impl fmt::Display for Target {
     }
 }
 
-/// What is done to a node: the function of its record, the state of the node after it, and the action.
+/// A change to a node: the `:f` of its record, the node's resulting state, and the action.
 pub(super) type Transition = (&'static str, &'static str, fn(usize) -> Action);
 
-/// What stops a node, and what lets it go on.
+/// The transitions that stop a node and revive it.
 pub(super) const KILL: [Transition; 2] = [
     ("kill", "killed", Action::Kill),
     ("start", "started", Action::Restart),
@@ -62,14 +62,14 @@ pub(super) const PAUSE: [Transition; 2] = [
     ("resume", "resumed", Action::Resume),
 ];
 
-/// Returns the action whose record has this function, if it stops a node or lets it go on.
+/// Returns the action that is recorded as `f`, if it stops or revives a node.
 pub(crate) fn action_called(f: &str) -> Option<fn(usize) -> Action> {
     let mut deeds = [KILL, PAUSE].into_iter().flatten();
     let deed = deeds.find(|(known, ..)| *known == f);
     deed.map(|(_, _, action)| action)
 }
 
-/// Kills a node and starts it again at once.
+/// Kills a node and restarts it immediately.
 pub(crate) fn crash(node: usize, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
     let name = Value::from(cx.nodes[node].as_str());
     let records = KILL.map(|deed| record(cx, &[node], name.clone(), deed));
@@ -77,14 +77,14 @@ pub(crate) fn crash(node: usize, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> 
 }
 
 named_faults! { Stop:
-    /// Kills nodes and starts them again, without their memory.
+    /// Kills nodes and restarts them without their in-memory state.
     Kill,
     /// Pauses nodes. They keep their memory, and continue as if no time had passed.
     Pause,
 }
 
 impl Kill {
-    /// Kills these nodes at a time.
+    /// Kills the target nodes at each start.
     pub fn of(target: Target) -> Kill {
         Kill(Stop::new(target, KILL))
     }
@@ -96,7 +96,7 @@ impl Kill {
 }
 
 impl Pause {
-    /// Pauses these nodes at a time.
+    /// Pauses the target nodes at each start.
     pub fn of(target: Target) -> Pause {
         Pause(Stop::new(target, PAUSE))
     }
@@ -107,7 +107,7 @@ impl Pause {
     }
 }
 
-/// Stops nodes, and lets them go on later.
+/// Stops nodes and revives them later.
 struct Stop {
     target: Target,
     deeds: [Transition; 2],
@@ -140,7 +140,7 @@ impl Fault for Stop {
     }
 }
 
-/// Lets something be done to nodes, and records their state after it, such as `{"n1" :killed}`.
+/// Queues a transition for the nodes, and records their resulting state, such as `{"n1" :killed}`.
 pub(super) fn record(
     cx: &mut FaultContext<'_>,
     nodes: &[usize],
@@ -153,13 +153,13 @@ pub(super) fn record(
     FaultRecord { f, request, result }
 }
 
-/// Sets the wall clock of each node off by a random amount. Affects simulated nodes only.
+/// Offsets each node's wall clock by a random amount. Affects simulated nodes only.
 pub struct ClockSkew {
     offset_max_ms: i64,
 }
 
 impl ClockSkew {
-    /// Sets each clock off by up to this many milliseconds, in either direction.
+    /// Offsets each clock by up to this many milliseconds, in either direction.
     pub fn up_to_ms(offset_max_ms: i64) -> ClockSkew {
         ClockSkew { offset_max_ms }
     }

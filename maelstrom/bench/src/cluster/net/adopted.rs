@@ -1,11 +1,11 @@
-//! What the network takes over from an earlier run that goes on.
+//! Restores the network's state when an earlier run is resumed.
 
 use std::time::Duration;
 
 use super::{EndpointId, EventKind, Fate, Message, Net, Role};
 
 impl Net {
-    /// Takes a message that was sent in an earlier run into the record.
+    /// Records a message that was sent in the earlier run.
     pub(crate) fn adopt_sent(&mut self, at: Duration, message: &Message, operation: Option<usize>) {
         self.next_id = self.next_id.max(message.id + 1);
         let traffic = self.traffic(message);
@@ -15,7 +15,7 @@ impl Net {
         }
     }
 
-    /// Takes what became of a message of an earlier run into the record.
+    /// Records the fate of a message from the earlier run.
     pub(crate) fn adopt_ended(
         &mut self,
         at: Duration,
@@ -33,13 +33,13 @@ impl Net {
         }
     }
 
-    /// Lets a message that was on its way in an earlier run arrive in this one.
+    /// Schedules the delivery of a message that was in flight when the earlier run ended.
     pub(crate) fn adopt_in_flight(&mut self, now: Duration, message: Message) {
         let latency = self.latency.draw(&mut self.latency_rng);
         self.enqueue(now, now + latency, message);
     }
 
-    /// Removes all clients: those of an earlier run are gone.
+    /// Unregisters the clients of the earlier run.
     pub(crate) fn forget_clients(&mut self) {
         for id in 0..self.endpoints.len() {
             if self.endpoints[id].role == Role::Client {

@@ -1,15 +1,15 @@
-//! The limit on messages that wait in the network: for their latency, for an idle client, or for a node that is down.
+//! The limit on queued messages, which are waiting for their latency, an idle client, or a node that is down.
 
 use anyhow::{Result, bail};
 
 use super::{Body, InFlight, Net};
 use crate::limits::BACKLOG_BYTES;
 
-/// The memory that a waiting message takes beside its body: its envelope, and spare room in its queue.
+/// The memory that a queued message uses in addition to its body: its envelope, and spare capacity in its queue.
 const OVERHEAD_BYTES: usize = 128;
 
-/// The backlog is measured whenever this many bytes were sent. A measurement visits every waiting message, so
-/// reaching the limit takes eight of them.
+/// The number of sent bytes between two measurements of the backlog. A measurement visits every queued message, so only
+/// eight are made on the way to the limit.
 const MEASURED_EVERY: usize = BACKLOG_BYTES.get() as usize / 8;
 
 pub(super) fn queued_bytes(body: &Body) -> usize {
@@ -17,7 +17,7 @@ pub(super) fn queued_bytes(body: &Body) -> usize {
 }
 
 impl Net {
-    /// Fails if more messages wait than [`BACKLOG_BYTES`] allows. Most calls return at once.
+    /// Fails if the queued messages exceed [`BACKLOG_BYTES`]. Most calls return immediately.
     pub(crate) fn check_backlog(&mut self) -> Result<()> {
         if self.unmeasured_bytes < MEASURED_EVERY {
             return Ok(());

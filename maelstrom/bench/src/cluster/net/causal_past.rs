@@ -1,14 +1,14 @@
-//! Which client operations an endpoint can know of: Lamport's happened-before relation over delivered messages.
+//! Tracks which client operations can have influenced an endpoint, using Lamport's happened-before relation.
 
 use std::rc::Rc;
 
 /// The maximum length of a [`CausalPast`]. Larger clusters share entries among nodes, which bounds the cost per message.
 const MAX_ENTRIES: usize = 64;
 
-/// A vector clock that holds, for each node, how far into the history its client requests may be known.
+/// A vector clock. Each node's entry is the history index up to which that node's client requests may be known.
 ///
-/// It ignores the content of messages, and it errs in one direction only: an operation that it does not
-/// [include](CausalPast::includes) was followed by no chain of delivered messages to the owner of the clock.
+/// The clock ignores the content of messages, so it overapproximates. If it does not [include](CausalPast::includes) an
+/// operation, no chain of delivered messages leads from that operation to the clock's owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CausalPast(Option<Rc<[usize]>>);
 
@@ -22,8 +22,8 @@ pub(crate) struct Request {
 }
 
 impl Request {
-    /// Returns the entry of the clock that tracks this request. Of two requests with the same entry, a past that includes
-    /// the later one includes the earlier one.
+    /// Returns the clock entry that tracks this request. If two requests share an entry, a past that includes the later
+    /// request also includes the earlier request.
     pub fn entry(self) -> usize {
         self.node % MAX_ENTRIES
     }
@@ -50,7 +50,7 @@ impl CausalPast {
 
     fn extend(&mut self, other: &[usize]) {
         let own = self.ends();
-        // Most messages bring no news, and then the messages in flight keep sharing one allocation.
+        // Most messages add nothing. Returning early lets the messages in flight keep sharing one allocation.
         if own.len() >= other.len() && own.iter().zip(other).all(|(own, other)| own >= other) {
             return;
         }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::backlog::queued_bytes;
 use super::message::Message;
 
-/// The memory that the kept messages may take. Beyond it the oldest are forgotten. A Raft with three nodes drops about
-/// 200 kB per minute, and a cluster that gossips its whole state can drop a thousand times more.
+/// The memory limit for kept messages, beyond which the oldest are discarded. A three-node Raft cluster drops about 200
+/// kB per minute, and a cluster that gossips its whole state can drop a thousand times more.
 const BYTES_MAX: usize = 4 << 20;
 
 /// A message that a fault dropped.
@@ -21,10 +21,10 @@ pub(crate) struct DroppedMessage {
 /// The dropped messages of a run. Each can be delivered at most once.
 #[derive(Debug, Default)]
 pub(crate) struct Dropped {
-    /// The oldest first.
+    /// The dropped messages, oldest first.
     kept: VecDeque<DroppedMessage>,
     bytes: usize,
-    /// The messages that are delivered after all, by their time of arrival and their order.
+    /// The messages scheduled for late delivery, keyed by arrival time and sequence number.
     late: BTreeMap<(Duration, u64), Message>,
     late_count: u64,
 }
@@ -40,8 +40,8 @@ impl Dropped {
         }
     }
 
-    /// Delivers the messages for which `arrival` returns a time on the network's clock. It sees the oldest first. They
-    /// pass every fault.
+    /// Calls `arrival` for each dropped message, oldest first. If it returns a time on the network's clock, the message
+    /// is delivered at that time, regardless of faults.
     pub fn deliver_late(&mut self, mut arrival: impl FnMut(&DroppedMessage) -> Option<Duration>) {
         for dropped in std::mem::take(&mut self.kept) {
             let Some(at) = arrival(&dropped) else {

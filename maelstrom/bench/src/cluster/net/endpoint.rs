@@ -1,4 +1,4 @@
-//! What takes part in the network, and how it receives.
+//! The endpoints of the network and their inboxes.
 
 use std::collections::BinaryHeap;
 use std::rc::Rc;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::CausalPast;
 use super::message::Message;
 
-/// What an endpoint is, which decides latency, faults and statistics.
+/// The role of an endpoint, which determines its latency, faults and statistics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// A node under test.
@@ -18,33 +18,33 @@ pub enum Role {
     Client,
 }
 
-/// One of them.
+/// A node, service or client on the network.
 pub(super) struct Endpoint {
     pub(super) name: Rc<str>,
     pub(super) role: Role,
-    /// By upstream's rule: the name starts with `c`, whatever the role.
+    /// Whether the name starts with `c`, which is how Maelstrom recognizes a client, regardless of its role.
     pub(super) counts_as_client: bool,
     pub(super) inbox: BinaryHeap<Envelope>,
     pub(super) pump: Pump,
-    /// It survives a kill, because a node may have a disk.
+    /// The causal past survives a kill, because a node may have a disk.
     pub(super) past: CausalPast,
 }
 
-/// What receives the messages of an endpoint.
+/// The state of an endpoint's receive loop.
 pub(super) enum Pump {
     /// Takes the next message as soon as there is one.
     Ready,
     /// Holds a message until it is due.
     Sleeping(Duration, Envelope),
-    /// Takes nothing, and what arrives waits: a client without a pending call.
+    /// Queues incoming messages. This is the state of a client without a pending call.
     Stopped,
-    /// Takes nothing, and what arrives is lost: a node that is down.
+    /// Drops incoming messages. This is the state of a node that is down.
     Down,
     /// Unregistered.
     Gone,
 }
 
-/// A queued message. Earliest deadline first; then in the order of sending.
+/// A queued message, ordered by deadline and then by send order.
 pub(super) struct Envelope {
     pub(super) deadline: Duration,
     pub(super) sequence: u64,
@@ -67,7 +67,7 @@ impl PartialOrd for Envelope {
 
 impl Ord for Envelope {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        // Reversed, since the heap gives its greatest element first.
+        // Reversed, because `BinaryHeap` is a max-heap.
         (other.deadline, other.sequence).cmp(&(self.deadline, self.sequence))
     }
 }

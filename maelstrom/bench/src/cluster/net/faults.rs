@@ -1,9 +1,8 @@
-//! What goes wrong on the network.
+//! The network's active faults: partitions, loss, duplication and delays.
 //!
-//! Faults are added and removed by id, so any number of them may be in force at once, also of one
-//! kind: the end of one leaves the others as they are. Partitions are directed: a receiver does not
-//! hear a sender. Loss, duplication and delays affect messages between nodes only; clients and
-//! services are never cut off, as upstream.
+//! Faults are added and removed by ID, so any number can be active at once, even of the same kind. Partitions are
+//! directed: they block the messages from a sender to a receiver. Loss, duplication and delays affect only messages
+//! between nodes. As in Maelstrom, clients and services are never cut off.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,14 +17,14 @@ use super::message::{EndpointId, Message};
 use crate::decisions::Kept;
 use crate::seed::ChaCha8Rng;
 
-/// A copy of a message arrives at most this much later than the message, in milliseconds.
+/// The maximum delay of a duplicate after the original message, in milliseconds.
 const MAX_COPY_DELAY_MS: u64 = 50;
 
-/// Identifies a fault in force, to remove it.
+/// Identifies an active fault, so that it can be removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FaultId(u64);
 
-/// For each receiver the senders that it does not hear.
+/// For each receiver, the senders whose messages are blocked.
 pub type Blocked = BTreeMap<EndpointId, BTreeSet<EndpointId>>;
 
 /// A fault of all links between nodes.
@@ -47,7 +46,8 @@ pub enum LinkFault {
     LatencyFactor(u32),
 }
 
-/// How many messages each kind of fault affected: a test without any proves nothing.
+/// The number of messages that each kind of fault affected. A fault test in which no message was affected proves
+/// nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FaultCounts {
@@ -61,7 +61,7 @@ pub struct FaultCounts {
     pub delayed: u64,
 }
 
-/// The faults in force.
+/// The active faults.
 #[derive(Debug, Default)]
 pub struct Faults {
     cuts: BTreeMap<FaultId, Blocked>,
@@ -72,14 +72,14 @@ pub struct Faults {
     affected_count: u64,
     intervention: Option<Intervention>,
     pub(super) dropped: Dropped,
-    /// The number of the first message that a partition can catch in flight.
+    /// The ID of the first message that a partition can catch in flight.
     pub(super) first_caught: u64,
     /// The time at which the history began, on the network's clock.
     pub(super) origin: Duration,
 }
 
 impl Faults {
-    /// Cuts links: each receiver stops hearing its senders, until the fault is removed.
+    /// Blocks the messages from each receiver's listed senders until the fault is removed.
     pub fn cut(&mut self, blocked: Blocked) -> FaultId {
         let id = self.next_id();
         self.cuts.insert(id, blocked);
@@ -93,7 +93,7 @@ impl Faults {
         id
     }
 
-    /// Removes one fault; does nothing if it is not in force.
+    /// Removes a fault. Does nothing if the fault is not active.
     pub fn remove(&mut self, id: FaultId) {
         self.cuts.remove(&id);
         self.links.remove(&id);
@@ -110,12 +110,12 @@ impl Faults {
         self.counts
     }
 
-    /// Spares the messages that are not kept, by their number among those that a fault affects.
+    /// Applies faults only to the kept messages, which are numbered in the order in which faults affect them.
     pub fn keep(&mut self, kept: Kept) {
         self.kept = kept;
     }
 
-    /// Makes the run an experiment.
+    /// Applies an intervention, which turns the run into an experiment.
     #[doc(hidden)]
     pub fn intervene(&mut self, intervention: Intervention) {
         self.intervention = Some(intervention);
@@ -126,12 +126,12 @@ impl Faults {
         &mut self.dropped
     }
 
-    /// Lets the messages before the one with this number arrive, although the network intercepts.
+    /// Exempts messages with an ID below `id` from being caught in flight.
     pub(crate) fn spare_messages_before(&mut self, id: u64) {
         self.first_caught = id;
     }
 
-    /// Returns a time of the history on the network's clock.
+    /// Converts a time in the history to the network's clock.
     pub(crate) fn network_time(&self, at: Duration) -> Duration {
         self.origin + at
     }
@@ -147,7 +147,7 @@ impl Faults {
         self.intervention == Some(Intervention::Deliver(message.id)) || self.are_suspended(now)
     }
 
-    /// Returns how many times a fault affected a message, those that were spared included.
+    /// Returns how many times a fault affected a message, including spared messages.
     pub fn affected_count(&self) -> u64 {
         self.affected_count
     }
@@ -164,7 +164,7 @@ impl Faults {
         FaultId(self.next_id)
     }
 
-    /// Whether the receiver of a message does not hear its sender; counts the message as dropped if so.
+    /// Returns whether a partition drops the message, and counts it if so.
     pub(super) fn is_partitioned(&mut self, now: Duration, message: &Message) -> bool {
         let (sender, receiver) = (message.src, message.dest);
         let is_blocked = self.cuts.values().any(|blocked| {
@@ -177,7 +177,7 @@ impl Faults {
         is_dropped
     }
 
-    /// Returns whether some receiver does not hear some sender.
+    /// Returns whether any link is cut.
     pub(crate) fn cuts_a_link(&self) -> bool {
         self.cuts
             .values()
@@ -185,12 +185,12 @@ impl Faults {
             .any(|senders| !senders.is_empty())
     }
 
-    /// Whether any fault of links is in force.
+    /// Returns whether any link fault is active.
     pub(super) fn has_link_faults(&self) -> bool {
         !self.links.is_empty()
     }
 
-    /// Draws the delays after which the copies of one message arrive; none if it is lost.
+    /// Samples the delay of each copy of a message. The result is empty if the message is lost.
     pub(super) fn delivery_delays(
         &mut self,
         now: Duration,
@@ -198,7 +198,7 @@ impl Faults {
         latency: Duration,
         rng: &mut ChaCha8Rng,
     ) -> Vec<Duration> {
-        // A protected message uses up the same random numbers, so that the faults of later messages stay the same.
+        // A protected message consumes the same random numbers, so that the faults of later messages stay the same.
         let delays = self.sample_delays(latency, rng);
         if self.protects(now, message) {
             vec![latency]
@@ -248,7 +248,7 @@ impl Faults {
     }
 }
 
-/// A cut that is removed when this is dropped.
+/// A guard that removes a cut when dropped.
 #[must_use = "the cut ends when this is dropped"]
 pub struct Cut {
     id: FaultId,
@@ -256,7 +256,7 @@ pub struct Cut {
 }
 
 impl Cut {
-    /// Cuts links for as long as the result lives.
+    /// Cuts links until the returned guard is dropped.
     pub fn new(faults: Rc<RefCell<Faults>>, blocked: Blocked) -> Cut {
         let id = faults.borrow_mut().cut(blocked);
         Cut { id, faults }

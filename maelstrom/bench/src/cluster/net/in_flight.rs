@@ -1,9 +1,9 @@
-//! Messages that arrive by themselves, in any order.
+//! Messages that are delivered independently of each other, in any order.
 //!
-//! Upstream's network hands an endpoint one message at a time, so a message waits behind a later one, and
-//! many orders never occur. Here each message between servers has a time of its own. Whoever holds the
-//! [`InFlight`] of a run can also list the messages on their way, and deliver, hold or drop one by its
-//! number: a person who plays with a live cluster, or a search through all orders.
+//! Maelstrom's network delivers one message at a time to each endpoint, so a message can wait behind a later one, and
+//! many orders never occur. Here each message between servers has its own arrival time. The holder of a run's
+//! [`InFlight`] can also list the messages in flight, and deliver, hold or drop each by its number. Live clusters and
+//! the exhaustive search rely on this.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,7 @@ use std::time::Duration;
 use super::backlog::queued_bytes;
 use super::message::Message;
 
-/// The messages between servers that are on their way. Clones share them.
+/// The messages in flight between servers. Clones share the same messages.
 ///
 /// ```
 /// use std::time::Duration;
@@ -39,7 +39,7 @@ struct Messages {
     by_number: BTreeMap<u64, PendingMessage>,
     /// The times and numbers of the messages that are not held.
     due: BTreeSet<(Duration, u64)>,
-    /// The messages that were dropped by hand, and are not yet in the journal.
+    /// The messages that were dropped manually and are not yet in the journal.
     dropped: Vec<Message>,
     holds_new: bool,
     next_number: u64,
@@ -53,18 +53,18 @@ struct PendingMessage {
 }
 
 impl InFlight {
-    /// Returns the messages that could be delivered now, in the order of sending. The number of a message
-    /// stays the same; a copy that a fault made has a number of its own.
+    /// Returns the messages in flight, in send order. A message's number never changes, and a duplicate has its own
+    /// number.
     pub fn list(&self) -> Vec<(u64, Message)> {
         self.list_from(0)
     }
 
-    /// Whether no message is in flight.
+    /// Returns whether no message is in flight.
     pub fn is_empty(&self) -> bool {
         self.0.borrow().by_number.is_empty()
     }
 
-    /// Returns the messages among them with this number or a greater one.
+    /// Returns the messages in flight whose number is at least `number`.
     pub(crate) fn list_from(&self, number: u64) -> Vec<(u64, Message)> {
         let messages = self.0.borrow();
         let listed = messages.by_number.range(number..);
@@ -73,21 +73,21 @@ impl InFlight {
             .collect()
     }
 
-    /// Returns the memory that the messages take, in bytes.
+    /// Returns the memory that the messages use, in bytes.
     pub(super) fn bytes(&self) -> usize {
         let messages = self.0.borrow();
         let on_the_way = messages.by_number.values();
         on_the_way.map(|it| queued_bytes(&it.message.body)).sum()
     }
 
-    /// Lets the message arrive at once that was sent first. Returns false if none is on its way.
+    /// Delivers the oldest message immediately. Returns false if no message is in flight.
     pub(crate) fn deliver_first(&self) -> bool {
         let mut messages = self.0.borrow_mut();
         let first = messages.by_number.keys().next().copied();
         first.is_some_and(|first| messages.set_due(first, Some(Duration::ZERO)))
     }
 
-    /// Lets a copy of a message arrive at once. Returns false if the message is not in flight.
+    /// Delivers a copy of a message immediately. Returns false if the message is not in flight.
     pub fn deliver_copy(&self, number: u64) -> bool {
         let mut messages = self.0.borrow_mut();
         let Some(on_the_way) = messages.by_number.get(&number) else {
@@ -98,17 +98,17 @@ impl InFlight {
         true
     }
 
-    /// Lets a message arrive at once. Returns false if it is not on its way.
+    /// Delivers a message immediately. Returns false if it is not in flight.
     pub fn deliver(&self, number: u64) -> bool {
         self.0.borrow_mut().set_due(number, Some(Duration::ZERO))
     }
 
-    /// Holds a message back until [`deliver`](InFlight::deliver). Returns false if it is not on its way.
+    /// Holds a message back until [`deliver`](InFlight::deliver) is called. Returns false if it is not in flight.
     pub fn hold(&self, number: u64) -> bool {
         self.0.borrow_mut().set_due(number, None)
     }
 
-    /// Loses a message. Returns false if it is not on its way.
+    /// Drops a message. Returns false if it is not in flight.
     pub fn drop_message(&self, number: u64) -> bool {
         let mut messages = self.0.borrow_mut();
         let removed = messages.remove(number);
@@ -122,7 +122,7 @@ impl InFlight {
         self.0.borrow_mut().holds_new = holds_new;
     }
 
-    /// Forgets all messages: a run begins.
+    /// Discards all messages at the start of a run.
     pub(super) fn clear(&self) {
         let holds_new = self.0.borrow().holds_new;
         self.0.replace(Messages {
@@ -144,7 +144,7 @@ impl InFlight {
         next.or((!messages.dropped.is_empty()).then_some(Duration::ZERO))
     }
 
-    /// Takes the first message that is due by `now`, with the time at which it was.
+    /// Takes the first message that is due by `now`, with its due time.
     pub(super) fn take_due(&self, now: Duration) -> Option<(Duration, Message)> {
         let mut messages = self.0.borrow_mut();
         let &(due, number) = messages.due.first()?;
@@ -154,7 +154,7 @@ impl InFlight {
         messages.remove(number).map(|message| (due, message))
     }
 
-    /// Takes the messages that were dropped by hand.
+    /// Takes the messages that were dropped manually.
     pub(super) fn take_dropped(&self) -> Vec<Message> {
         std::mem::take(&mut self.0.borrow_mut().dropped)
     }

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use super::{Fate, InFlight, Message, Net};
 
-/// The shortest latency under an adversary. It sees a broadcast only with its second message, and must still be able to
-/// catch the first.
+/// The minimum latency under an adversary. The adversary recognizes a broadcast only at its second message, and must
+/// still be able to catch the first.
 const TIME_TO_INTERCEPT: Duration = Duration::from_millis(2);
 
 impl Net {
-    /// Sets whether a partition drops the messages that arrive while it lasts, instead of those that are sent, and
-    /// whether dropped messages are kept. From the first time on, each message between servers arrives by itself.
+    /// Turns interception on or off. While it is on, partitions drop messages on arrival instead of when they are sent,
+    /// and dropped messages are kept. After the first call, messages between servers are always delivered
+    /// independently.
     pub(crate) fn intercept(&mut self, intercepts: bool) {
         self.intercepts = intercepts;
         self.in_flight.get_or_insert_default();
@@ -27,7 +28,7 @@ impl Net {
         }
     }
 
-    /// Takes the next message that arrives by itself and is due by `now`, with its time of arrival.
+    /// Takes the next independently delivered message that is due by `now`, with its arrival time.
     pub(super) fn take_due(
         &mut self,
         in_flight: &InFlight,

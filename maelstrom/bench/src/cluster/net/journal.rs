@@ -1,4 +1,4 @@
-//! The messages that were sent and received: counted always, kept only where something needs them.
+//! The journal of sent and received messages. Messages are always counted, but are stored only on request.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub enum Traffic {
 pub enum EventKind {
     /// The network accepted the message.
     Send,
-    /// The receiver was handed the message.
+    /// The message was delivered to its receiver.
     Receive,
 }
 
@@ -41,9 +41,9 @@ pub struct Event {
 /// How much of the traffic is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recording {
-    /// This many events, the first ones.
+    /// Only the first N events.
     First(usize),
-    /// Every event, to compare two runs message for message.
+    /// Every event, so that two runs can be compared message by message.
     All,
 }
 
@@ -51,7 +51,7 @@ pub enum Recording {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counts {
-    /// Messages sent. No message is sent twice, so this is the number of messages too.
+    /// Messages sent. Each message is sent once, so this is also the total number of messages.
     pub sent: u64,
     /// Messages received.
     pub received: u64,
@@ -65,7 +65,7 @@ impl Counts {
         }
     }
 
-    /// Returns the messages per operation, in upstream's 32-bit arithmetic; `None` without operations.
+    /// Returns the messages per operation as a 32-bit float, as in Maelstrom, or `None` if there are no operations.
     pub fn per_op(&self, operations: usize) -> Option<f32> {
         (operations > 0).then(|| (self.sent as f64 / operations as f64) as f32)
     }
@@ -86,14 +86,14 @@ impl Counts {
 pub struct Journal {
     /// Messages from or to clients.
     pub clients: Counts,
-    /// All others.
+    /// All other messages.
     pub servers: Counts,
     recording: Recording,
     events: Vec<Event>,
-    /// The names of all endpoints, also of those that are gone.
+    /// The names of all endpoints, including unregistered endpoints.
     names: Vec<Rc<str>>,
     pub(super) origin: Duration,
-    /// Where every message is written, whatever is kept here.
+    /// The log to which every message is written, regardless of `recording`.
     pub(super) log: Option<MessageLog>,
 }
 
@@ -111,7 +111,7 @@ impl Journal {
         }
     }
 
-    /// Notes the name of the next endpoint.
+    /// Records the name of a newly registered endpoint.
     pub(super) fn introduce(&mut self, name: Rc<str>) {
         if let Some(log) = &mut self.log {
             log.introduce(&name);
@@ -146,7 +146,7 @@ impl Journal {
         }
     }
 
-    /// Writes to the log, if there is one, what became of a message.
+    /// Writes a message's fate to the log, if there is a log.
     pub(super) fn log_fate(&mut self, at: Duration, id: u64, fate: Fate) {
         if let Some(log) = &mut self.log {
             log.ended(at, id, fate);
@@ -159,7 +159,7 @@ impl Journal {
         first.map_or(0, |first| self.all().sent - first)
     }
 
-    /// Completes the log of messages, if there is one. Returns why it is incomplete, if it is.
+    /// Closes the message log, if there is one. Returns the error that left the log incomplete, if any.
     pub fn close_log(&mut self) -> Option<std::io::Error> {
         let log = self.log.take()?;
         log.close().err()

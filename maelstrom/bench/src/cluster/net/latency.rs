@@ -1,4 +1,4 @@
-//! How long messages take.
+//! Message latencies and their distributions.
 
 use std::fmt;
 use std::str::FromStr;
@@ -47,7 +47,7 @@ impl Latency {
     ///
     /// # Errors
     ///
-    /// A random latency cannot have a mean of 0.
+    /// Returns an error if a random distribution has a mean of 0.
     pub fn new(mean_ms: u64, distribution: Distribution) -> Result<Latency, String> {
         if mean_ms == 0 && distribution != Distribution::Constant {
             return Err(format!(
@@ -60,7 +60,7 @@ impl Latency {
         })
     }
 
-    /// Creates latencies that are all the same, in whole milliseconds.
+    /// Creates a constant latency, rounded down to whole milliseconds.
     pub fn constant(mean: Duration) -> Latency {
         Latency {
             mean_ms: mean.as_millis() as u64,
@@ -93,7 +93,7 @@ impl Latency {
         self.distribution
     }
 
-    /// Draws the latency of one message.
+    /// Samples the latency of one message.
     pub fn draw(self, rng: &mut ChaCha8Rng) -> Duration {
         let mean = self.mean_ms;
         Duration::from_millis(match self.distribution {

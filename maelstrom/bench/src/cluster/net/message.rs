@@ -1,4 +1,4 @@
-//! Messages, and the lines they travel in.
+//! Messages and their encoding as lines of JSON.
 
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -27,7 +27,7 @@ impl EndpointId {
     }
 }
 
-/// A message's body: the text of a JSON object, passed on as it is.
+/// A message's body: the text of a JSON object, which is forwarded unchanged.
 pub type Body = Rc<str>;
 
 /// Returns the text of a body with its `type` first, and `in_reply_to` and `msg_id` last: some
@@ -49,8 +49,8 @@ pub fn body_text(body: &Json) -> Body {
     text.into()
 }
 
-/// Returns whether a body names a request in `in_reply_to`. Serde writes `null` and Go writes 0 for a field that is not
-/// set, and a message that is nested in the body does not count.
+/// Returns whether a body refers to a request in its top-level `in_reply_to`. The values `null` and 0 do not count,
+/// because Serde and Go write them for an unset field.
 pub(crate) fn is_reply(body: &str) -> bool {
     #[derive(Deserialize)]
     struct Fields {
@@ -63,11 +63,11 @@ pub(crate) fn is_reply(body: &str) -> bool {
             .is_ok_and(|fields| !fields.in_reply_to.is_null() && fields.in_reply_to != 0)
 }
 
-/// A message on its way.
+/// A message in the network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Message {
-    /// The network's number for it: 0, 1, 2, … over all messages of a run.
+    /// The message's ID. The network numbers all messages of a run consecutively from 0.
     pub id: u64,
     /// The sender.
     pub src: EndpointId,
@@ -75,12 +75,12 @@ pub struct Message {
     pub dest: EndpointId,
     /// The content.
     pub body: Body,
-    /// The client operations that the sender could know of.
+    /// The client operations that can have influenced the sender.
     pub(super) past: CausalPast,
 }
 
 impl Message {
-    /// Creates a message that follows no client operation.
+    /// Creates a message with an empty causal past.
     pub(crate) fn new(id: u64, src: EndpointId, dest: EndpointId, body: Body) -> Message {
         Message {
             id,
@@ -95,15 +95,15 @@ impl Message {
 /// The message on a line that a node wrote.
 #[derive(Debug)]
 pub struct ParsedLine<'a> {
-    /// The name of the sender, as the message has it.
+    /// The sender's name, as given in the message.
     pub src: Cow<'a, str>,
     /// The name of the receiver.
     pub dest: Cow<'a, str>,
-    /// The body's text; `{}` if there was none, or an empty one.
+    /// The body's text, or `{}` if the body was missing or empty.
     pub body: &'a str,
-    /// What the line has after the message, which is ignored.
+    /// The text after the message, which is ignored.
     pub rest: &'a str,
-    /// Whether a byte order mark, which is ignored, begins the line.
+    /// Whether the line starts with a byte order mark, which is ignored.
     pub has_byte_order_mark: bool,
 }
 
@@ -113,7 +113,7 @@ pub struct ParsedLine<'a> {
     expecting = "a message {\"src\", \"dest\", \"body\"}"
 )]
 struct Envelope<'a> {
-    /// Nodes may number their messages; the network numbers them anew.
+    /// Nodes may set an ID, but the network assigns its own.
     #[serde(borrow, default, deserialize_with = "given")]
     id: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -124,16 +124,16 @@ struct Envelope<'a> {
     body: Option<&'a RawValue>,
 }
 
-/// Reads a field that is given. By default a field that is `null` would count as missing.
+/// Deserializes a field that is present. By default, Serde would treat a `null` field as missing.
 fn given<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<&'de RawValue>, D::Error> {
     Deserialize::deserialize(deserializer).map(Some)
 }
 
-/// Reads a line that a node wrote. As upstream, only the first message of a line counts.
+/// Parses a line that a node wrote. As in Maelstrom, only the first message on a line counts.
 ///
 /// # Errors
 ///
-/// Says what is wrong with the line, and what was expected.
+/// Returns an error that explains what is wrong with the line and what was expected.
 pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
     let without_mark = line.strip_prefix('\u{feff}');
     let text = without_mark.unwrap_or(line).trim_start();
@@ -153,7 +153,7 @@ pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
         return Err(format!("\"id\" must be an integer, not {id}"));
     }
     let body = match envelope.body.map_or("{}", RawValue::get) {
-        // As upstream, which turns each of them into an empty map.
+        // Maelstrom also turns both of these into an empty map.
         "null" | "[]" => "{}",
         body => body,
     };
@@ -169,8 +169,8 @@ pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
     })
 }
 
-/// Returns a line in which the control characters of strings are escaped, as JSON demands; `None` if there are
-/// none. Upstream accepts them as they are, and shells and C programs easily write a tab.
+/// Escapes the control characters in a line's strings, as JSON requires. Returns `None` if there are none. Maelstrom
+/// accepts them unescaped, and shell scripts and C programs often write a raw tab.
 pub fn with_escapes(line: &str) -> Option<String> {
     let (mut text, mut in_string, mut escaped) = (String::new(), false, false);
     let mut found = false;
@@ -211,7 +211,7 @@ fn not_json(line: &str, error: &str) -> String {
     format!("not JSON ({error}); {advice}")
 }
 
-/// Explains a line that does not begin as an object does.
+/// Explains a line that does not start with `{`.
 fn not_an_object(line: &str) -> String {
     match serde_json::from_str::<IgnoredAny>(line) {
         Ok(_) => "a message must be an object".to_owned(),

@@ -1,6 +1,6 @@
-//! The message log: every message of a run, written while the run goes on.
+//! The message log, to which every message is written during a run.
 //!
-//! The log is a file of JSON lines, `messages.jsonl`. Each line is one event, in the order of time:
+//! The log is a JSON Lines file, `messages.jsonl`. Each line is one event, in chronological order:
 //!
 //! ```text
 //! {"origin":1000}
@@ -9,16 +9,16 @@
 //! [1950,18,"partitioned"]
 //! ```
 //!
-//! An event is its time and the number of the message. A message that is sent follows with sender, receiver,
-//! the operation that caused it or `null`, and its body. Without more the message was received; else
-//! its fate follows. Times are in microseconds since the network started; `origin` is the time at which the
-//! history began. A run that is killed leaves a log that is complete up to the last fraction of a second.
+//! Each event starts with its time and the message's ID. A send event continues with the sender, the receiver, the
+//! operation that caused the message (or `null`) and the body. A receive event has no further fields. Any other event
+//! continues with the message's fate. Times are in microseconds since the network started, and `origin` is the time at
+//! which the history began. If a run is killed, its log lacks only the last fraction of a second.
 //!
 //! The log ends with the message that reaches [`RECORDED_MESSAGES`](crate::limits::RECORDED_MESSAGES) or
 //! [`RECORDED_MESSAGE_BYTES`](crate::limits::RECORDED_MESSAGE_BYTES). Only the fates of recorded messages follow.
 //!
-//! Lines are arrays because a saturated run writes some 50 MB a second: named fields were almost half of
-//! it. `eddy messages --json` prints objects.
+//! Lines are arrays because a saturated run writes about 50 MB per second, and field names would make up almost half of
+//! the log. `eddy messages --json` prints objects.
 
 #[cfg(test)]
 mod tests;
@@ -32,16 +32,16 @@ use serde_json::Value as Json;
 use super::message::Message;
 use crate::limits::Quota;
 
-/// The period at which the log is handed to the operating system.
+/// The interval at which the log is flushed.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The bytes after which the log is handed to the operating system.
+/// The buffer size at which the log is flushed.
 const FLUSH_BYTES: usize = 64 * 1024;
 
-/// What became of a message, beside being sent.
+/// What happened to a message after it was sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// The receiver was handed the message.
+    /// The message was delivered to its receiver.
     Received,
     /// A partition dropped the message.
     Partitioned,
@@ -49,7 +49,7 @@ pub enum Fate {
     Lost,
     /// The network made a second copy of the message.
     Duplicated,
-    /// The receiver was down, or the client gone.
+    /// The receiver was a node that was down, or a client that no longer existed.
     ReceiverDown,
 }
 
@@ -63,7 +63,7 @@ impl Fate {
         Fate::ReceiverDown,
     ];
 
-    /// Returns the name, as the log has it.
+    /// Returns the name used in the log.
     pub fn name(self) -> &'static str {
         match self {
             Fate::Received => "received",
@@ -85,7 +85,7 @@ pub struct MessageLog {
     names: Vec<String>,
     failure: Option<io::Error>,
     quota: Quota,
-    /// The number of the first message that did not fit into the quota.
+    /// The ID of the first message that did not fit into the quota.
     first_omitted: Option<u64>,
 }
 
@@ -113,23 +113,23 @@ impl MessageLog {
         }
     }
 
-    /// Hands every line on at once, to someone who watches the run.
+    /// Flushes every line immediately, for readers that follow the run live.
     pub fn at_once(mut self) -> MessageLog {
         self.flush_interval = Duration::ZERO;
         self
     }
 
-    /// Writes what is left.
+    /// Flushes the remaining lines.
     ///
     /// # Errors
     ///
-    /// Something could not be written, now or earlier. After the first failure nothing else is.
+    /// Returns an error if this or an earlier write failed. Nothing is written after the first failure.
     pub(super) fn close(mut self) -> io::Result<()> {
         self.flush(self.flushed_at);
         self.failure.take().map_or(Ok(()), Err)
     }
 
-    /// Returns the number of the first message that was left out because the log was full.
+    /// Returns the ID of the first message that was omitted because the log was full.
     pub(super) fn first_omitted(&self) -> Option<u64> {
         self.first_omitted
     }
@@ -138,7 +138,7 @@ impl MessageLog {
         self.names.push(Json::from(name).to_string());
     }
 
-    /// Writes when the history began.
+    /// Writes the time at which the history began.
     pub(super) fn origin(&mut self, origin: Duration) {
         self.text("{\"origin\":");
         self.micros(origin);
@@ -146,7 +146,7 @@ impl MessageLog {
         self.flush(origin);
     }
 
-    /// Writes that a message was sent, by the operation of this index in the history, if it was one.
+    /// Writes a send event. `operation` is the history index of the operation that sent the message, if any.
     pub(super) fn sent(&mut self, at: Duration, message: &Message, operation: Option<usize>) {
         if !self.quota.admit(message.body.len()) {
             self.first_omitted.get_or_insert(message.id);
@@ -169,7 +169,7 @@ impl MessageLog {
         self.flush_if_due(at);
     }
 
-    /// Writes what became of a message.
+    /// Writes a message's fate.
     pub(super) fn ended(&mut self, at: Duration, id: u64, fate: Fate) {
         if self.first_omitted.is_some_and(|first| id >= first) {
             return;
@@ -199,8 +199,7 @@ impl MessageLog {
         self.number(u64::try_from(time.as_micros()).unwrap_or(u64::MAX));
     }
 
-    /// Writes a number. With `write!` the log costs half as much again: 0.3 µs a message
-    /// instead of 0.2 µs.
+    /// Writes a number. Using `write!` would raise the cost of logging from 0.2 µs to 0.3 µs per message.
     fn number(&mut self, number: u64) {
         self.text(itoa::Buffer::new().format(number));
     }
@@ -211,7 +210,7 @@ impl MessageLog {
         }
     }
 
-    /// Hands everything to the operating system.
+    /// Writes the buffer to the output.
     pub(super) fn flush(&mut self, now: Duration) {
         self.flushed_at = now;
         if self.failure.is_none() {

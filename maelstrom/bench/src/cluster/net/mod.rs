@@ -1,15 +1,15 @@
-//! The simulated network: who may talk to whom, how long a message takes, and what is lost.
+//! The simulated network, which routes, delays and drops messages.
 //!
-//! It is a pure state machine: `Net::send_for` puts a message in, `Net::next_delivery` takes out what
-//! has arrived by now, and `Net::next_wake` says when to look again. The clock is the caller's,
-//! so the same network drives real processes and simulated nodes.
+//! The network is a pure state machine. `Net::send_for` adds a message, `Net::next_delivery` takes the next message
+//! that has arrived, and `Net::next_wake` returns the time of the next arrival. The caller owns the clock, so the same
+//! network serves real processes and simulated nodes.
 //!
-//! Each endpoint receives through a single pump, as upstream: the pump takes the message with the
-//! earliest deadline, decides whether a partition drops it, sleeps until it is due, and delivers
-//! it. While it sleeps nothing else reaches the endpoint, not even a client's request, although
-//! client links have no latency. Figures depend on that, so it is reproduced.
+//! As in Maelstrom, each endpoint receives through a single **pump**. The pump takes the message with the earliest
+//! deadline, checks whether a partition drops it, sleeps until it is due, and delivers it. While the pump sleeps,
+//! nothing else reaches the endpoint, not even a client's request, although client links have no latency. This behavior
+//! is reproduced because it affects the metrics.
 //!
-//! Where figures do not matter, [`Net::reordering`] lets each message between servers arrive by itself, so that
+//! Where the metrics do not matter, [`Net::reordering`] delivers the messages between servers independently, so that
 //! every order can occur. See [`InFlight`].
 
 mod adopted;
@@ -57,7 +57,7 @@ use endpoint::{Endpoint, Envelope, Pump};
 pub enum SendError {
     /// No endpoint of this name was ever registered.
     Unknown(String),
-    /// The endpoint was a client that is gone.
+    /// The endpoint was a client that has been unregistered.
     Gone(String),
 }
 
@@ -83,9 +83,9 @@ pub struct Net {
     next_sequence: u64,
     wakes: BinaryHeap<Reverse<(Duration, EndpointId)>>,
     arrived: VecDeque<(EndpointId, Message)>,
-    /// The messages between servers, if each arrives by itself.
+    /// The messages in flight between servers, if they are delivered independently.
     in_flight: Option<InFlight>,
-    /// Whether an adversary is at work; see [`Net::intercept`].
+    /// Whether an adversary is active; see [`Net::intercept`].
     intercepts: bool,
     /// The bytes that were sent since the backlog was last measured.
     unmeasured_bytes: usize,
@@ -114,8 +114,8 @@ impl Net {
         }
     }
 
-    /// Lets each message between servers arrive by itself: it does not wait behind a later one. They are kept in
-    /// `in_flight`, which is emptied first, and where they can be listed and controlled.
+    /// Delivers the messages between servers independently, so that none waits behind another. The messages are kept in
+    /// `in_flight`, through which they can be listed and controlled. `in_flight` is cleared first.
     pub fn reordering(self, in_flight: InFlight) -> Net {
         in_flight.clear();
         Net {
@@ -124,7 +124,8 @@ impl Net {
         }
     }
 
-    /// Adds an endpoint. Nodes and services receive from now on, clients only while they wait.
+    /// Adds an endpoint. Nodes and services receive messages from now on. Clients receive only while they await a
+    /// reply.
     pub fn register(&mut self, name: &str, role: Role) -> EndpointId {
         let id = EndpointId(u32::try_from(self.endpoints.len()).expect("endpoints fit in 32 bits"));
         let name: Rc<str> = name.into();
@@ -147,7 +148,7 @@ impl Net {
         id
     }
 
-    /// Removes an endpoint; nothing can be sent to it or by it any more.
+    /// Removes an endpoint, which can then neither send nor receive.
     pub fn unregister(&mut self, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
         endpoint.pump = Pump::Gone;
@@ -158,7 +159,7 @@ impl Net {
     ///
     /// # Errors
     ///
-    /// There is none, or it is gone.
+    /// Returns an error if the endpoint does not exist or has been unregistered.
     pub fn resolve(&self, name: &str) -> Result<EndpointId, SendError> {
         match self.by_name.get(name) {
             Some(id) if !matches!(self.endpoints[id.index()].pump, Pump::Gone) => Ok(*id),
@@ -177,13 +178,13 @@ impl Net {
         self.endpoints[id.index()].role
     }
 
-    /// Returns the client operations that an endpoint can know of.
+    /// Returns the client operations that can have influenced an endpoint.
     pub(crate) fn past(&self, id: EndpointId) -> &CausalPast {
         &self.endpoints[id.index()].past
     }
 
-    /// Notes that `author` wrote the next message from `src`. A node that forwards a request may keep its sender, and
-    /// the message still carries what that node knows.
+    /// Records that `author` wrote the next message from `src`. A node that forwards a request may keep the original
+    /// sender, but the message still carries the forwarding node's causal past.
     pub(crate) fn note_author(&mut self, author: EndpointId, src: EndpointId) {
         if author != src {
             let past = self.past(author).clone();
@@ -191,33 +192,33 @@ impl Net {
         }
     }
 
-    /// Returns the faults in force; shared, so that a nemesis can change them during a run.
+    /// Returns a shared handle to the active faults, through which a nemesis can change them during a run.
     pub fn faults(&self) -> Rc<RefCell<Faults>> {
         self.faults.clone()
     }
 
-    /// Lets others change the faults in force.
+    /// Replaces the faults with a handle that the caller shares.
     pub(crate) fn share_faults(&mut self, faults: Rc<RefCell<Faults>>) {
         self.faults = faults;
     }
 
-    /// Returns what was sent and received in a run whose history began at `origin`.
+    /// Returns the journal of a run whose history began at `origin`.
     pub fn into_journal(mut self, origin: Duration) -> Journal {
         self.take_journal(origin)
     }
 
-    /// Ends the record of a run whose history began at `origin`, and returns it. Later messages are only counted.
+    /// Takes the journal of a run whose history began at `origin`. Later messages are only counted.
     pub(crate) fn take_journal(&mut self, origin: Duration) -> Journal {
         self.journal.origin = origin;
         std::mem::replace(&mut self.journal, Journal::new(Recording::First(0)))
     }
 
-    /// Returns the number that the next message will get.
+    /// Returns the ID that the next message will get.
     pub(crate) fn next_id(&self) -> u64 {
         self.next_id
     }
 
-    /// Returns what was sent and received so far.
+    /// Returns the journal so far.
     pub(crate) fn journal(&self) -> &Journal {
         &self.journal
     }
@@ -228,7 +229,7 @@ impl Net {
         self.journal.log = Some(log);
     }
 
-    /// Notes in the log of messages that the history begins at `origin`.
+    /// Records in the message log that the history begins at `origin`.
     pub fn begin_history(&mut self, origin: Duration) {
         self.faults.borrow_mut().origin = origin;
         if let Some(log) = &mut self.journal.log {
@@ -236,8 +237,8 @@ impl Net {
         }
     }
 
-    /// Sends a message at time `now`, for the operation of this index in the history if it is for one.
-    /// The message may be lost on the way. Returns its number.
+    /// Sends a message at time `now` and returns its ID. The message may be lost. `operation` is the history index of
+    /// the operation that sent the message, if any.
     pub fn send_for(
         &mut self,
         operation: Option<usize>,
@@ -296,7 +297,7 @@ impl Net {
         id
     }
 
-    /// Sets the shortest time that a message between servers takes, whatever its latency.
+    /// Sets a lower bound on the latency of messages between servers.
     pub(crate) fn set_least_latency(&mut self, least_latency: Duration) {
         self.least_latency = least_latency;
     }
@@ -306,12 +307,12 @@ impl Net {
         self.latency = latency;
     }
 
-    /// Makes later messages between two nodes take this much longer. Services stay as fast as they are.
+    /// Adds `lag` to the latency of later messages between two nodes. Services are not affected.
     pub(crate) fn set_lag(&mut self, lag: Duration) {
         self.lag = lag;
     }
 
-    /// Starts or stops the receiving of an endpoint. What arrives meanwhile waits.
+    /// Sets whether an endpoint receives messages. While it does not, its messages are queued.
     pub fn set_receiving(&mut self, now: Duration, id: EndpointId, receiving: bool) {
         let pump = &mut self.endpoints[id.index()].pump;
         match (&pump, receiving) {
@@ -324,7 +325,7 @@ impl Net {
         }
     }
 
-    /// Takes a node down, which was killed. Until it is up again, what arrives is lost.
+    /// Marks a killed node as down. Messages that arrive while it is down are lost.
     pub fn take_down(&mut self, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
         if let Pump::Sleeping(_, envelope) = std::mem::replace(&mut endpoint.pump, Pump::Down) {
@@ -332,9 +333,8 @@ impl Net {
         }
     }
 
-    /// Brings a node up again: what was sent before and arrives from now on reaches its new process,
-    /// as over a real network. The next message that is sent to it, its `init`, starts the pump, so
-    /// that nothing arrives before.
+    /// Marks a node as up again. As on a real network, messages that are still in flight reach its new process. The
+    /// pump starts with the next message sent to the node, so its `init` arrives first.
     pub fn bring_up(&mut self, now: Duration, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
         let (on_the_way, lost): (Vec<Envelope>, Vec<Envelope>) =
@@ -349,9 +349,9 @@ impl Net {
         }
     }
 
-    /// Returns when something will arrive next, if nothing else is sent.
+    /// Returns the time of the next arrival, assuming that nothing else is sent.
     pub fn next_wake(&self) -> Option<Duration> {
-        // What has arrived already is to be taken at once.
+        // Messages that have already arrived are due immediately.
         if !self.arrived.is_empty() {
             return Some(Duration::ZERO);
         }
@@ -374,7 +374,7 @@ impl Net {
             self.wakes.pop();
             let pump = &mut self.endpoints[id.index()].pump;
             match pump {
-                // A wake-up may be stale: its node was killed meanwhile.
+                // The wake-up is stale if its node has since been killed.
                 Pump::Sleeping(until, _) if *until == at => {}
                 _ => continue,
             }
@@ -386,7 +386,7 @@ impl Net {
         self.arrived.pop_front()
     }
 
-    /// Lets the next message arrive that arrives by itself and is due.
+    /// Moves the next independently delivered message that is due to `arrived`.
     fn let_due_arrive(&mut self, now: Duration) {
         let Some(in_flight) = self.in_flight.clone() else {
             return;
@@ -402,7 +402,7 @@ impl Net {
                 Pump::Down | Pump::Gone => {
                     self.journal.log_fate(now, message.id, Fate::ReceiverDown);
                 }
-                // One that is delivered by hand is due since the beginning.
+                // A manually delivered message has a due time of zero.
                 _ => self.arrive(if at.is_zero() { now } else { at }, dest, message),
             }
         }
@@ -423,7 +423,7 @@ impl Net {
         if let Some(in_flight) = &self.in_flight
             && self.traffic(&message) == Traffic::Server
         {
-            // A partition drops what is sent while it lasts, or under an adversary what arrives.
+            // A partition drops messages when they are sent. Under an adversary, it drops them on arrival instead.
             if !self.intercepts && self.faults.borrow_mut().is_partitioned(now, &message) {
                 self.journal.log_fate(now, message.id, Fate::Partitioned);
             } else {
@@ -451,7 +451,7 @@ impl Net {
             let Some(envelope) = endpoint.inbox.pop() else {
                 return;
             };
-            // Decided when the pump takes the message, before it waits for it to be due.
+            // Partitions are checked when the pump takes the message, not when the message is due.
             if self
                 .faults
                 .borrow_mut()
@@ -461,7 +461,7 @@ impl Net {
                 self.journal.log_fate(now, id, Fate::Partitioned);
                 continue;
             }
-            // Whole milliseconds, rounded down: a message may arrive a little early.
+            // The wait is rounded down to whole milliseconds, so a message may arrive slightly early.
             let wait = envelope.deadline.saturating_sub(now).as_millis() as u64;
             if wait == 0 {
                 self.arrive(now, id, envelope.message);

@@ -11,7 +11,7 @@ impl Net {
 
 const HUNDRED: Duration = Duration::from_millis(100);
 
-/// A network of two nodes, a service and a client that waits, with a constant latency of 100 ms.
+/// Returns a network of two nodes, a service and a receiving client, with a constant latency of 100 ms.
 fn net() -> (Net, [EndpointId; 4]) {
     let mut net = Net::new(Latency::constant(HUNDRED), Seed(1), Recording::All);
     let ids = [
@@ -32,7 +32,7 @@ fn us(count: u64) -> Duration {
     Duration::from_micros(count)
 }
 
-/// What arrives by `now`, as texts.
+/// Returns the bodies of the messages that arrive by `now`.
 fn arrivals(net: &mut Net, now: Duration) -> Vec<String> {
     std::iter::from_fn(|| net.next_delivery(now))
         .map(|(_, message)| message.body.to_string())
@@ -75,7 +75,7 @@ fn sleep_is_rounded_down_to_whole_milliseconds() {
     let (mut net, [n0, n1, ..]) = net();
     net.send(us(0), n0, n1, "first".into());
     net.send(us(300), n0, n1, "second".into());
-    // Taken at 100.0 ms, 0.3 ms early: there is nothing left to sleep.
+    // The second message is taken at 100.0 ms, and its remaining 0.3 ms rounds down to zero.
     assert_eq!(arrivals(&mut net, ms(100)), ["first", "second"]);
 }
 
@@ -92,7 +92,7 @@ fn partition_is_decided_when_the_pump_takes_the_message() {
     net.faults().borrow_mut().remove(cut);
     net.send(ms(120), n0, n1, "after".into());
     assert_eq!(arrivals(&mut net, ms(300)), ["the other way", "after"]);
-    // A lost message was sent, and not received.
+    // A dropped message counts as sent but not as received.
     assert_eq!(
         net.journal.servers,
         Counts {
@@ -214,7 +214,7 @@ fn loss_and_duplication_have_their_probabilities() {
     );
 }
 
-/// The network of [`net`], in which messages between servers arrive by themselves.
+/// Returns the network of [`net`] with reordering enabled.
 fn reordering_net() -> (Net, [EndpointId; 4], InFlight) {
     let (net, ids) = net();
     let in_flight = InFlight::default();

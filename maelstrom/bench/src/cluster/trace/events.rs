@@ -7,8 +7,8 @@ use serde_json::value::RawValue;
 
 use crate::net::Fate;
 
-/// An event of the log: its time, the number of the message, and if the message was sent its sender,
-/// receiver, operation and body. If it was not, the third is its fate; without one it was received.
+/// An event in the log, which starts with its time and the message's ID. A send event continues with the sender,
+/// receiver, operation and body. In other events, the third field is the fate, which defaults to received.
 #[derive(Deserialize)]
 struct Line<'a>(
     i64,
@@ -19,13 +19,13 @@ struct Line<'a>(
     #[serde(borrow, default)] Option<&'a RawValue>,
 );
 
-/// The line of the log that says when the history began.
+/// The log line with the time at which the history began.
 #[derive(Deserialize)]
 struct Origin {
     origin: i64,
 }
 
-/// A line of the log of messages. Times are in microseconds since the network started.
+/// A line of the message log. Times are in microseconds since the network started.
 #[derive(Debug)]
 pub enum MessageEvent<'a> {
     /// The history began at this time.
@@ -34,7 +34,7 @@ pub enum MessageEvent<'a> {
     Sent {
         /// The time.
         at: i64,
-        /// The network's number for the message.
+        /// The message's ID.
         id: u64,
         /// The sender.
         src: Cow<'a, str>,
@@ -45,11 +45,11 @@ pub enum MessageEvent<'a> {
         /// The body.
         body: &'a str,
     },
-    /// Something became of a message.
+    /// A message was received, dropped or duplicated.
     Ended {
         /// The time.
         at: i64,
-        /// The network's number for the message.
+        /// The message's ID.
         id: u64,
         /// Its fate.
         fate: Fate,
@@ -57,11 +57,11 @@ pub enum MessageEvent<'a> {
 }
 
 impl<'a> MessageEvent<'a> {
-    /// Reads a line. Returns `None` if it tells a fate that this version does not know.
+    /// Parses a line. Returns `None` if the line has a fate that this version does not recognize.
     ///
     /// # Errors
     ///
-    /// The line has another format.
+    /// Returns an error if the line is malformed.
     pub fn parse(line: &'a str) -> serde_json::Result<Option<MessageEvent<'a>>> {
         if line.starts_with('{') {
             let Origin { origin } = serde_json::from_str(line)?;

@@ -1,6 +1,7 @@
 //! The injected faults: the intervals of a run between a fault and its repair.
 //!
-//! [`Faults`] folds what the nemesis records, entry by entry, during a run or after it. Nothing else reads these records.
+//! [`Faults`] builds the intervals from the nemesis's history entries, one entry at a time, during or after a run. No
+//! other code reads these entries.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,11 +11,10 @@ use crate::edn::Value;
 use crate::history::{History, Operation, Process};
 use crate::text::shortened;
 
-/// The maximum length of the place of a fault, in characters.
+/// The maximum length of a fault's location text, in characters.
 const MAX_PLACE_CHARS: usize = 120;
 
-/// The kinds of faults whose names differ from those of their records: the name, and the functions that record the
-/// start and the repair. All others are recorded as `start-<name>` and `stop-<name>`.
+/// The kinds of faults whose history entries are not named `start-<name>` and `stop-<name>`.
 const KINDS: [Kind; 4] = [
     ("kill", "kill", "start"),
     ("pause", "pause", "resume"),
@@ -22,10 +22,10 @@ const KINDS: [Kind; 4] = [
     ("slow nodes", "slow", "recover-speed"),
 ];
 
-/// A name, and the functions that record the start and the repair.
+/// The name of a fault, and the `:f` of the entries that start and repair it.
 type Kind = (&'static str, &'static str, &'static str);
 
-/// The kinds of faults in the order of legends, with their colours. A user's own faults come last.
+/// The kinds of faults in legend order, with their colors. User-defined faults come last.
 pub const COLOURS: [(&str, &str); 9] = [
     ("partition", "#E9DCA0"),
     ("kill", "#E9A4A0"),
@@ -38,36 +38,36 @@ pub const COLOURS: [(&str, &str); 9] = [
     ("slow nodes", "#CFDDA8"),
 ];
 
-/// An interval during which a fault was in force.
+/// An interval during which a fault was active.
 #[derive(Clone, Debug)]
 pub struct FaultInterval {
     /// The kind of fault, such as `partition`.
     pub name: Cow<'static, str>,
-    /// The index in the history of the entry with which it began.
+    /// The history index of the entry that started the fault.
     pub index: usize,
-    /// The index of the entry with which it was repaired; `None` if it is still in force.
+    /// The history index of the entry that repaired the fault, or `None` if it is still active.
     pub repair: Option<usize>,
     /// The time at which it began.
     pub from: Duration,
     /// The time at which it was repaired, or else the end of the history.
     pub to: Duration,
-    /// The record of what it did.
+    /// The fault's effect, as recorded in the history.
     pub effect: Value,
     /// The nodes that it affected directly; empty if it affected the whole network.
     pub nodes: Vec<String>,
-    /// Of a partition: for each receiver the senders that it does not hear.
+    /// For a partition, the senders whose messages each receiver did not get.
     pub blocked: BTreeMap<String, BTreeSet<String>>,
-    /// The place in a few words: `n1, n3` or `n0, n1 | n2`.
+    /// The fault's location in a few words, such as `n1, n3` or `n0, n1 | n2`.
     pub place: String,
 }
 
 impl FaultInterval {
-    /// Returns whether it was in force at a time between the two.
+    /// Returns whether the fault was active at any time between `from` and `to`.
     pub fn is_between(&self, from: Duration, to: Duration) -> bool {
         self.from <= to && from <= self.to
     }
 
-    /// Returns whether it affected a node: it hit the whole network, this node, or a link of it.
+    /// Returns whether the fault affected the node, one of its links, or the whole network.
     pub fn hits(&self, node: &str) -> bool {
         let is_whole = self.nodes.is_empty() && self.blocked.is_empty();
         let is_cut_off = |senders: &BTreeSet<String>| senders.contains(node);
@@ -76,7 +76,7 @@ impl FaultInterval {
             || self.blocked.values().any(is_cut_off)
     }
 
-    /// Returns whether it kept messages of one of two nodes from the other.
+    /// Returns whether the fault blocked messages between the two nodes in either direction.
     pub fn separates(&self, a: &str, b: &str) -> bool {
         let is_deaf = |(to, from)| self.blocked.get(to).is_some_and(|it| it.contains(from));
         [(a, b), (b, a)].into_iter().any(is_deaf)
@@ -97,16 +97,17 @@ impl FaultInterval {
 pub struct Faults {
     /// The intervals that later entries can still change.
     intervals: Vec<FaultInterval>,
-    /// All others. They are kept apart so that the time per entry does not grow with the length of the run.
+    /// The completed intervals. They are kept separately so that the time per entry does not grow with the length of
+    /// the run.
     past: Vec<FaultInterval>,
-    /// The function and the index of the last entry, if that was the request for an action. What was done follows it.
+    /// The `:f` and index of the last entry, if that entry requested an action. The next entry holds the result.
     requested: Option<(String, usize)>,
-    /// For each kind the number of starts less that of repairs.
+    /// For each kind, the number of starts minus the number of repairs.
     open: BTreeMap<String, usize>,
 }
 
 impl Faults {
-    /// Takes an entry of the nemesis; any other is ignored.
+    /// Processes a history entry. Entries that are not from the nemesis are ignored.
     pub fn see(&mut self, entry: &Operation) {
         if entry.process != Process::Nemesis {
             return;
@@ -166,21 +167,21 @@ impl Faults {
             return self.end_on(name, &nodes(&entry.value), entry);
         }
         if request.is_none() {
-            // The records do not say which of several faults ends: all last until the last one does.
+            // The entries do not identify which of several faults ends, so all of them last until the final repair.
             let open = self.open.entry(name.to_owned()).or_default();
             *open = open.saturating_sub(1);
             if *open > 0 {
                 return;
             }
         }
-        // What was to end has ended only when that is reported.
+        // The result entry moves the end of the faults that its request ended.
         let faults = self.intervals.iter_mut().filter(|fault| fault.name == name);
         for fault in faults.filter(|fault| fault.repair == request) {
             (fault.repair, fault.to) = (Some(entry.index), entry.time);
         }
     }
 
-    /// Ends a kind of fault on some nodes. Those that were hit and repaired together share an interval.
+    /// Ends a kind of fault on some nodes. Nodes that were hit and repaired together share an interval.
     fn end_on(&mut self, name: &str, nodes: &[String], entry: &Operation) {
         let mut ended = Vec::new();
         self.intervals.retain_mut(|fault| {
@@ -203,12 +204,12 @@ impl Faults {
         self.intervals.extend(ended);
     }
 
-    /// Returns the faults that are in force.
+    /// Returns the active faults.
     pub fn in_force(&self) -> impl Iterator<Item = &FaultInterval> {
         self.intervals.iter().filter(|fault| fault.repair.is_none())
     }
 
-    /// Returns all intervals so far, by kind of fault, in order of time. Those of faults in force end at `end`.
+    /// Returns all intervals so far, sorted by kind and then by time. The intervals of active faults end at `end`.
     pub fn intervals(mut self, end: Duration) -> Vec<FaultInterval> {
         self.past.append(&mut self.intervals);
         for fault in &mut self.past {
@@ -222,7 +223,7 @@ impl Faults {
     }
 }
 
-/// Returns the intervals of a history, by kind of fault, in order of time.
+/// Returns the fault intervals of a history, sorted by kind and then by time.
 pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
     let mut faults = Faults::default();
     history.iter().for_each(|entry| faults.see(entry));
@@ -230,7 +231,7 @@ pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
     faults.intervals(end)
 }
 
-/// Returns the nodes that the record of a fault names: the keys of a map to what was done to them.
+/// Returns the nodes in a fault's record, which maps each node to its new state.
 fn nodes(record: &Value) -> Vec<String> {
     let names = record.as_map().into_iter().flatten();
     let names: Vec<String> = names.filter_map(|(node, _)| name(node)).collect();
@@ -241,7 +242,7 @@ fn listed(nodes: &[String]) -> String {
     shortened(&nodes.join(", "), MAX_PLACE_CHARS)
 }
 
-/// Returns who does not hear whom, from a record such as `[:isolated {"n1" #{"n2"}}]`.
+/// Returns each receiver's blocked senders, from a record such as `[:isolated {"n1" #{"n2"}}]`.
 fn blocked(record: &Value) -> BTreeMap<String, BTreeSet<String>> {
     let isolated = record.as_seq().and_then(|record| record.last()?.as_map());
     let isolated = isolated.into_iter().flatten();
@@ -266,8 +267,8 @@ fn in_order<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<String> {
     names
 }
 
-/// Returns the groups of nodes that are cut off from the same nodes: two groups cut off from each other are
-/// `n0, n1 | n2`.
+/// Describes a partition by grouping the nodes that are cut off from the same senders. Two groups that are cut off from
+/// each other are written `n0, n1 | n2`.
 fn sides(blocked: &BTreeMap<String, BTreeSet<String>>) -> String {
     let mut groups: BTreeMap<Vec<String>, Vec<String>> = BTreeMap::new();
     for (receiver, senders) in blocked {

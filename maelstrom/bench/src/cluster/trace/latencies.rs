@@ -1,4 +1,4 @@
-//! Latencies of operations, as plots need them.
+//! Operation latencies for plots.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use super::FaultInterval;
 use crate::chart::{Chart, Group};
 use crate::history::{History, Kind};
 
-/// An operation that ended.
+/// The timing of a completed operation.
 #[derive(Clone, Copy, Debug)]
 pub struct Timing {
     /// The index of its invocation.
@@ -19,7 +19,7 @@ pub struct Timing {
     pub outcome: Kind,
 }
 
-/// Returns the operations that ended, by function and in the order in which they began.
+/// Returns the completed operations, grouped by function and in invocation order.
 pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
     let mut by_f: BTreeMap<&str, Vec<Timing>> = BTreeMap::new();
     for (begun, ended) in history.pairs().filter_map(|(op, end)| Some((op, end?))) {
@@ -33,8 +33,8 @@ pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
     by_f
 }
 
-/// Returns a chart of the latencies of the operations that ended ok, separately for those during faults; of one function
-/// only, if one is given.
+/// Returns a chart of the latencies of successful operations, with and without faults. If `f` is given, only operations
+/// with that function are included.
 pub fn latencies(
     title: &str,
     history: &History,

@@ -1,4 +1,4 @@
-//! The lines that nodes wrote to stderr, with their times, as `logs.jsonl` keeps them.
+//! The timestamped lines that nodes wrote to stderr, as stored in `logs.jsonl`.
 //!
 //! ```text
 //! {"version":1}
@@ -23,7 +23,7 @@ const VERSION: u64 = 1;
 pub struct LogLine {
     /// The time, in microseconds since the history began. It is negative while nodes start.
     pub at_us: i64,
-    /// The number of the next message that was sent. It orders the line among messages with the same time.
+    /// The ID of the next message that was sent, which orders the line among messages with the same time.
     pub next_message: u64,
     /// The name of the node.
     pub node: String,
@@ -37,7 +37,7 @@ impl LogLine {
         versioned::header(VERSION)
     }
 
-    /// Appends this line as the file has it, without the line break.
+    /// Appends this line in the file's format, without the line break.
     pub fn write_line(&self, line: &mut String) {
         *line += &json!([self.at_us, self.next_message, self.node, self.text]).to_string();
     }
@@ -53,11 +53,11 @@ pub struct Log {
 }
 
 impl Log {
-    /// Reads `logs.jsonl`. An incomplete last line, as a killed run leaves it, is ignored.
+    /// Reads `logs.jsonl`. Ignores an incomplete last line, which a killed run can leave behind.
     ///
     /// # Errors
     ///
-    /// The file cannot be read, or it has the format of a later version.
+    /// Returns an error if the file cannot be read or has a newer format version.
     pub fn read(file: impl BufRead) -> Result<Log> {
         let mut lines = Vec::new();
         let quota = versioned::read(file, "logs", VERSION, Quota::LOG, |line| {

@@ -1,8 +1,7 @@
 //! The messages of a run as a table: a row for each message, with its fate and its operation.
 //!
-//! A table is read from the log that the run wrote, as a whole or line by line while the run goes on,
-//! or from a journal that was kept in memory. The operation that caused a message is known for the
-//! requests of clients; a reply belongs to the operation of its request.
+//! A table is built from a run's message log, either all at once or line by line during the run, or from an in-memory
+//! journal. The log records the operation of each client request, and a reply inherits the operation of its request.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -31,7 +30,7 @@ const HEAD_FIELDS: [&str; 4] = ["type", "msg_id", "in_reply_to", "code"];
 /// A message.
 #[derive(Clone, Debug)]
 pub struct MessageRow {
-    /// The network's number for the message.
+    /// The message's ID.
     pub id: u64,
     /// The time at which it was sent, in microseconds since the history began.
     pub sent_us: i64,
@@ -51,7 +50,7 @@ pub struct MessageRow {
     pub kind: usize,
     /// The index in the history of the operation that caused it, if that is known.
     pub operation: Option<usize>,
-    /// The row of the first answer to it, if it is a request that was answered.
+    /// The row of the first reply, if the message is a request that was answered.
     pub answer: Option<usize>,
     body: Range<usize>,
 }
@@ -72,8 +71,7 @@ pub struct MessageTable {
     names: foldhash::HashMap<String, usize>,
     kind_names: foldhash::HashMap<String, usize>,
     requests: Requests,
-    /// The number of the first message. Numbers ascend in the order of sending, so they give the
-    /// rows.
+    /// The ID of the first message. IDs are consecutive, so a message's row is its offset from this ID.
     first_id: u64,
     origin_us: i64,
     is_truncated: bool,
@@ -91,12 +89,12 @@ struct Head<'a> {
 }
 
 impl MessageTable {
-    /// Reads the log of a run. An incomplete last line, as a killed run leaves it, is ignored, and so are
-    /// messages beyond the limits of a log.
+    /// Reads the log of a run. Ignores messages beyond the log's limits, and an incomplete last line, which a killed
+    /// run can leave behind.
     ///
     /// # Errors
     ///
-    /// The log cannot be read, or a line has another format.
+    /// Returns an error if the log cannot be read or a line is malformed.
     pub fn read(mut log: impl BufRead) -> Result<MessageTable> {
         let mut table = MessageTable::default();
         let mut line = String::new();
@@ -112,7 +110,7 @@ impl MessageTable {
             }
         }
         table.is_truncated |= quota.is_used_up();
-        // No answer will come.
+        // No more replies can follow.
         table.requests = Requests::default();
         Ok(table)
     }
@@ -136,19 +134,18 @@ impl MessageTable {
         table
     }
 
-    /// Adds one line of the log: a message that was sent, what became of one, or when the history
-    /// began.
+    /// Adds one line of the log.
     ///
     /// # Errors
     ///
-    /// The line has another format.
+    /// Returns an error if the line is malformed.
     pub fn add(&mut self, line: &str) -> serde_json::Result<()> {
         self.add_event(MessageEvent::parse(line)?);
         Ok(())
     }
 
-    /// Returns whether the log lacks later messages, because it reached its limits or ends within a line. That a
-    /// message is not in such a table does not show that it was never sent.
+    /// Returns whether later messages are missing, because the log reached its limits or ends in the middle of a line.
+    /// If so, a message that is not in the table may still have been sent.
     pub fn is_truncated(&self) -> bool {
         self.is_truncated
     }
@@ -230,7 +227,7 @@ impl MessageTable {
         };
         match fate {
             Fate::Duplicated => row.is_duplicated = true,
-            // A copy that arrives counts more than one that is lost.
+            // A copy that arrives takes precedence over a copy that is lost.
             Fate::Received if row.received_us.is_none() => {
                 (row.received_us, row.ended_us) = (Some(at), Some(at));
                 row.fate = Some(fate);
@@ -240,8 +237,8 @@ impl MessageTable {
         }
     }
 
-    /// Makes all times relative to the beginning of the history, which the log states after the
-    /// messages that initialise the nodes.
+    /// Makes all times relative to the start of the history. The log records that start only after the messages that
+    /// initialize the nodes.
     fn begin_history(&mut self, origin_us: i64) {
         let shift = origin_us - std::mem::replace(&mut self.origin_us, origin_us);
         for row in &mut self.rows {
@@ -256,7 +253,7 @@ impl MessageTable {
         &self.bodies[row.body.clone()]
     }
 
-    /// Returns the data of a message: the fields of its body but for those that the protocol defines.
+    /// Returns the fields of a message's body, except for those that the protocol defines.
     pub fn data(&self, row: &MessageRow) -> Map<String, Json> {
         let mut body: Map<String, Json> = self.body(row).parse().unwrap_or_default();
         body.retain(|name, _| !HEAD_FIELDS.contains(&name.as_str()));
@@ -273,7 +270,7 @@ impl MessageTable {
         [row.src, row.dest].map(|end| self.endpoints[end].as_str())
     }
 
-    /// Returns what became of a message that did not arrive, in half a sentence.
+    /// Returns a clause that explains why a message did not arrive.
     pub fn fate(&self, row: &MessageRow) -> String {
         match row.fate {
             Some(Fate::Partitioned) => "a partition dropped the message".to_owned(),
@@ -289,7 +286,7 @@ impl MessageTable {
         row.src != row.dest && roles.all(|role| role != EndpointRole::Client)
     }
 
-    /// Returns for each process the name of its client, and that of the node that it asked last.
+    /// Returns two maps: from each process to its client, and from each process to the node that it last contacted.
     pub fn ends_of_processes(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
         let roles: Vec<EndpointRole> = self.endpoints.iter().map(|name| role(name)).collect();
         let (mut requests, rows) = (BTreeMap::new(), self.rows.iter());
@@ -314,7 +311,7 @@ impl MessageTable {
     }
 }
 
-/// The role of an endpoint in pictures and lists, in the order in which they show them.
+/// The role of an endpoint in pictures and lists. The variants are in display order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EndpointRole {
     /// A node under test.
@@ -362,7 +359,7 @@ fn sort_key(name: &str) -> (&str, Option<u64>, &str) {
     (letters, name[letters.len()..].parse().ok(), name)
 }
 
-/// Returns the numbers and strings in a value, wherever they are in it.
+/// Returns the non-null scalars in a value, at any depth.
 pub(crate) fn scalars(value: &Json) -> Box<dyn Iterator<Item = &Json> + '_> {
     match value {
         Json::Object(fields) => Box::new(fields.values().flat_map(scalars)),

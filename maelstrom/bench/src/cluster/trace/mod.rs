@@ -1,4 +1,4 @@
-//! The record of a run, as explanations, pages and pictures read it: its [messages](MessageTable), its
+//! The record of a run, for explanations, reports and pictures: its [messages](MessageTable), its
 //! [faults](fault_intervals), and the [states](NodeState) and [logs](Log) of its nodes. The operations are in the
 //! [history](crate::history).
 

@@ -1,4 +1,4 @@
-//! What the adversary did and saw, in its own words.
+//! The adversary's moves and observations, as described in the history.
 
 use std::fmt;
 use std::time::Duration;

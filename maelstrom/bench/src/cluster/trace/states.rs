@@ -25,10 +25,10 @@ use crate::limits::Quota;
 /// The version of the format that this file writes.
 const VERSION: u64 = 2;
 
-/// What precedes a change, on stderr and in the file.
+/// The marker that precedes a change, on stderr and in the file.
 const CHANGE_MARK: &str = "+=";
 
-/// The roles of a node that leads; see `docs/live.md`.
+/// The role names that denote a leader; see `docs/live.md`.
 pub(crate) const LEADING: [&str; 3] = ["leader", "primary", "coordinator"];
 
 /// The whole state of a node, which holds until its next report.
@@ -59,11 +59,11 @@ impl NodeState {
         StateReport::from(self.clone()).write_line(line);
     }
 
-    /// Reads `states.jsonl` and returns every state whole, which can take far more memory than the file.
+    /// Reads `states.jsonl` and returns every state in full, which can take far more memory than the file.
     ///
     /// # Errors
     ///
-    /// Those of [`StateLog::read`].
+    /// Returns the same errors as [`StateLog::read`].
     pub fn read_all(file: impl BufRead) -> Result<Vec<NodeState>> {
         Ok(StateLog::read(file)?.states().collect())
     }
@@ -101,8 +101,8 @@ impl StateUpdate {
         json
     }
 
-    /// Applies the update to a node's state, and returns the form in which to store it. Whatever the node wrote, its
-    /// first state is stored whole, and a large state that only grew is stored as a change.
+    /// Applies the update to a node's state, and returns the form in which to store it. Regardless of the form that the
+    /// node used, its first state is stored in full, and a large state that only grew is stored as a change.
     pub(crate) fn compact(self, latest: &mut LatestState) -> StateUpdate {
         let is_first = latest.as_str().is_empty();
         let change = match self {
@@ -198,7 +198,7 @@ pub struct StateLog {
 }
 
 impl StateLog {
-    /// Returns the log of these whole states, with changes in place of the large ones that only grew.
+    /// Builds a log from whole states. A large state that only grew is stored as a change.
     pub fn of(states: &[NodeState]) -> StateLog {
         let mut latest: BTreeMap<&str, LatestState> = BTreeMap::new();
         let reports = states
@@ -213,12 +213,12 @@ impl StateLog {
         }
     }
 
-    /// Reads `states.jsonl`. An incomplete last line, as a killed run leaves it, is ignored, and so are reports beyond
-    /// the limits of the file.
+    /// Reads `states.jsonl`. Ignores reports beyond the file's limits, and an incomplete last line, which a killed run
+    /// can leave behind.
     ///
     /// # Errors
     ///
-    /// The file cannot be read, a line is malformed, or the file has the format of a later version.
+    /// Returns an error if the file cannot be read, has a malformed line, or has a newer format version.
     pub fn read(file: impl BufRead) -> Result<StateLog> {
         let mut reports = Vec::new();
         versioned::read(file, "states", VERSION, Quota::STATES, |line| {

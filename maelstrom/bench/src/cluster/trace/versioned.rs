@@ -1,4 +1,4 @@
-//! Files of JSON lines whose first line states the version of their format.
+//! JSON Lines files whose first line gives their format version.
 
 use std::io::BufRead;
 
@@ -17,12 +17,12 @@ pub(super) fn header(version: u64) -> String {
     format!("{{\"version\":{version}}}")
 }
 
-/// Passes each line after the header to `take`, which returns the size of its entry. Returns what is left of the quota.
-/// An incomplete last line is ignored, and so are lines beyond the quota. `what` names the entries in errors.
+/// Passes each line after the header to `take`, which returns the size of its entry. Returns the remaining quota.
+/// Ignores an incomplete last line and lines beyond the quota. `what` names the entries in errors.
 ///
 /// # Errors
 ///
-/// The file cannot be read, a line is malformed, or the file's version is above `latest`.
+/// Returns an error if the file cannot be read, has a malformed line, or has a version above `latest`.
 pub(super) fn read(
     mut file: impl BufRead,
     what: &str,

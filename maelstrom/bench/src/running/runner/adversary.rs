@@ -1,4 +1,5 @@
-//! Connects the adversary to a run: it sees messages and acknowledgements, and its requests become operations.
+//! Connects the adversary to a run. The adversary observes messages and acknowledgements, and its requests become
+//! operations.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use crate::generator::{Access, Invocation};
 use crate::history::{Kind, Operation};
 use crate::nemesis::{Adversary, Attack, Request};
 
-/// How long a client of the adversary waits for an answer. A deposed leader gives its wrong answers only when it is
+/// How long the adversary's clients wait for a reply. A deposed leader sends its wrong replies only after it is
 /// reconnected, which can be several rounds later.
 pub(super) const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -32,7 +33,7 @@ impl Run<'_> {
             settings.nodes.len()
         );
         self.net.intercept(true);
-        // An adversary that is started again must not repeat its rounds.
+        // A restarted adversary must not repeat its rounds.
         let stream = format!("attack {}", self.attack_count);
         self.attack_count += 1;
         let seeds = [self.plan.seed, self.plan.adversary_dice].map(|seed| seed.derive(&stream));
@@ -41,7 +42,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Ends the faults of the adversary, if it is at work. Its clients now wait only as long as any other.
+    /// Ends the adversary's faults, if it is active. Its pending requests fall back to the normal timeout.
     pub(super) fn stop_attack(&mut self) -> Result<()> {
         let Some(mut attack) = self.attack.take() else {
             return Ok(());
@@ -53,7 +54,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Lets the adversary take the steps that are due before `end`, and returns when it is due next.
+    /// Runs the adversary's tasks that are due before `end`, and returns the time of its next task.
     pub(super) fn let_adversary_act(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
@@ -77,7 +78,7 @@ impl Run<'_> {
         requests.into_iter().try_for_each(|it| self.probe(it))
     }
 
-    /// Sends a request as the operations that the workload has for it.
+    /// Translates a request into the workload's operations, and starts the first of them.
     fn probe(&mut self, request: Request) -> Result<()> {
         let first = self.first_probe_number();
         let access = if request.is_write {
@@ -89,7 +90,7 @@ impl Run<'_> {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         let rest = workload.probe(access, &settings.nodes[request.node], settings);
         if rest.is_empty() {
-            // Without requests, rounds still end early some of the time.
+            // The workload has no such operations. Acknowledge anyway, so that some rounds still end early.
             self.acknowledge(request);
             return Ok(());
         }
@@ -124,7 +125,7 @@ impl Run<'_> {
         self.begin(worker, self.now(), invocation)
     }
 
-    /// Goes on after an operation of a probe has ended with the last entry of the history.
+    /// Continues a probe after one of its operations has completed. The completion is the last entry of the history.
     pub(super) fn end_probe_operation(&mut self, worker: usize, probe: Probe) -> Result<()> {
         let completion: &Operation = self.history.iter().next_back().expect("it was recorded");
         if completion.kind != Kind::Ok {

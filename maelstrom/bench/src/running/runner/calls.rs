@@ -1,4 +1,4 @@
-//! Calls: a client's request to a node, until it is answered or given up.
+//! Tracks calls. A call is a client's request to a node, and lasts until the reply or a timeout.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,26 +14,26 @@ use crate::edn::{is_json_integer, json_text, parse_json};
 use crate::net::{Body, EndpointId, Message, Role, body_text};
 use crate::steering::Response;
 
-/// A request that a client waits for.
+/// A request whose reply a client is waiting for.
 struct Call {
     purpose: Purpose,
     node: usize,
-    /// The `msg_id` that the answer must name.
+    /// The `msg_id` that the reply must refer to.
     msg_id: u64,
-    /// Host time at which the client gives up.
+    /// The host time at which the call times out.
     deadline: Duration,
 }
 
-/// The calls of all clients, at most one of each at a time.
+/// The pending calls, at most one per client.
 #[derive(Default)]
 pub(super) struct Calls {
     by_client: BTreeMap<EndpointId, Call>,
-    /// The same in the order in which they expire: with many clients, every event asks for the
-    /// first.
+    /// The calls in deadline order. This index exists because every event looks up the earliest deadline.
     by_deadline: BTreeSet<(Duration, EndpointId)>,
-    /// Per node that has yet to answer `init` the client that waits for it: every message of a node asks.
+    /// For each node that has not answered `init` yet, the waiting client. This index exists because it is checked for
+    /// every message from a node.
     initialising: BTreeMap<usize, EndpointId>,
-    /// The calls that clients gave up, whose answers would be late.
+    /// The calls that timed out, used to recognize late replies.
     given_up: BTreeSet<(EndpointId, u64)>,
 }
 
@@ -67,12 +67,12 @@ impl Calls {
         self.by_deadline.insert((deadline, client));
     }
 
-    /// The call that expires first.
+    /// Returns the deadline and client of the call that expires first.
     fn first(&self) -> Option<(Duration, EndpointId)> {
         self.by_deadline.first().copied()
     }
 
-    /// The client that waits for this node's answer to `init`.
+    /// Returns the client that is waiting for this node's reply to `init`.
     pub(super) fn initialising(&self, node: usize) -> Option<EndpointId> {
         self.initialising.get(&node).copied()
     }
@@ -84,29 +84,29 @@ impl Calls {
 
 /// What a call is for.
 pub(super) enum Purpose {
-    /// Initialise the node.
+    /// Initializes the node.
     Init,
-    /// Set the node up for the workload; the answer must be of this type.
+    /// Sets the node up for the workload. The reply must have this type.
     SetUp(Cow<'static, str>),
-    /// Tell the node something; the answer does not matter.
+    /// Notifies the node. The reply is ignored.
     Notice,
-    /// The operation of this worker.
+    /// Performs this worker's operation.
     Operation(usize),
-    /// A request by hand that is no operation, and who waits for the answer.
+    /// Sends a manual request that is not an operation. The channel, if any, receives the response.
     Question(Option<Sender<Response>>),
 }
 
 /// How a call ended.
 pub(super) enum Answer {
-    /// With this body, which is not an error.
+    /// A reply that is not an error, with its body.
     Reply(Json),
-    /// With an error reply: code and text.
+    /// An error reply, with its code and text.
     Error(Json, String),
-    /// Without an answer before the deadline.
+    /// No reply arrived before the deadline.
     Timeout,
 }
 
-/// Returns the text of a request with this id.
+/// Returns the text of a request with this `msg_id`.
 pub(super) fn request_text(mut body: Json, msg_id: u64) -> Body {
     body["msg_id"] = msg_id.into();
     body_text(&body)
@@ -120,13 +120,13 @@ impl Run<'_> {
         self.net.register(&name, Role::Client)
     }
 
-    /// Sends the only request of a client that is opened for it.
+    /// Opens a client and sends a single request from it.
     pub(super) fn call_once(&mut self, node: usize, body: Json, purpose: Purpose) {
         let client = self.open_client();
         self.call(client, node, body, 1, purpose);
     }
 
-    /// Sends a request. Its answer comes to [`Run::end_call`].
+    /// Sends a request. Its reply is handled by [`Run::end_call`].
     pub(super) fn call(
         &mut self,
         client: EndpointId,
@@ -139,7 +139,7 @@ impl Run<'_> {
         self.call_with(client, node, body, msg_id, purpose);
     }
 
-    /// Sends a request of which the text is known. It names `msg_id`.
+    /// Sends an already encoded request, whose text must contain `msg_id`.
     pub(super) fn call_with(
         &mut self,
         client: EndpointId,
@@ -171,11 +171,11 @@ impl Run<'_> {
         self.calls.open(client, call);
         let dest = EndpointId::of_node(node);
         self.send_for(operation, client, dest, body);
-        // Only now: what came in while the client was idle is seen while it waits.
+        // Start receiving only after the call is open, because messages queued for the idle client are delivered now.
         self.net.set_receiving(now, client, true);
     }
 
-    /// Returns whether a request by hand has no answer yet.
+    /// Returns whether a manual request is still waiting for its reply.
     pub(super) fn awaits_answers(&self) -> bool {
         let mut calls = self.calls.by_client.values();
         calls.any(|call| match call.purpose {
@@ -190,7 +190,7 @@ impl Run<'_> {
         self.calls.first().map(|(deadline, _)| deadline)
     }
 
-    /// Ends a call that waited too long, if there is one.
+    /// Times out the earliest call if its deadline has passed, and returns whether it did.
     pub(super) fn expire_call(&mut self, now: Duration) -> Result<bool> {
         match self.calls.first() {
             Some((deadline, client)) if deadline <= now => {
@@ -239,7 +239,8 @@ impl Run<'_> {
         self.end_call(client, answer)
     }
 
-    /// Returns why a message is not the answer to the request `msg_id` of a client, if it is not.
+    /// Returns the reason why a message is not the reply to the client's request `msg_id`, or `None` if it is the
+    /// reply.
     fn not_the_answer(
         &mut self,
         client: EndpointId,
@@ -278,8 +279,7 @@ impl Run<'_> {
         }
     }
 
-    /// Reads an error reply. Its code must be an integer; its text is for people only, so anything
-    /// goes.
+    /// Parses an error reply. Its code must be an integer. Its text is only displayed, so any value is accepted.
     fn error_answer(&mut self, message: &Message, body: &Json) -> Answer {
         let code = body.get("code").cloned().unwrap_or_default();
         let mut text = match body.get("text") {
@@ -299,8 +299,7 @@ impl Run<'_> {
         Answer::Error(code, text)
     }
 
-    /// Forgets the `init` of a node that is killed before it answers. It gets another one when it is
-    /// started again.
+    /// Cancels the pending `init` of a killed node. The node gets a new `init` when it restarts.
     pub(super) fn abandon_init(&mut self, node: usize) {
         if let Some(client) = self.calls.initialising(node) {
             self.calls.close(client);
@@ -308,7 +307,7 @@ impl Run<'_> {
         }
     }
 
-    /// Gives a node this long from now on to answer `init`, if it has not yet.
+    /// Resets the deadline of a node's pending `init` to `timeout` from now.
     pub(super) fn extend_init(&mut self, node: usize, timeout: Duration) {
         if let Some(client) = self.calls.initialising(node) {
             let deadline = self.host.now() + timeout;
@@ -316,7 +315,7 @@ impl Run<'_> {
         }
     }
 
-    /// Lets no call of an operation wait longer than this from now on.
+    /// Caps the remaining wait of all pending operations at `timeout`.
     pub(super) fn limit_operations_to(&mut self, timeout: Duration) {
         let deadline = self.host.now() + timeout;
         let later: Vec<EndpointId> = self

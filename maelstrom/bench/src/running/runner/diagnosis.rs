@@ -1,4 +1,4 @@
-//! Why a run cannot go on: what a node did instead of what was expected of it.
+//! Builds the errors that abort a run, which explain what a node did and what was expected.
 
 use anyhow::{Result, anyhow, bail};
 
@@ -10,7 +10,7 @@ use crate::host::RecentOutput;
 use crate::workload::Fields;
 
 impl Run<'_> {
-    /// Fails unless a node answered `init` well. As upstream, only the reply's type counts.
+    /// Fails unless a node replied correctly to `init`. As in Maelstrom, only the reply's type is checked.
     pub(super) fn check_init(&self, node: usize, answer: Answer) -> Result<()> {
         match answer {
             Answer::Reply(body) if body["type"] == "init_ok" => Ok(()),
@@ -18,8 +18,8 @@ impl Run<'_> {
         }
     }
 
-    /// Fails unless a node answered the workload's set-up request well. As upstream, other fields
-    /// than those of every reply are forbidden.
+    /// Fails unless a node replied correctly to the workload's setup request. As in Maelstrom, the reply may have only
+    /// the standard fields.
     pub(super) fn check_set_up(&self, node: usize, reply_type: &str, answer: Answer) -> Result<()> {
         let request = reply_type.trim_end_matches("_ok");
         match answer {
@@ -59,7 +59,7 @@ impl Run<'_> {
         }
     }
 
-    /// Describes what a silent node did, one finding a line.
+    /// Describes what an unresponsive node did, with one finding per line.
     fn symptoms(&self, node: usize) -> String {
         let name = &self.plan.settings.nodes[node];
         let RecentOutput {
@@ -93,7 +93,7 @@ impl Run<'_> {
         text
     }
 
-    /// Returns the error of a run whose node ended by itself.
+    /// Returns the error for a node that exited on its own.
     pub(super) fn node_ended(&self, node: usize, report: &str) -> anyhow::Error {
         match &self.last_delivered[node] {
             None => anyhow!("{report}\nIt had received no message."),

@@ -1,10 +1,10 @@
-//! Single messages, which commands hold, drop and deliver.
+//! Executes the commands that hold, drop and deliver individual messages.
 
 use std::collections::BTreeMap;
 
 use crate::net::{EndpointId, InFlight};
 
-/// The number of messages whose places are kept: more than are ever on their way.
+/// The number of recent messages whose places are remembered. It exceeds the number of messages ever in flight.
 const RECENT_MAX: usize = 1 << 16;
 
 /// What is done to a message.
@@ -15,22 +15,22 @@ pub(super) enum Treatment {
     Deliver,
 }
 
-/// A message by its place among those from one endpoint to another, counted from 1.
+/// Identifies a message by its sender, its receiver, and its position on that link, counted from 1.
 pub(super) type Place = (EndpointId, EndpointId, u64);
 
-/// The messages between servers, as commands name them.
+/// Tracks the messages between servers, so that commands can refer to them.
 #[derive(Default)]
 pub(super) struct Handling {
     in_flight: InFlight,
     /// The number of messages from one endpoint to another.
     counts: BTreeMap<(EndpointId, EndpointId), u64>,
-    /// The places of the last messages, by the network's numbers.
+    /// The places of recent messages, by message ID.
     places: BTreeMap<u64, Place>,
-    /// What to do to messages that are yet to be sent.
+    /// The treatments for messages that have not been sent yet.
     awaited: BTreeMap<Place, Treatment>,
-    /// The network's numbers of the messages that are held by hand.
+    /// The IDs of the messages that are held manually.
     held: Vec<u64>,
-    /// Whether every message waits to be delivered by hand.
+    /// Whether every message is held until it is delivered manually.
     holds_all: bool,
 }
 
@@ -42,7 +42,7 @@ impl Handling {
         }
     }
 
-    /// Counts a message, and does to it what was wanted before it was sent.
+    /// Counts a sent message, and applies any treatment that was requested for it in advance.
     pub(super) fn note_sent(&mut self, src: EndpointId, dest: EndpointId, id: u64) {
         let count = self.counts.entry((src, dest)).or_default();
         *count += 1;
@@ -56,20 +56,20 @@ impl Handling {
         }
     }
 
-    /// Returns the place of a message that is on its way.
+    /// Returns the place of a message that is in flight.
     pub(super) fn place_of(&self, id: u64) -> Option<Place> {
         let messages = self.in_flight.list();
         let is_there = messages.iter().any(|(_, message)| message.id == id);
         self.places.get(&id).copied().filter(|_| is_there)
     }
 
-    /// Returns the place of the message that was sent first of those on their way.
+    /// Returns the place of the oldest message in flight.
     pub(super) fn first(&self) -> Option<Place> {
         let messages = self.in_flight.list();
         self.places.get(&messages.first()?.1.id).copied()
     }
 
-    /// Does something to a message, now or when it is sent. Returns false if it is no longer on its way.
+    /// Applies a treatment to a message, now or when it is sent. Returns false if the message is no longer in flight.
     pub(super) fn treat_at(&mut self, place: Place, treatment: Treatment) -> bool {
         let (src, dest, nth) = place;
         if self.counts.get(&(src, dest)).is_none_or(|sent| *sent < nth) {
@@ -87,7 +87,7 @@ impl Handling {
             self.held.push(id);
         }
         let mut is_there = false;
-        // A copy that a fault made is the same message to a person.
+        // The treatment also applies to duplicates, which users see as the same message.
         for (number, message) in self.in_flight.list() {
             if message.id == id {
                 is_there |= match treatment {
@@ -100,7 +100,7 @@ impl Handling {
         is_there
     }
 
-    /// Holds all messages back that are sent from now on, or delivers those that were held back so.
+    /// Sets whether all new messages are held. Turning this off delivers the messages that it held.
     pub(super) fn hold_all(&mut self, holds: bool) {
         self.in_flight.hold_new(holds);
         let held = std::mem::replace(&mut self.holds_all, holds);
@@ -114,7 +114,7 @@ impl Handling {
         }
     }
 
-    /// Delivers everything that is held back, for the end of the main phase.
+    /// Delivers all held messages. Called at the end of the main phase.
     pub(super) fn release_all(&mut self) {
         self.awaited.clear();
         for id in std::mem::take(&mut self.held) {

@@ -1,13 +1,13 @@
-//! A run, from the first `init` to the last operation.
+//! The event loop of a run, from the first `init` to the last operation.
 //!
 //! ```text
 //! generator → client → net → host → node
 //!      nemesis ↗         ↘ journal, history
 //! ```
 //!
-//! Everything happens on one thread, in one loop: deliver what has arrived, end calls that waited
-//! too long, let the nemesis and the generator act, and wait on the host until something happens.
-//! Whether time is real or virtual is up to the host alone.
+//! Everything happens in one loop on one thread: deliver the messages that have arrived, time out expired calls, run
+//! the nemesis and the generator, and wait for the host's next event. Only the host determines whether time is real or
+//! virtual.
 
 mod adversary;
 mod audit;
@@ -71,8 +71,8 @@ pub use warnings::{Warning, WarningKind};
 
 /// Performs a run.
 ///
-/// If it aborts (a node does not initialize or exits, or the user interrupts it),
-/// [`Outcome::failure`] says why, beside what was observed until then.
+/// The run aborts if a node fails to initialize, if a node exits, or if the user interrupts it. [`Outcome::failure`]
+/// then holds the reason, and the outcome still contains everything recorded so far.
 pub fn run(plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outcome {
     at_once(run_on(plan, host, observer))
 }
@@ -98,7 +98,7 @@ pub(crate) async fn run_on(
 ///
 /// # Panics
 ///
-/// If the host is pending.
+/// Panics if the host is pending.
 pub(crate) fn at_once<T>(run: impl Future<Output = T>) -> T {
     let mut cx = task::Context::from_waker(task::Waker::noop());
     match pin!(run).poll(&mut cx) {
@@ -121,9 +121,9 @@ struct Run<'a> {
     workers: Vec<Worker>,
     calls: Calls,
     rules: Rules,
-    /// The restarted nodes that have yet to be set up again.
+    /// The restarted nodes that have not completed their setup yet.
     restarting: BTreeMap<usize, restart::Restarting>,
-    /// Whether all nodes have been set up, so that an `init` is that of a restarted node.
+    /// Whether the initial setup is complete, so that any further `init` belongs to a restarted node.
     is_under_way: bool,
     /// The generator of the current phase.
     generator: Option<Box<dyn Generator>>,
@@ -134,15 +134,15 @@ struct Run<'a> {
     next_client: usize,
     warnings: Warnings,
     audit: Audit,
-    /// The names of all nodes as JSON, once it is known.
+    /// The names of all nodes as JSON, cached on first use.
     node_ids: Option<String>,
-    /// The first things that each node did wrong since it was started.
+    /// Each node's first protocol errors since it was last started.
     problems: Vec<Vec<String>>,
-    /// The last message that each node was handed since it was started.
+    /// The last message delivered to each node since it was last started.
     last_delivered: Vec<Option<Message>>,
     kills: usize,
     pauses: usize,
-    /// The number of operations of the main phase, those that were left out included.
+    /// The number of operations generated in the main phase, including omitted operations.
     operations_drawn: u64,
     is_final_phase: bool,
     /// The time at which the wait before the final phase began, with every fault healed.
@@ -153,7 +153,7 @@ struct Run<'a> {
     steered: Steered,
     /// The messages that commands can hold, drop and deliver; `None` in a run without commands.
     handling: Option<Handling>,
-    /// The adversary, while it is at work.
+    /// The adversary's attack, while it is active.
     attack: Option<Attack>,
     attack_count: u64,
     /// The number of writes that the adversary has sent.
@@ -264,7 +264,7 @@ impl<'a> Run<'a> {
             begin = Duration::ZERO;
         }
         self.main_phase(main, begin).await?;
-        // Whoever gives a command from now on learns that the run is ending.
+        // Drop the steering, so that anyone who sends a later command learns that the run is ending.
         if let Some(steering) = self.plan.steering.take() {
             self.mention_late_commands(steering);
         }
@@ -346,7 +346,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Returns the time since the run's origin, as it stands in the history.
+    /// Returns the time since the run's origin, as used in the history.
     fn now(&self) -> Duration {
         self.host.now().saturating_sub(self.origin)
     }
@@ -386,7 +386,7 @@ impl<'a> Run<'a> {
                 self.observer.milestone(
                     "Interrupted: the last operations follow; interrupt again to end at once",
                 );
-                // A run on the same schedule ends here, too.
+                // Record a stop, so that a replay of the schedule also ends here.
                 self.observer.command(self.now(), &Command::Stop);
                 return self.obey(&Command::Stop);
             }
@@ -411,7 +411,8 @@ impl<'a> Run<'a> {
         self.with_faults(Nemesis::heal)
     }
 
-    /// Lets the nemesis act, records what it did, and does to nodes what it wants.
+    /// Calls `act` with the nemesis, adds the returned records to the history, and applies the requested actions to the
+    /// nodes.
     fn with_faults(
         &mut self,
         act: impl FnOnce(&mut Nemesis, &mut FaultContext<'_>) -> Vec<FaultRecord>,
@@ -453,7 +454,7 @@ impl<'a> Run<'a> {
         self.send_for(None, src, dest, body);
     }
 
-    /// Puts a message into the network, for the operation of this index in the history.
+    /// Puts a message into the network. `operation` is the history index of the operation that sent it, if any.
     fn send_for(
         &mut self,
         operation: Option<usize>,
@@ -492,7 +493,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Adds an entry to the history that is no client's.
+    /// Adds a nemesis entry to the history.
     fn note(&mut self, f: &'static str, value: Value) {
         self.record(Operation {
             time: self.now(),

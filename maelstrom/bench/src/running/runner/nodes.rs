@@ -1,5 +1,4 @@
-//! The nodes' side of a run: starting them, taking their messages, and carrying out what the nemesis
-//! wants.
+//! The node side of a run: starts the nodes, routes their messages, and applies the nemesis's actions to them.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -17,20 +16,20 @@ use crate::net::{Body, EndpointId, Message, Role, SendError, body_text, parse_li
 /// The longest time that a node may take to answer `init`.
 pub(super) const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The time that a paused node has to answer `init`: longer than any run.
+/// The `init` timeout of a paused node, which is longer than any run.
 const FAR_FUTURE: Duration = Duration::from_secs(365 * 86_400);
 
-/// The number of warnings of one kind about one node that are shown when they happen.
+/// The number of warnings per kind and node that are shown as they occur.
 const WARNINGS_SHOWN: u64 = 5;
 
-/// The number of problems that explain why a node does not answer `init`.
+/// The number of problems shown to explain why a node does not answer `init`.
 const PROBLEMS_SHOWN: usize = 3;
 
-/// The number of characters that are shown of a line.
+/// The maximum number of characters shown of a line.
 const EXCERPT_CHARS: usize = 200;
 
 impl Run<'_> {
-    /// Starts and initialises every node.
+    /// Starts and initializes every node.
     pub(super) async fn start_nodes(&mut self) -> Result<()> {
         for node in 0..self.plan.settings.nodes.len() {
             self.host.start(node)?;
@@ -39,7 +38,7 @@ impl Run<'_> {
         self.await_calls().await
     }
 
-    /// Opens a client for each node, and sends the workload's set-up requests.
+    /// Opens a client for each node, and sends the workload's setup requests.
     pub(super) async fn set_up_clients(&mut self) -> Result<()> {
         let is_common = self.plan.workload.has_common_set_up();
         let mut last: Option<(Body, Cow<'static, str>)> = None;
@@ -55,7 +54,7 @@ impl Run<'_> {
         self.await_calls().await
     }
 
-    /// Returns the text of a node's set-up request, with 1 as its id, and the type of the answer.
+    /// Returns the text of a node's setup request, with `msg_id` 1, and the expected reply type.
     fn set_up_text(&self, node: usize) -> Option<(Body, Cow<'static, str>)> {
         let name = &self.plan.settings.nodes[node];
         let set_up = self.plan.workload.set_up(&self.plan.settings, name)?;
@@ -73,12 +72,12 @@ impl Run<'_> {
         }
     }
 
-    /// Sends `init` to a node from a client made for it.
+    /// Sends `init` to a node from a new client.
     fn init(&mut self, node: usize) {
         self.problems[node].clear();
         self.last_delivered[node] = None;
         let nodes = &self.plan.settings.nodes;
-        // All nodes get the list of all nodes, which is long in a large cluster.
+        // The list of nodes is long in a large cluster, so encode it only once.
         let all = self
             .node_ids
             .get_or_insert_with(|| json_text(&json!(nodes)));
@@ -91,12 +90,12 @@ impl Run<'_> {
         self.call_with(client, node, body.into(), 1, Purpose::Init);
     }
 
-    /// Sends a node a request whose answer does not matter.
+    /// Sends a node a request whose reply is ignored.
     pub(super) fn notify(&mut self, node: usize, request: Value) {
         self.call_once(node, request, Purpose::Notice);
     }
 
-    /// Hands an arrived message to its receiver.
+    /// Delivers a message to its receiver.
     pub(super) fn deliver(&mut self, receiver: EndpointId, message: Message) -> Result<()> {
         match self.net.role(receiver) {
             Role::Node => {
@@ -162,7 +161,7 @@ impl Run<'_> {
         }
     }
 
-    /// Takes a line that a node wrote, and sends it on its way if it is a message.
+    /// Parses a line that a node wrote, and sends it if it is a valid message.
     pub(super) fn handle_line(&mut self, node: usize, line: &str) {
         if line.trim().is_empty() {
             return;
@@ -204,7 +203,7 @@ impl Run<'_> {
                 WarningKind::UnknownDestination,
                 format!("\"dest\" is {name:?}, which does not exist in this test"),
             ),
-            // Usual for an answer that comes too late, so it is only counted.
+            // This is normal for a late reply, so it is counted but not shown.
             (_, Err(SendError::Gone(name))) => {
                 let text = format!(
                     "a message to {name}, which no longer exists: it got its reply, or timed out\n  {}",
@@ -219,8 +218,8 @@ impl Run<'_> {
         self.warn_about_line(node, kind, &problem, line);
     }
 
-    /// Warns if a node sends a message to another node or client before it answers `init`. Services are there from
-    /// the beginning, so a node may ask them first.
+    /// Warns if a node sends a message to another node or client before it answers `init`. Services are available from
+    /// the start, so a node may call them first.
     fn note_before_init(&mut self, node: usize, dest: EndpointId, line: &str) {
         if let Some(client) = self.calls.initialising(node)
             && dest != client
@@ -261,7 +260,7 @@ impl Run<'_> {
         }
     }
 
-    /// Does to a node what the nemesis wants.
+    /// Applies an action of the nemesis.
     pub(super) fn take_action(&mut self, action: Action) -> Result<()> {
         let is_repair = matches!(
             action,
@@ -285,7 +284,7 @@ impl Run<'_> {
                 self.host.start(node)?;
                 let now = self.host.now();
                 self.net.bring_up(now, EndpointId::of_node(node));
-                // While the past is repeated, its `init` is among the lines that it receives again.
+                // While a recorded prefix is replayed, the node's `init` is one of the replayed lines.
                 if self.is_under_way {
                     self.init(node);
                 }
@@ -310,12 +309,12 @@ impl Run<'_> {
             }
             Action::StartAdversary(adversary) => self.start_attack(adversary),
             Action::StopAdversary => self.stop_attack(),
-            // Two faults may affect the same node: it can be killed only once.
+            // Two faults may target the same node, but it can be killed only once.
             _ => Ok(()),
         }
     }
 
-    /// Notes that a node no longer runs.
+    /// Marks a node as down.
     pub(super) fn take_down(&mut self, node: usize) {
         self.down[node] = true;
         self.audit.killed(node);
@@ -325,7 +324,7 @@ impl Run<'_> {
     }
 }
 
-/// Returns the start of a text, with its length if that is not all.
+/// Truncates a long text and appends its full length.
 pub(super) fn excerpt(text: &str) -> String {
     match text.char_indices().nth(EXCERPT_CHARS) {
         None => text.to_owned(),

@@ -16,9 +16,9 @@ pub struct Outcome {
     pub history: History,
     /// The messages on the network.
     pub journal: Journal,
-    /// What nodes said of their state, if the plan keeps it.
+    /// The states that nodes reported, if the plan keeps them.
     pub states: Vec<NodeState>,
-    /// What nodes logged, if the plan keeps it.
+    /// The lines that nodes logged, if the plan keeps them.
     pub log: Log,
     /// How many messages the faults of the network affected.
     pub fault_counts: FaultCounts,
@@ -26,27 +26,27 @@ pub struct Outcome {
     pub kills: usize,
     /// How many times a node was paused.
     pub pauses: usize,
-    /// How many decisions can be left out when the run is repeated.
+    /// The number of decisions that a replay can omit.
     pub decisions: DecisionCounts,
-    /// The moves that the adversary made, which can be left out as well.
+    /// The adversary's moves, which a replay can also omit.
     pub moves: Moves,
-    /// What the user should know whatever the verdict is, by kind and node.
+    /// The warnings, by kind and node. They are independent of the verdict.
     pub warnings: Vec<Warning>,
     /// The time at which the run ended, from the same origin as the history's times.
     pub ended_at: Duration,
-    /// Why the run aborted; the history is incomplete then.
+    /// The reason why the run aborted, in which case the history is incomplete.
     pub failure: Option<anyhow::Error>,
     /// Whether the cluster recovered after the run, or why that is not known.
     pub recovery: Result<Recovery, String>,
 }
 
 impl Outcome {
-    /// Returns how many operations the clients began: what messages per operation are divided by.
+    /// Returns the number of operations that the clients invoked, which is the denominator of msgs/op.
     pub fn operations(&self) -> usize {
         self.history.pairs().count()
     }
 
-    /// Returns how many times a node did what the protocol forbids.
+    /// Returns the number of protocol violations by nodes.
     pub fn protocol_violations(&self) -> usize {
         let violations = self.warnings.iter().filter(|it| it.kind.is_violation());
         violations.map(|warning| warning.count as usize).sum()

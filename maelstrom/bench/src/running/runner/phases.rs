@@ -1,5 +1,5 @@
-//! The two phases of a run: the main phase, with operations and faults, and the final phase, which
-//! looks at the state once every fault is over.
+//! The two phases of a run. The main phase has operations and faults. The final phase inspects the state after all
+//! faults have ended.
 
 use std::time::Duration;
 
@@ -12,13 +12,13 @@ use crate::workload::FinalPhase;
 /// The time that the cluster has to recover between the end of all faults and the final operations.
 pub const RECOVERY: Duration = Duration::from_secs(10);
 
-/// The result of asking the generator.
+/// The result of polling the generator.
 enum Asked {
-    /// An operation began, which was due at this time.
+    /// An operation was invoked. It was due at this time.
     Invoked(Duration),
-    /// There is nothing to begin before this time, or before an operation completes.
+    /// No operation can start until this time, or until another operation completes.
     Wait(Option<Duration>),
-    /// There will never be anything to begin.
+    /// The generator is exhausted.
     Done,
 }
 
@@ -35,7 +35,7 @@ impl Run<'_> {
         self.generator = Some(if has_traffic {
             self.steerable(generator)
         } else {
-            // It still sees the operations of an adversary, on which the final phase may depend.
+            // The generator still observes the adversary's operations, on which the final phase may depend.
             Box::new(Pinned::new(Vec::new(), generator))
         });
         let faults_end = begin + time_limit.saturating_sub(fault_free_tail);
@@ -58,11 +58,12 @@ impl Run<'_> {
                     continue;
                 }
                 Asked::Wait(until) => until,
-                // Without operations time still passes.
+                // Time still passes when there are no operations.
                 Asked::Done => Some(cutoff),
             };
             let next = earliest(earliest(next_fault, next_command), next_operation);
-            // As upstream: the phase ends as soon as nothing more can begin in it. A person may still begin something.
+            // As in Maelstrom, the phase ends as soon as nothing more can start in it. An interactive run continues,
+            // because the user may still start something.
             if next_operation.is_some_and(|at| at >= cutoff)
                 && next.is_some_and(|at| at >= cutoff)
                 && (has_traffic || self.attack_count > 0)
@@ -81,7 +82,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Ends all faults, lets the cluster recover, and performs the workload's last operations.
+    /// Ends all faults, lets the cluster recover, and performs the workload's final operations.
     pub(super) async fn final_phase(&mut self, phase: FinalPhase) -> Result<()> {
         self.heal()?;
         self.observer.milestone("Waiting for recovery...");
@@ -159,9 +160,9 @@ impl Run<'_> {
         }
     }
 
-    /// Counts an operation that is due, and returns whether it is performed. The final phase is never
-    /// reduced: without it, the last reads would be those of the main phase, which correct nodes may answer
-    /// before they have recovered.
+    /// Counts a due operation, and returns whether to perform it. Shrinking never removes operations from the final
+    /// phase. Otherwise the last reads would come from the main phase, and correct nodes may answer those before they
+    /// have recovered.
     fn keeps_operation(&mut self) -> bool {
         if self.is_final_phase {
             return true;
@@ -171,12 +172,12 @@ impl Run<'_> {
         self.plan.kept_operations.contains(index)
     }
 
-    /// Performs what the nemesis has due before `end`, and returns when it is due next. If a part
-    /// without faults follows, every fault ends there.
+    /// Starts and stops the faults that are due before `end`, and returns when the nemesis is due next. If a fault-free
+    /// period follows, all faults end at `end`.
     fn let_nemesis_act(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
-            // Faults may be due faster than they can be made. That must not keep the run from ending.
+            // Faults may come due faster than they can be applied, which must not keep the run from ending.
             let is_in_time = |at: &Duration| *at < end && now < end + Duration::from_secs(1);
             match self.plan.nemesis.next_at().filter(is_in_time) {
                 Some(at) if at > now => return Ok(Some(at)),

@@ -1,4 +1,4 @@
-//! What a run is given: the plan and its observer.
+//! The inputs of a run: its plan and its observer.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -16,62 +16,61 @@ use crate::steering::{Command, Steering};
 use crate::trace::{LogLine, NodeState, StateReport};
 use crate::workload::{AnyWorkload, Settings};
 
-/// What to do in a run.
+/// The configuration of a run.
 pub struct Plan {
     /// The workload.
     pub workload: AnyWorkload,
     /// The workload's settings.
     pub settings: Settings,
-    /// The operations of the main phase, in place of the workload's own; there is no final phase then, unless
-    /// `final_operation` asks for one.
+    /// A generator that replaces the workload's main phase. If it is set, there is no final phase unless
+    /// `final_operation` is also set.
     pub generator: Option<Box<dyn Generator>>,
     /// An operation that every thread performs once in the final phase, in place of the workload's
     /// own final phase.
     pub final_operation: Option<Invocation>,
-    /// Operations that replace those of the main phase, if there are any. The final phase stays.
+    /// If not empty, the operations that replace the main phase's operations. The final phase is unchanged.
     pub pinned_operations: Vec<PinnedOperation>,
-    /// The operations that are performed, by their number; time passes as if the others were performed
-    /// too.
+    /// The operations to perform, by sequence number. Time passes as if the others were also performed.
     pub kept_operations: Kept,
-    /// The part of the main phase, at its end, in which no fault is in force.
+    /// The length of the fault-free period at the end of the main phase.
     pub fault_free_tail: Duration,
     /// How long a node may take to answer `init`.
     pub init_timeout: Duration,
-    /// How long messages take.
+    /// The latency of messages between servers.
     pub latency: Latency,
-    /// Where the messages between servers are kept if each arrives by itself; `None` for upstream's network, in
-    /// which a message waits behind a later one.
+    /// If set, messages between servers are kept here and delivered independently. `None` selects Maelstrom's network,
+    /// in which a message can wait behind a later one.
     pub in_flight: Option<InFlight>,
-    /// The faults of the network, which not only the nemesis may change while the run goes on.
+    /// The network's faults. They are shared, so that code other than the nemesis can also change them during the run.
     pub faults: Rc<RefCell<Faults>>,
-    /// The faults.
+    /// The nemesis, which schedules the faults.
     pub nemesis: Nemesis,
-    /// The moves that an adversary among the faults may make.
+    /// The moves that the adversary, if there is one, may make.
     pub moves: Moves,
     /// The seed of the adversary's choices within a round, such as which messages it delivers late.
     pub adversary_dice: Seed,
-    /// What happened before, if the run goes on from a moment of an earlier one.
+    /// The start of an earlier run, if this run resumes from it.
     pub prefix: Option<RecordedPrefix>,
     /// The source of commands, if the run follows any.
     pub steering: Option<Box<dyn Steering>>,
     /// How the services behave.
     pub services: ServiceOptions,
-    /// The seed that everything is drawn from.
+    /// The seed from which all randomness is derived.
     pub seed: Seed,
     /// How much of the traffic is kept.
     pub recording: Recording,
-    /// Where all messages are written while the run goes on, if anywhere.
+    /// The log to which all messages are written during the run, if any.
     pub message_log: Option<MessageLog>,
-    /// Whether what nodes say of their state is kept in the outcome. The observer sees it in any case.
+    /// Whether the outcome keeps the states that nodes report. The observer receives them either way.
     pub keeps_states: bool,
-    /// Whether the log lines of nodes are kept in the outcome. The observer sees them in any case.
+    /// Whether the outcome keeps the nodes' log lines. The observer receives them either way.
     pub keeps_log: bool,
     /// Whether requests after the run check that the cluster recovers.
     pub checks_convergence: bool,
     /// Whether this check waits for values that the final reads lacked in real time too. That can double the length of
     /// a run that is invalid either way.
     pub awaits_late_values: bool,
-    /// The faults that this check injects once the cluster has recovered. They need virtual time.
+    /// The faults that the recovery check injects once the cluster has recovered. They require virtual time.
     pub outages: Vec<Outage>,
     /// Whether the observer sees every message that is sent.
     pub log_sent: bool,
@@ -115,30 +114,30 @@ impl Plan {
     }
 }
 
-/// Sees what happens while a run goes on. Every method does nothing by default.
+/// Receives the events of a run as they happen. Every method does nothing by default.
 pub trait Observer {
-    /// An operation began or ended.
+    /// Called when an operation is invoked or completes.
     fn operation(&mut self, _operation: &Operation) {}
 
-    /// A command was followed, this long after the history began.
+    /// Called when a command is executed, with the time since the history began.
     fn command(&mut self, _at: Duration, _command: &Command) {}
 
-    /// A node reported its state, which is given whole.
+    /// Called with a node's whole state when the node reports it.
     fn state(&mut self, _state: &NodeState) {}
 
-    /// The same report in the form in which it is stored, which may be a change.
+    /// Called with each state report in its stored form, which may be a change.
     fn state_report(&mut self, _report: StateReport) {}
 
-    /// A node wrote any other line to stderr.
+    /// Called when a node writes a line to stderr that is not a state report.
     fn log_line(&mut self, _line: &LogLine) {}
 
-    /// The run reached a step, such as `Running test`.
+    /// Called when the run reaches a milestone, such as `Running test`.
     fn milestone(&mut self, _text: &str) {}
 
-    /// A node misbehaves, or something else that the user should know happened.
+    /// Called when a node misbehaves, or when something else needs the user's attention.
     fn warning(&mut self, _text: &str) {}
 
-    /// The main phase has lasted `elapsed` of `total`.
+    /// Called with the elapsed and total time of the main phase.
     fn progress(&mut self, _elapsed: Duration, _total: Duration) {}
 }
 

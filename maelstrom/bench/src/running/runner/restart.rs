@@ -1,14 +1,14 @@
-//! Sets a restarted node up again.
+//! Repeats the setup of a restarted node.
 //!
-//! At the start of a run, a node answers its set-up request, such as `topology`, before it gets any other request. Nodes
-//! rely on that, so requests to a restarted node are held back until it has answered again.
+//! At the start of a run, a node answers its setup request, such as `topology`, before it gets any other request. Nodes
+//! rely on that order, so requests to a restarted node are held back until it has completed its setup again.
 
 use super::Run;
 use super::calls::Purpose;
 use crate::net::{EndpointId, Message, Role, is_reply};
 use crate::workload::SetUp;
 
-/// A restarted node that has not answered `init` or its set-up request yet.
+/// A restarted node that has not answered `init` or its setup request yet.
 pub(super) struct Restarting {
     /// The client that waits for the answer.
     client: EndpointId,
@@ -16,7 +16,8 @@ pub(super) struct Restarting {
 }
 
 impl Run<'_> {
-    /// Begins to hold back requests to a restarted node to which `client` sends `init`, if it needs a set-up.
+    /// Starts holding back requests to a restarted node, if the node needs a setup request. `client` is the sender of
+    /// its `init`.
     pub(super) fn begin_restart(&mut self, node: usize, client: EndpointId) {
         if self.set_up_after_restart(node).is_some() {
             let held = Vec::new();
@@ -30,7 +31,7 @@ impl Run<'_> {
         set_up.filter(|set_up| set_up.after_restart)
     }
 
-    /// Sends the set-up request to a restarted node that has answered `init`.
+    /// Sends the setup request to a restarted node that has answered `init`.
     pub(super) fn set_up_again(&mut self, node: usize) {
         let Some(set_up) = self.set_up_after_restart(node) else {
             return;

@@ -1,8 +1,8 @@
-//! The beginning of a recorded run, which new processes go through again.
+//! Resumes a recorded run by replaying its prefix to new processes.
 //!
-//! Each process is handed the lines that it received then, at the same times. What it sends meanwhile goes
-//! nowhere, since the record says what arrived; but its answers are compared with those of the record.
-//! Then the run goes on from there as any other.
+//! Each process receives the recorded lines at their original times. Its output is not delivered, because the record
+//! determines what arrives, but its replies are compared with the recorded replies. After the prefix, the run continues
+//! normally.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,22 +20,22 @@ use crate::net::{EndpointId, Fate, Message, Role, SendError, parse_line};
 use crate::store::{MESSAGES_FILE, RunDirectory};
 use crate::trace::MessageEvent;
 
-/// What happened in a run up to a moment.
+/// The events of a recorded run up to a point in time.
 #[derive(Debug)]
 pub struct RecordedPrefix {
-    /// The moment, counted from the beginning of the history.
+    /// The end of the prefix, relative to the start of the history.
     at: Duration,
-    /// The log of messages.
+    /// The message log.
     messages: String,
     operations: Vec<Operation>,
 }
 
 impl RecordedPrefix {
-    /// Reads the beginning of a run.
+    /// Reads the prefix of a run up to `at`.
     ///
     /// # Errors
     ///
-    /// The run has no log of messages, or ended before `at`.
+    /// Returns an error if the run has no message log or ended before `at`.
     pub fn read(run: &RunDirectory, at: Duration) -> Result<RecordedPrefix> {
         let path = run.file(MESSAGES_FILE);
         let messages = std::fs::read_to_string(&path).with_context(|| {
@@ -62,10 +62,10 @@ impl RecordedPrefix {
     }
 }
 
-/// An answer of a node: to whom, and to which of their requests.
+/// Identifies a reply by its node, its receiver and its `in_reply_to`.
 type Answered = (usize, String, u64);
 
-/// The answers of the nodes, then and now.
+/// The nodes' replies in the recorded run and in the replay.
 #[derive(Default)]
 struct Answers {
     then: BTreeMap<Answered, Json>,
@@ -73,7 +73,7 @@ struct Answers {
 }
 
 impl Answers {
-    /// Notes the body of an answer. Its lists in the fields `sets` have no order.
+    /// Records the body of a reply. The lists in the fields named by `sets` are treated as unordered.
     fn note(
         answers: &mut BTreeMap<Answered, Json>,
         sets: &[&str],
@@ -86,7 +86,7 @@ impl Answers {
         };
         if let (Some(request), Some(fields)) = (body["in_reply_to"].as_u64(), body.as_object_mut())
         {
-            // A message's own number says nothing about what was answered.
+            // The reply's own `msg_id` is irrelevant to the comparison.
             fields.remove("msg_id");
             for set in sets {
                 if let Some(Json::Array(elements)) = fields.get_mut(*set) {
@@ -97,7 +97,7 @@ impl Answers {
         }
     }
 
-    /// Describes for each node the first answer that differs, and how many do.
+    /// Describes each node's first differing reply and its number of differing replies.
     fn differences(&self, nodes: &[String]) -> Vec<String> {
         let mut by_node: BTreeMap<usize, (usize, String)> = BTreeMap::new();
         for (key, then) in &self.then {
@@ -121,7 +121,7 @@ impl Answers {
 }
 
 impl Run<'_> {
-    /// Starts the nodes, and hands them what they received in the prefix.
+    /// Starts the nodes, and replays the messages that they received in the prefix.
     pub(super) fn replay_prefix(&mut self, prefix: RecordedPrefix) -> Result<()> {
         for node in 0..self.plan.settings.nodes.len() {
             self.host.start(node)?;
@@ -204,8 +204,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Waits briefly for recorded replies that the nodes have not sent yet, so that a slow node is not reported as a
-    /// different one.
+    /// Waits briefly for recorded replies that the nodes have not sent yet, so that a slow node is not reported as
+    /// behaving differently.
     fn await_late_answers(&mut self, answers: &mut Answers) -> Result<()> {
         /// On a busy machine, a process can wait this long for a core.
         const TIMEOUT: Duration = Duration::from_secs(2);
@@ -222,7 +222,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Lets the nodes run until a time of the host, and notes what they answer.
+    /// Runs the nodes until the given host time, and records their replies.
     fn repeat_until(&mut self, until: Duration, answers: &mut Answers) -> Result<()> {
         while self.host.now() < until {
             match self.host.wait(Some(until))? {
@@ -233,14 +233,14 @@ impl Run<'_> {
                     }
                 }
                 Event::Exited { node, report } => return Err(self.node_ended(node, &report)),
-                // The past has faults of its own.
+                // Ignore new crashes, because the prefix has its own recorded faults.
                 Event::Crash { .. } | Event::TimeReached | Event::Woken => {}
             }
         }
         Ok(())
     }
 
-    /// Does to nodes what a fault did. Links need nothing, since the record says what arrived.
+    /// Replays a fault's actions on nodes. Link faults need no replay, because the record shows which messages arrived.
     fn repeat_fault(&mut self, fault: &Operation) -> Result<()> {
         let Some(action) = action_called(&fault.f) else {
             return Ok(());
@@ -254,7 +254,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Returns the endpoint with this name. The clients of the prefix are gone.
+    /// Returns the endpoint with this name, registering it as a client if it does not exist.
     fn recorded_endpoint(&mut self, name: &str) -> EndpointId {
         match self.net.resolve(name) {
             Ok(endpoint) => endpoint,
@@ -270,7 +270,7 @@ impl Run<'_> {
     fn receive_again(&mut self, message: Message) {
         match self.net.role(message.dest) {
             Role::Node => self.deliver_to_node(message.dest.index(), message),
-            // The service learns what nodes wrote; its answer is in the record.
+            // Apply the request to the service's state. Its reply is already in the record.
             Role::Service => {
                 let requester = self.net.name(message.src).clone();
                 let handler = self.services.get_mut(&message.dest);
@@ -301,7 +301,7 @@ impl Run<'_> {
             }
             self.record(operation);
         }
-        // The clients of the prefix are gone, so nobody learns how these ended.
+        // The prefix's clients no longer exist, so the outcomes of their open operations are unknown.
         for (process, invocation) in open {
             if let Process::Client(id) = process {
                 self.threads.abandon((id % threads) as usize);

@@ -22,8 +22,8 @@ pub(super) struct Stderr {
     /// The log lines, if the plan keeps them.
     pub log: Log,
     log_quota: Quota,
-    /// The lines that wait for the history to begin, since times are relative to that. Each has the number of the next
-    /// message.
+    /// The lines that arrived before the history began, which cannot be timestamped yet. Each is paired with the ID of
+    /// the next message.
     early: Vec<(StderrLine, u64)>,
     early_quota: Quota,
 }
@@ -66,7 +66,7 @@ impl Run<'_> {
         }
     }
 
-    /// Forgets the state of a node that restarts, so that no change of its new process extends the old state.
+    /// Discards the state of a restarting node, so that changes from its new process are not applied to the old state.
     pub(super) fn forget_state(&mut self, node: usize) {
         self.take_stderr(self.is_under_way);
         self.stderr.latest.remove(&node);

@@ -1,4 +1,4 @@
-//! Commands: what a person or a schedule wants while the run goes on.
+//! Executes the commands that a person or a schedule gives during a run.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -17,16 +17,16 @@ use crate::generator::{Generator, Invocation, Retimed};
 use crate::steering::{Command, Given, MessageName, Response, Steering};
 use crate::workload::{Phases, Settings, Step};
 
-/// The rate with which the workload's traffic is prepared if the run begins without any.
+/// The rate at which the workload's generator is created if the run starts without traffic.
 const PREPARED_RATE: f64 = 10.0;
 
 /// The shortest time that a message between servers takes while the clock is slowed down.
 const LEAST_LATENCY: Duration = Duration::from_millis(1);
 
-/// The record of a request that is no operation of the workload.
+/// The `:f` of the history entry for a request that is not one of the workload's operations.
 const REQUEST: &str = "request";
 
-/// What a run keeps about its commands.
+/// The state that commands control.
 pub(super) struct Steered {
     /// The speed of the generator's clock.
     speed: Rc<Cell<f64>>,
@@ -59,8 +59,8 @@ impl Response {
 }
 
 impl Run<'_> {
-    /// Returns the workload's phases. Where commands can change it, the main phase has traffic even if
-    /// it begins with none.
+    /// Returns the workload's phases. If the run follows commands, the main phase has a generator even at an initial
+    /// rate of 0, so that a command can raise the rate.
     pub(super) fn phases(&mut self) -> Phases {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         if self.plan.steering.is_none() {
@@ -79,7 +79,7 @@ impl Run<'_> {
         phases
     }
 
-    /// Warns of the commands of a schedule that come after the main phase, which ended by itself.
+    /// Warns about scheduled commands that are due after the main phase reached its time limit.
     pub(super) fn mention_late_commands(&mut self, mut steering: Box<dyn Steering>) {
         let Some(first) = steering.next_at().filter(|_| !self.steered.is_stopped) else {
             return;
@@ -112,7 +112,7 @@ impl Run<'_> {
         }
     }
 
-    /// Follows the commands that are due. Returns when the next one is, if that is known.
+    /// Executes the commands that are due. Returns the time of the next command, if it is known.
     pub(super) fn follow_commands(&mut self) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
@@ -156,7 +156,8 @@ impl Run<'_> {
         found.expect("the names of nodes were checked with the command")
     }
 
-    /// Returns a command in the form in which another run can follow it: messages have other numbers there.
+    /// Converts a command to a replayable form, which identifies messages by link and position. Message IDs differ
+    /// between runs.
     fn repeatable(&self, mut command: Command) -> Result<Command, String> {
         let on_link = |(src, dest, nth): Place| {
             let [from, to] = [src, dest].map(|end| self.net.name(end).to_string());
@@ -178,7 +179,7 @@ impl Run<'_> {
         Ok(command)
     }
 
-    /// Returns why a command cannot be followed now, if it cannot.
+    /// Returns the reason why a command cannot be executed now, if there is one.
     fn obstacle(&self, command: &Command) -> Option<String> {
         let (node, needs_process) = match command {
             Command::Request { node, .. }
@@ -201,7 +202,7 @@ impl Run<'_> {
         }
     }
 
-    /// Does what a command says that is no request.
+    /// Executes any command other than a request.
     pub(super) fn obey(&mut self, command: &Command) -> Result<()> {
         match command {
             Command::Traffic { rate } => self.set_traffic(*rate),
@@ -248,7 +249,8 @@ impl Run<'_> {
         }
     }
 
-    /// Sends a node a request. It is an operation if the workload has one that sends the same.
+    /// Sends a request to a node. The request is recorded as an operation if one of the workload's operations sends the
+    /// same body.
     fn ask(&mut self, node: usize, mut body: Json, asker: Option<Sender<Response>>) -> Result<()> {
         // Clients number their requests themselves.
         if let Some(fields) = body.as_object_mut() {
@@ -264,7 +266,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Returns the operation that a client performs with this request. Warns if it only resembles one.
+    /// Returns the operation that sends this request. Warns if the request resembles an operation but does not match it
+    /// exactly.
     fn operation(&mut self, node: usize, body: &Json) -> Option<Invocation> {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         let invocation = workload.operation(&settings.nodes[node], body)?;
@@ -279,7 +282,7 @@ impl Run<'_> {
         is_same.then_some(invocation)
     }
 
-    /// Returns a worker for requests by hand or by the adversary to a node, which is not busy.
+    /// Returns an idle worker for a manual or adversary request to a node, creating one if necessary.
     pub(super) fn free_hand(&mut self, node: usize) -> usize {
         let first = self.threads.len();
         let mut hands = self.workers[first..].iter();
@@ -291,7 +294,7 @@ impl Run<'_> {
         self.workers.len() - 1
     }
 
-    /// Ends a request that was no operation.
+    /// Completes a manual request that is not an operation.
     pub(super) fn end_question(
         &mut self,
         node: usize,
@@ -309,20 +312,20 @@ impl Run<'_> {
         }
     }
 
-    /// Adds a request that is no operation to the history, beside the faults.
+    /// Records a request that is not an operation as a nemesis entry in the history.
     fn note_request(&mut self, node: usize, part: &'static str, body: &Json) {
         let node = self.plan.settings.nodes[node].as_str();
         let value = Value::map([("node", node.into()), (part, Value::from_json(body))]);
         self.note(REQUEST, value);
     }
 
-    /// Whether a person plays with the cluster, who can start a node again that ended by itself.
+    /// Returns whether a person controls the cluster and can restart a node that exits.
     pub(super) fn is_interactive(&self) -> bool {
         let steering = self.plan.steering.as_ref();
         self.is_under_way && steering.is_some_and(|steering| steering.is_interactive())
     }
 
-    /// Goes on without a node that ended by itself.
+    /// Continues the run without a node that exited on its own.
     pub(super) fn lose_node(&mut self, node: usize, report: &str) {
         self.take_down(node);
         let name = Value::from(self.plan.settings.nodes[node].as_str());
@@ -335,7 +338,7 @@ impl Run<'_> {
     }
 }
 
-/// Tells whoever gave a command how it ended, if they still wait.
+/// Sends a command's response, if its issuer is still waiting.
 pub(super) fn respond(to: Sender<Response>, response: Response) {
     let _ = to.send(response);
 }

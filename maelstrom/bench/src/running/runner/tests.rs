@@ -1,4 +1,4 @@
-//! Runs on nodes that are scripted line by line, in virtual time.
+//! Tests of the runner with scripted nodes in virtual time.
 
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -13,7 +13,7 @@ use crate::host::RecentOutput;
 use crate::seed::Seed;
 use crate::workload::{AnyWorkload, Broadcast, Echo, Settings, UniqueIds};
 
-/// Runs nodes that are functions: a line in, lines out, in no time.
+/// A host whose nodes are a function that instantly maps an input line to output lines.
 struct ScriptedHost<F> {
     script: F,
     now: Duration,
@@ -92,7 +92,7 @@ fn perform(
     run(plan, &mut host, &mut NoopObserver)
 }
 
-/// The answer to a request, with the fields that `change` adds or changes.
+/// Returns the reply to a request, with the fields in `change` added, replaced, or removed if they are null.
 fn answer(message: &Json, change: Json) -> Json {
     let request = &message["body"];
     let mut body = json!({
@@ -115,13 +115,13 @@ fn is_init(message: &Json) -> bool {
     message["body"]["type"] == "init"
 }
 
-/// The error of a run whose only node answers `init` so.
+/// Returns the error of a run whose only node answers `init` with `reply`.
 fn init_failure(output: RecentOutput, reply: impl Fn(&Json) -> Vec<String>) -> String {
     let outcome = perform(Arc::new(Echo), 1, output, |_, message| reply(message));
     format!("{:#}", outcome.failure.expect("the run breaks off"))
 }
 
-/// A run of echo on one node that answers its `n`th request with the lines of `replies`.
+/// Runs the echo workload on one node, which answers its `n`th request with the lines from `replies`.
 fn echo(replies: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
     let requests = Cell::new(0);
     perform(Arc::new(Echo), 1, RecentOutput::default(), |_, message| {
@@ -134,7 +134,7 @@ fn echo(replies: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
     })
 }
 
-/// The kinds of an outcome's warnings.
+/// Returns the kinds of an outcome's warnings.
 fn kinds(outcome: &Outcome) -> Vec<WarningKind> {
     outcome
         .warnings

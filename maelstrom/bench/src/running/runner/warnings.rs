@@ -1,4 +1,4 @@
-//! What the user should know about a run, whatever its verdict.
+//! The warnings of a run, which are independent of its verdict.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,8 +10,8 @@ use super::audit::Finding;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum WarningKind {
-    /// An error reply that does not belong to the normal course of the workload.
-    // The first three kinds are shown first, and are newer than the others, which count from 0.
+    /// An error reply that the workload does not normally produce.
+    // The first three kinds were added later but sort first. They are negative so that the others still count from 0.
     ErrorReply = -3,
     /// A stack trace on standard error.
     StackTrace,
@@ -23,13 +23,13 @@ pub enum WarningKind {
     UnknownSource,
     /// A message to an endpoint that does not exist.
     UnknownDestination,
-    /// A message to a client that is gone: it got its answer, or gave up.
+    /// A message to a client that no longer exists, because it got its reply or timed out.
     ReplyToGoneClient,
-    /// A request to a service that is malformed, or of a type that the service does not know.
+    /// A request to a service that is malformed or has an unsupported type.
     BadServiceRequest,
-    /// A line with something after its message; only the message counts.
+    /// A line with text after its message. The text is ignored.
     TextAfterMessage,
-    /// A reply with fields that the protocol forbids, or without those that it requires.
+    /// A reply that has forbidden fields or lacks required fields.
     MalformedReply,
     /// A message to a waiting client that does not answer its request.
     NoReply,
@@ -37,7 +37,7 @@ pub enum WarningKind {
     LateReply,
     /// A second answer to a request.
     DuplicateReply,
-    /// An answer from another node than the one that was asked.
+    /// A reply from a different node than the one that received the request.
     ForeignReply,
     /// A message that a node sent before it answered `init`.
     MessageBeforeInit,
@@ -45,9 +45,9 @@ pub enum WarningKind {
     UnloggedOutput,
     /// A fault that could not have an effect.
     IneffectiveFault,
-    /// A node that ended by itself while a person played with the cluster.
+    /// A node that exited on its own during an interactive run.
     NodeExited,
-    /// Two nodes whose `state` lines say that they lead the same term.
+    /// Two nodes whose `state` lines claim leadership of the same term.
     TwoLeaders,
     /// A log entry that changed after a `state` line had reported it as committed.
     CommittedEntryChanged,
@@ -94,8 +94,8 @@ pub enum WarningKind {
 }
 
 impl WarningKind {
-    /// The kinds about the protocol and the processes of nodes. Its length is part of its type, so it cannot list
-    /// every kind; [`WarningKind::all`] does.
+    /// The kinds that concern the protocol and node processes. The array's length is part of its type, so it cannot
+    /// grow. Use [`WarningKind::all`] for every kind.
     pub const ALL: [WarningKind; 18] = [
         WarningKind::ErrorReply,
         WarningKind::StackTrace,
@@ -148,17 +148,17 @@ impl WarningKind {
         WarningKind::ALL.iter().chain(WarningKind::OTHERS).copied()
     }
 
-    /// Returns the kind with this [name](WarningKind::name), as `results.json` has it.
+    /// Returns the kind with this [name](WarningKind::name), as used in `results.json`.
     pub fn from_name(name: &str) -> Option<WarningKind> {
         WarningKind::all().find(|kind| kind.name() == name)
     }
 
-    /// Returns the name for programs, such as `malformed-line`.
+    /// Returns the machine-readable name, such as `malformed-line`.
     pub fn name(self) -> &'static str {
         self.words().name
     }
 
-    /// Returns what was counted, in the plural, such as `lines that are not messages`.
+    /// Returns the plural label, such as `lines that are not messages`.
     pub fn label(self) -> &'static str {
         self.words().plural
     }
@@ -366,7 +366,7 @@ impl WarningKind {
             )
     }
 
-    /// Returns what a warning of this kind says about the recovery of the cluster, if it is about that.
+    /// Returns the recovery status that this kind of warning implies, if any.
     pub fn recovery_status(self) -> Option<RecoveryStatus> {
         match self {
             WarningKind::LateValues | WarningKind::SlowRecovery => Some(RecoveryStatus::Slow),
@@ -396,7 +396,8 @@ impl WarningKind {
         )
     }
 
-    /// Returns whether the protocol forbids it. A reply to a client that gave up is only late.
+    /// Returns whether this kind is a protocol violation. A reply to a client that timed out is late, but not a
+    /// violation.
     pub fn is_violation(self) -> bool {
         matches!(
             self,
@@ -411,7 +412,7 @@ impl WarningKind {
     }
 }
 
-/// What a kind of warning is called.
+/// The name and labels of a kind of warning.
 struct Labels {
     name: &'static str,
     singular: &'static str,
@@ -424,18 +425,18 @@ impl fmt::Display for WarningKind {
     }
 }
 
-/// Something that the user should know about a run, with how often it happened.
+/// A problem in a run that needs the user's attention, with its number of occurrences.
 ///
 /// It prints as `n0: 3 late replies, the first: …`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning {
     /// What happened.
     pub kind: WarningKind,
-    /// The name of the node that it happened to; `None` if it concerns the whole run.
+    /// The name of the affected node, or `None` if the warning concerns the whole run.
     pub node: Option<String>,
     /// How often it happened, or how many bytes there were.
     pub count: u64,
-    /// The first time, explained in a sentence or two.
+    /// The first occurrence, explained in a sentence or two.
     pub first: String,
 }
 
@@ -458,13 +459,12 @@ impl fmt::Display for Warning {
 pub(super) struct Warnings(BTreeMap<(WarningKind, Option<usize>), (u64, String)>);
 
 impl Warnings {
-    /// Counts a warning about a node, or about the whole run. Returns how many of this kind there
-    /// are now.
+    /// Counts a warning about a node or the whole run. Returns the new total for this kind and node.
     pub(super) fn add(&mut self, kind: WarningKind, node: Option<usize>, text: &str) -> u64 {
         self.add_many(kind, node, 1, text)
     }
 
-    /// Counts a warning as often as given.
+    /// Counts `count` occurrences of a warning.
     pub(super) fn add_many(
         &mut self,
         kind: WarningKind,
@@ -484,7 +484,7 @@ impl Warnings {
         of_kind.map(|(_, (count, _))| count).sum()
     }
 
-    /// Counts what the audit found.
+    /// Adds the audit's findings.
     pub(super) fn add_findings(&mut self, findings: impl IntoIterator<Item = Finding>) {
         for found in findings {
             self.add_many(found.kind, found.node, found.count, &found.text);

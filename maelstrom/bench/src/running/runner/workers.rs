@@ -1,5 +1,5 @@
-//! The client threads, each with one operation at a time, and the rules by which errors become
-//! outcomes. Requests by hand have workers of their own, beside those of the threads.
+//! The workers, which each perform one operation at a time, and the rules that turn errors into outcomes. Every client
+//! thread has a worker, and manual requests get additional workers.
 
 use std::sync::mpsc::Sender;
 use std::time::Duration;
@@ -20,13 +20,13 @@ use crate::net::EndpointId;
 use crate::steering::Response;
 use crate::workload::{Client, Rules, Step};
 
-/// The exception class that upstream reports for whatever goes wrong in a client.
+/// The exception class that Maelstrom reports for any client error.
 const EXCEPTION_CLASS: &str = "clojure.lang.ExceptionInfo";
 
-/// Stands for a code that is no integer, or one beyond 64 bits.
+/// The placeholder for an error code that is not a 64-bit integer.
 const UNKNOWN_CODE: i64 = -1;
 
-/// A client, which performs one operation after the other: that of a thread, or one for requests by hand.
+/// A client that performs one operation at a time, either for a thread or for manual requests.
 pub(super) struct Worker {
     /// The node that it sends all its requests to.
     node: usize,
@@ -35,9 +35,9 @@ pub(super) struct Worker {
     invocation: Option<Invocation>,
     /// The index of its invocation in the history.
     pub(super) invoked_at: usize,
-    /// The process of a client for requests by hand; a thread has one of its own.
+    /// The process of a worker for manual requests. `None` for a thread, whose process is tracked with the threads.
     process: Option<u64>,
-    /// Takes the answer to a request by hand.
+    /// The channel that receives the response to a manual request.
     pub(super) asker: Option<Sender<Response>>,
     /// The request of the adversary to which the operation belongs.
     pub(super) probe: Option<Probe>,
@@ -58,7 +58,7 @@ struct Completion {
 }
 
 impl Worker {
-    /// Creates a client of a node: that of a thread, or, with a process, one for requests by hand.
+    /// Creates a worker for a node. `process` is `None` for a thread's worker, and is set for manual requests.
     pub fn new(node: usize, process: Option<u64>) -> Worker {
         Worker {
             node,
@@ -78,7 +78,7 @@ impl Worker {
 }
 
 impl Run<'_> {
-    /// Gives an operation to a free thread, or to an idle worker for requests by hand.
+    /// Starts an operation on a free thread, or on an idle worker for manual requests.
     pub(super) fn begin(
         &mut self,
         thread: usize,
@@ -260,7 +260,7 @@ impl Completion {
         }
     }
 
-    /// An outcome that is not known.
+    /// Creates a completion with an unknown outcome.
     fn exception(invocation: &Invocation, text: &str) -> Completion {
         let cause = Value::map([
             ("type", Value::Symbol(EXCEPTION_CLASS.into())),
@@ -275,8 +275,8 @@ impl Completion {
     }
 }
 
-/// Describes an error reply that the user should know of. Others are ordinary answers of a correct node: that it cannot
-/// serve the request now, or that a key or a value is not what the request expects.
+/// Describes an error reply that deserves a warning. Returns `None` for errors that correct nodes normally send, such
+/// as being temporarily unavailable, a missing key or a failed precondition.
 fn complaint(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<String> {
     let code = code.as_i64()?;
     let name = ErrorCode::from(code);

@@ -1,4 +1,4 @@
-//! Locks of files and links, which the standard library does not have for every system.
+//! File locks and symbolic links, which the standard library does not provide on every platform.
 
 #[cfg(unix)]
 pub(super) use unix::{is_locked, link, lock};
@@ -14,7 +14,7 @@ mod unix {
 
     use rustix::fs::{FlockOperation, flock};
 
-    /// Locks a file until it is closed. Does nothing where there are no locks, as on some network file systems.
+    /// Locks a file until it is closed. Does nothing if locks are unsupported, as on some network file systems.
     pub fn lock(file: &File) {
         let _ = flock(file, FlockOperation::NonBlockingLockExclusive);
     }
@@ -30,7 +30,7 @@ mod unix {
     }
 }
 
-/// In WebAssembly no run is stored.
+/// Stubs for WebAssembly, where runs are not stored.
 #[cfg(not(unix))]
 mod without {
     use std::fs::File;

@@ -1,4 +1,4 @@
-//! The links `current` and `latest` of a store.
+//! Maintains a store's `current` and `latest` links.
 
 use std::fs;
 use std::path::Path;
@@ -9,8 +9,8 @@ use anyhow::{Context, Result, bail};
 use super::{RunDirectory, files, problems};
 
 impl RunDirectory {
-    /// Points the links `latest` of the store at this run. Returns a warning for each link of the store that cannot be
-    /// updated. Only the first call has an effect, because another run may have ended since.
+    /// Points the store's `latest` links at this run. Returns a warning for each link that cannot be updated. Only the
+    /// first call has an effect, because another run may have ended since.
     pub fn link_latest(&self) -> Vec<String> {
         let (Some(root), Some(of_workload)) = (&self.root, self.path.parent()) else {
             return Vec::new();
@@ -47,8 +47,7 @@ impl RunDirectory {
         ])
     }
 
-    /// Points a link at this run, relative to the link's own directory. A reader finds the old or the new link at any
-    /// moment.
+    /// Atomically points a link at this run, using a path relative to the link's directory.
     pub(super) fn link(&self, link: &Path) -> Result<()> {
         refuse_directory(link)?;
         let above = link.parent().unwrap_or(Path::new(""));
@@ -57,7 +56,7 @@ impl RunDirectory {
     }
 }
 
-/// Creates a file under a temporary name and renames it to `path`, so that nobody sees it half written.
+/// Creates a file under a temporary name and renames it to `path`, so that readers never see a partial file.
 pub(super) fn replace(
     path: &Path,
     create: impl FnOnce(&Path) -> std::io::Result<()>,
@@ -74,7 +73,7 @@ pub(super) fn replace(
 
 /// Returns whether `path` is a link of a store that became a directory when the store was copied.
 pub fn is_copied_link(path: &Path) -> bool {
-    // Without a trailing slash, which would follow the link.
+    // Remove any trailing slash, which would make the lookup follow the link.
     let path = path.components().as_path();
     let is_link_name = path.ends_with("latest") || path.ends_with("current");
     is_link_name && fs::symlink_metadata(path).is_ok_and(|found| found.is_dir())

@@ -1,11 +1,11 @@
-//! Looks up values in a results map, of Eddy or of Maelstrom.
+//! Looks up values in a results map from Eddy or Maelstrom.
 
 use super::upstream::exceptions;
 use crate::check::Verdict;
 use crate::edn::Value;
 use crate::text::{counted, cut_off};
 
-/// The number of characters that are quoted of a checker's exception.
+/// The maximum number of characters quoted from a checker's exception.
 const EXCEPTION_CHARS_MAX: usize = 300;
 
 /// Returns the value of a results map at a path, such as `stats count`.

@@ -1,8 +1,7 @@
 //! The store: one directory for each run.
 //!
-//! A run writes `test.json` before it starts and `history.edn` while it goes on, so that a run
-//! whose program was killed can still be judged. [`RunDirectory::state`] distinguishes runs that
-//! have finished, that still run, that aborted and that died.
+//! A run writes `test.json` before it starts and `history.edn` while it is running, so that a killed run can still be
+//! checked. [`RunDirectory::state`] reports whether a run is running, has finished, has aborted or has died.
 
 mod files;
 mod links;
@@ -45,10 +44,10 @@ pub use upstream::{MAELSTROM_STORE, MaelstromFailure};
 /// The file with the [`RunRecord`].
 const RECORD: &str = "test.json";
 
-/// The file to which a run logs what it does.
+/// The run's log file.
 const LOG: &str = "eddy.log";
 
-/// The name of the same file in runs of upstream.
+/// The name of the log file in Maelstrom's runs.
 const LOG_UPSTREAM: &str = "jepsen.log";
 
 /// The file with the reason why a run aborted.
@@ -78,30 +77,30 @@ pub struct RunDirectory {
     root: Option<PathBuf>,
     /// The record's file, locked while this process performs the run.
     lock: Option<File>,
-    /// Whether the links `latest` were pointed at this run.
+    /// Whether the `latest` links were pointed at this run.
     is_latest: Arc<AtomicBool>,
 }
 
 /// The state of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunState {
-    /// The program that performs it still runs.
+    /// The run's process is still running.
     Running,
-    /// It has results.
+    /// The run has results.
     Finished,
-    /// It aborted, for this reason.
+    /// The run aborted for this reason.
     BrokeOff(String),
-    /// The program that performed it ended without results: it was killed, or the disk was full.
+    /// The run's process ended without results, because it was killed or the disk was full.
     Died,
 }
 
 impl RunDirectory {
-    /// Creates the directory of a run that begins now, `<root>/<workload>/<time>`, and points
-    /// `<root>/current` to it. Of runs that begin in the same millisecond, each gets a time of its own.
+    /// Creates the directory `<root>/<workload>/<time>` for a new run, and points `<root>/current` at it. Runs that
+    /// start in the same millisecond get distinct times.
     ///
     /// # Errors
     ///
-    /// The directory or the link cannot be created.
+    /// Returns an error if the directory or the link cannot be created.
     pub fn create(root: &Path, workload: &str) -> Result<RunDirectory> {
         let is_new = !root.exists();
         let of_workload = root.join(workload);
@@ -120,7 +119,7 @@ impl RunDirectory {
             }
         };
         if is_new {
-            // Runs are large, and nobody wants them in a repository by accident.
+            // Runs are large and should not be committed by accident.
             run.write_ignore_file(root);
         }
         run.root = Some(root.to_owned());
@@ -136,7 +135,7 @@ impl RunDirectory {
     ///
     /// # Errors
     ///
-    /// The directory cannot be created.
+    /// Returns an error if the directory cannot be created.
     pub fn at(path: &Path) -> Result<RunDirectory> {
         fs::create_dir_all(path).with_context(|| format!("{}", path.display()))?;
         Ok(RunDirectory::open(path))
@@ -175,12 +174,12 @@ impl RunDirectory {
     ///
     /// # Errors
     ///
-    /// The file cannot be written.
+    /// Returns an error if the file cannot be written.
     pub fn begin(&mut self, record: &RunRecord) -> Result<()> {
         let path = self.file(RECORD);
         let named = || format!("{}", path.display());
         let mut file = File::create(&path).with_context(named)?;
-        // Without locks, as on some network file systems, a running run looks like one that died.
+        // If locks are unsupported, as on some network file systems, a running run appears to have died.
         files::lock(&file);
         let written = writeln!(file, "{:#}", record.to_json());
         self.lock = Some(file);
@@ -192,7 +191,7 @@ impl RunDirectory {
     ///
     /// # Errors
     ///
-    /// The file cannot be created.
+    /// Returns an error if the file cannot be created.
     pub fn history_stream(&self) -> Result<LineStream<Operation>> {
         LineStream::create(&self.file("history.edn"), Operation::write_edn)
     }
@@ -201,7 +200,7 @@ impl RunDirectory {
     ///
     /// # Errors
     ///
-    /// The file cannot be created.
+    /// Returns an error if the file cannot be created.
     pub fn state_stream(&self) -> Result<LineStream<StateReport>> {
         self.versioned_stream(STATES_FILE, StateReport::header(), StateReport::write_line)
     }
@@ -210,7 +209,7 @@ impl RunDirectory {
     ///
     /// # Errors
     ///
-    /// The file cannot be created.
+    /// Returns an error if the file cannot be created.
     pub fn node_log_stream(&self) -> Result<LineStream<LogLine>> {
         self.versioned_stream(LOGS_FILE, LogLine::header(), LogLine::write_line)
     }
@@ -232,19 +231,21 @@ impl RunDirectory {
     ///
     /// # Errors
     ///
-    /// The file cannot be created.
+    /// Returns an error if the file cannot be created.
     pub fn log_stream(&self) -> Result<LineStream<String>> {
         let log = LineStream::create(&self.file(LOG), |text: &String, line: &mut String| {
             line.push_str(text);
         })?;
-        // Only scripts for upstream need it.
+        // Ignore errors, because only scripts written for Maelstrom need the link.
         let _ = files::link(LOG.as_ref(), &self.file(LOG_UPSTREAM));
         Ok(log)
     }
 
-    /// Writes the history of a run that is over as `history.txt`, as `history.edn` unless a
-    /// [stream](Self::history_stream) wrote it, and as `history.jsonl` unless it is [too large](Self::omits_json_history).
-    /// Points the links `latest` of the store here. Returns a warning for each file that could not be written.
+    /// Writes a completed run's history files, and points the store's `latest` links at this run. Returns a warning
+    /// for each file that could not be written.
+    ///
+    /// `history.txt` is always written. `history.edn` is skipped if a [stream](Self::history_stream) already wrote it,
+    /// and `history.jsonl` is skipped if the history is [too large](Self::omits_json_history).
     pub fn write_history(&self, history: &History) -> Vec<String> {
         let mut warnings = self.link_latest();
         let mut written = vec![self.write_lines("history.txt", history, Operation::write_text)];
@@ -267,13 +268,13 @@ impl RunDirectory {
     ///
     /// # Errors
     ///
-    /// The file cannot be written.
+    /// Returns an error if the file cannot be written.
     pub fn write_failure(&self, reason: &str) -> Result<()> {
         self.write(FAILURE, &format!("{reason}\n"))
     }
 
-    /// Writes `results.edn` with upstream's keys, and `results.json` with everything about the run.
-    /// Returns a warning for each file that could not be written.
+    /// Writes `results.edn` with Maelstrom's keys, and `results.json` with everything about the run. Returns a warning
+    /// for each file that could not be written.
     pub fn write_results(&self, results: &Results, json: &serde_json::Value) -> Vec<String> {
         problems([
             self.write("results.edn", &format!("{results:#}\n")),
@@ -281,12 +282,12 @@ impl RunDirectory {
         ])
     }
 
-    /// Writes the results of a run that was not judged: the verdict is unknown, for this reason. Whether the run was
-    /// interrupted decides how its history is judged later. Returns the content of `results.json`.
+    /// Writes the results of an unchecked run, with an unknown verdict and the reason `why`. `is_interrupted`
+    /// determines how the history is checked later. Returns the content of `results.json`.
     ///
     /// # Errors
     ///
-    /// A file cannot be written.
+    /// Returns an error if a file cannot be written.
     pub fn write_unchecked(
         &self,
         record: &RunRecord,
@@ -325,7 +326,7 @@ impl RunDirectory {
     }
 
     fn write_ignore_file(&self, root: &Path) {
-        // Without it everything else works.
+        // Ignore errors, because nothing depends on this file.
         let _ = fs::write(root.join(".gitignore"), "*\n");
     }
 }

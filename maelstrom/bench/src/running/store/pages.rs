@@ -1,6 +1,7 @@
-//! The interface to the code that draws the pages of a run.
+//! The interface to the code that renders the HTML pages of a run.
 //!
-//! This crate stores runs, and the crate `eddy` draws their pages. A test of a node compiles without that code.
+//! This crate stores runs, and the `eddy` crate renders their pages. A node's tests therefore compile without the
+//! rendering code.
 
 use std::path::Path;
 
@@ -25,20 +26,20 @@ pub struct RunSummary<'a> {
     pub workload: &'a str,
     /// The description of the run, in one line.
     pub description: &'a str,
-    /// The command that runs it again.
+    /// The command that reproduces the run.
     pub command: Option<&'a str>,
     /// The operations of the clients.
     pub history: &'a History,
-    /// The messages that were kept in memory, for runs without a log of messages.
+    /// The messages that were kept in memory, for runs without a message log.
     pub journal: Option<&'a Journal>,
     /// The reason why the run aborted, if it did.
     pub failure: Option<&'a anyhow::Error>,
-    /// What the user should know whatever the verdict is.
+    /// The run's warnings, which are independent of the verdict.
     pub warnings: &'a [Warning],
 }
 
 impl<'a> RunSummary<'a> {
-    /// Returns what the record of a run and its history say.
+    /// Creates a summary from a run's record and history.
     pub fn of(record: &'a RunRecord, history: &'a History) -> RunSummary<'a> {
         RunSummary {
             workload: &record.workload,
@@ -52,6 +53,6 @@ impl<'a> RunSummary<'a> {
     }
 }
 
-/// Draws the pages of a run into its directory, and records them in the results. Returns a warning for each
-/// page that is missing.
+/// Renders the pages of a run into its directory, and records them in the results. Returns a warning for each page that
+/// is missing.
 pub type DrawPages = fn(&Path, &RunSummary<'_>, Option<&mut Results>) -> Vec<String>;

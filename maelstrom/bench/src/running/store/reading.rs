@@ -1,4 +1,4 @@
-//! What is read back of a run.
+//! Reads the files of a stored run.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
@@ -20,11 +20,12 @@ use crate::trace::{Log, StateLog};
 const HISTORIES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];
 
 impl RunDirectory {
-    /// Returns the record of the run; `None` if there is none. That of an upstream run is read from its log.
+    /// Returns the run's record, or `None` if there is none. The record of a Maelstrom run is reconstructed from its
+    /// log.
     ///
     /// # Errors
     ///
-    /// The record cannot be read; the error names its file.
+    /// Returns an error that names the file if the record cannot be read.
     pub fn record(&self) -> Result<Option<RunRecord>> {
         let path = self.file(RECORD);
         if !path.is_file() {
@@ -38,12 +39,13 @@ impl RunDirectory {
         Ok(Some(record))
     }
 
-    /// Returns the history, as the run or upstream wrote it. A last line that was cut off when the program
-    /// was killed is left out.
+    /// Returns the history that Eddy or Maelstrom wrote. Ignores an incomplete last line, which a killed run can leave
+    /// behind.
     ///
     /// # Errors
     ///
-    /// There is none, or a line cannot be read; the error names the file and says what was expected.
+    /// Returns an error if there is no history or a line cannot be parsed. The error names the file and what was
+    /// expected.
     pub fn history(&self) -> Result<History> {
         for name in HISTORIES {
             let path = self.file(name);
@@ -69,7 +71,7 @@ impl RunDirectory {
     ///
     /// # Errors
     ///
-    /// `logs.jsonl` exists and cannot be read; the error names it.
+    /// Returns an error that names the file if `logs.jsonl` exists but cannot be read.
     pub fn node_log(&self) -> Result<Log> {
         self.read_optional(LOGS_FILE, Log::read)
     }
@@ -78,7 +80,7 @@ impl RunDirectory {
     ///
     /// # Errors
     ///
-    /// `states.jsonl` exists and cannot be read; the error names it.
+    /// Returns an error that names the file if `states.jsonl` exists but cannot be read.
     pub fn states(&self) -> Result<StateLog> {
         self.read_optional(STATES_FILE, StateLog::read)
     }
@@ -98,12 +100,12 @@ impl RunDirectory {
             .with_context(|| path.display().to_string())
     }
 
-    /// Returns whether Maelstrom performed the run, judging by the lack of Eddy's record.
+    /// Returns whether Maelstrom performed the run, which is assumed if Eddy's record is missing.
     pub fn is_maelstroms(&self) -> bool {
         !self.file(RECORD).is_file()
     }
 
-    /// Returns the warnings that the run stored. For a run of Maelstrom, these are the errors in its log after which it
+    /// Returns the run's stored warnings. For a Maelstrom run, these are the logged errors after which Maelstrom
     /// ignored a node.
     pub fn warnings(&self) -> Vec<Warning> {
         if self.is_maelstroms() {
@@ -123,7 +125,7 @@ impl RunDirectory {
             .collect()
     }
 
-    /// Returns whether the run has a history, be it empty.
+    /// Returns whether the run has a history file, even an empty one.
     pub fn has_history(&self) -> bool {
         HISTORIES.iter().any(|name| self.file(name).is_file())
     }
@@ -151,8 +153,8 @@ impl RunDirectory {
         }
     }
 
-    /// Returns whether the history is only the beginning of a run: the run was interrupted, aborted, or still
-    /// goes on. Maelstrom writes a history only after the last operation. See also
+    /// Returns whether the history is incomplete, because the run was interrupted, has aborted, or is still running.
+    /// Maelstrom writes a history only after the last operation. See also
     /// [`operation_count`](RunDirectory::operation_count).
     pub fn is_cut_off(&self) -> bool {
         if !self.file(RECORD).is_file() {
@@ -168,16 +170,16 @@ impl RunDirectory {
         }
     }
 
-    /// Returns whether both forms of the history have the same number of lines. `history.txt` is written after the
-    /// last operation, and a full disk would not end both files at the same one.
+    /// Returns whether both history files have the same number of lines. `history.txt` is written after the last
+    /// operation, and a full disk would not truncate both files at the same line.
     fn histories_agree(&self) -> bool {
         let [streamed, written] =
             ["history.edn", "history.txt"].map(|name| count_lines(&self.file(name)).ok());
         streamed.is_some_and(|lines| lines > 0) && streamed == written
     }
 
-    /// Returns the number of operations that the stored results counted. A history with fewer operations lost its end,
-    /// for example on a full disk.
+    /// Returns the number of operations according to the stored results. A history with fewer operations was truncated,
+    /// for example by a full disk.
     pub fn operation_count(&self) -> Option<u64> {
         let of_json = (self.results_json()).and_then(|results| results["stats"]["count"].as_u64());
         of_json.or_else(|| Some(value_at(&self.results_edn()?, "stats count")?.as_number()? as u64))

@@ -11,8 +11,7 @@ use crate::check::Availability;
 use crate::seed::Seed;
 use crate::workload::{Settings, Workload};
 
-/// The parameters of a run: enough to judge its history later, and to distinguish it from other
-/// runs.
+/// The parameters of a run, which suffice to check its history later and to distinguish it from other runs.
 ///
 /// It is the content of `test.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -22,14 +21,14 @@ pub struct RunRecord {
     pub workload: String,
     /// The time at which the run started, with the offset of its time zone.
     pub started: String,
-    /// The version of Eddy; empty for runs of upstream.
+    /// The version of Eddy, or empty for a Maelstrom run.
     pub eddy: String,
-    /// The run in one line, for people.
+    /// A one-line, human-readable description of the run.
     #[serde(default)]
     pub description: String,
-    /// Who or what the run is, as `--label` says.
+    /// The label given with `--label`.
     pub label: Option<String>,
-    /// The command that repeats the run.
+    /// The command that reproduces the run.
     pub command: Option<String>,
     /// The node program and its arguments; empty for simulated nodes.
     #[serde(default)]
@@ -37,8 +36,7 @@ pub struct RunRecord {
     /// Distinguishes this build of the program from others, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program_stamp: Option<String>,
-    /// The seed of all random draws; without a meaning for runs of upstream, see
-    /// [`known_seed`](RunRecord::known_seed).
+    /// The seed of all randomness. It is meaningless for a Maelstrom run; see [`known_seed`](RunRecord::known_seed).
     pub seed: u64,
     /// The names of the nodes.
     pub nodes: Vec<String>,
@@ -50,7 +48,7 @@ pub struct RunRecord {
     pub time_limit_s: f64,
     /// The mean latency between servers, in milliseconds.
     pub latency_ms: f64,
-    /// The shape of the latency, such as `exponential`.
+    /// The latency distribution, such as `exponential`.
     pub latency_dist: Option<String>,
     /// The names of the faults.
     #[serde(default)]
@@ -65,8 +63,8 @@ pub struct RunRecord {
 }
 
 impl RunRecord {
-    /// Records a run of `workload` with these settings that starts now. The parameters that
-    /// settings do not contain (the program, the shape of the latency, the faults) are left empty.
+    /// Creates the record of a run that starts now. Parameters that are not part of the settings (the program, the
+    /// latency distribution and the faults) are left empty.
     pub fn new(workload: &str, settings: &Settings, seed: Seed) -> RunRecord {
         let options = settings.options.iter();
         RunRecord {
@@ -92,13 +90,13 @@ impl RunRecord {
         }
     }
 
-    /// Returns the seed, which upstream does not have.
+    /// Returns the seed, or `None` for a Maelstrom run.
     pub fn known_seed(&self) -> Option<u64> {
         (!self.eddy.is_empty()).then_some(self.seed)
     }
 
-    /// Returns the settings with which the run's history is judged. Values that the workload does
-    /// not accept (they may come from another version) are left at their defaults.
+    /// Returns the settings for checking the run's history. Options that the workload rejects, which may come from
+    /// another version, keep their defaults.
     pub fn settings(&self, workload: &dyn Workload) -> Settings {
         let mut settings = Settings {
             rate: self.rate,
@@ -129,8 +127,8 @@ impl RunRecord {
         (!faults.is_empty()).then(|| faults + &interval)
     }
 
-    /// Returns the options of the run as names and values, the workload's own after the common
-    /// ones. Two runs with the same program and options differ only by chance.
+    /// Returns the run's options as names and values, with the common options before the workload's options. Two runs
+    /// with the same program and options differ only by chance.
     pub fn options(&self) -> Vec<(String, String)> {
         let faults = self.faults_in_words().unwrap_or("none".to_owned());
         let shape = self.latency_dist.as_deref().unwrap_or("constant");
@@ -156,12 +154,12 @@ impl RunRecord {
     }
 }
 
-/// Returns a duration; zero for an invalid number, such as a negative one in a file.
+/// Converts seconds to a duration. An invalid number, such as a negative value in a file, becomes zero.
 fn seconds(seconds: f64) -> Duration {
     Duration::try_from_secs_f64(seconds).unwrap_or_default()
 }
 
-/// Returns the number of nodes and their names, as far as they fit on a line.
+/// Formats the number of nodes and their names, abbreviating a long list.
 fn nodes(names: &[String]) -> String {
     match names {
         [] => "–".to_owned(),

@@ -1,4 +1,4 @@
-//! `results.json`: the results of a run for programs.
+//! The machine-readable results of a run, `results.json`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -38,18 +38,18 @@ pub struct RunResults<'a> {
 }
 
 impl RunResults<'_> {
-    /// Returns the content of `results.json`: upstream's results map, and beside it
+    /// Returns the content of `results.json`, which is Maelstrom's results map plus these keys:
     ///
     /// | key | content |
     /// |---|---|
     /// | `verdict` | `valid`, `invalid` or `unknown` |
-    /// | `interrupted` | whether the user ended the run before its time |
+    /// | `interrupted` | whether the user ended the run early |
     /// | `explanation` | `text`, and `findings` with `anomaly`, `text` and `operations` (indices in the history); `null` if there is nothing to explain |
     /// | `story` | what went wrong: `anomaly`, `headline`, `cause` (its kind, or `null`), `replay` (what replays showed, or `null`), and `events` with `time-ms`, `place`, `text`, and the record that shows each as `operation` (index in the history), `message` (number in `messages.jsonl`) or `fault` (index in the history); `null` without an anomaly |
     /// | `node-logs` | the last lines that the nodes involved in a failure logged before it: `time-ms`, `node` and `text` of each |
     /// | `seed`, `options`, `command` | what was run; `null` if it is not known |
     /// | `figures` | numbers by name, with the names that suites use in their JSON |
-    /// | `latencies` | milliseconds of operations that ended ok: `all`, and each function |
+    /// | `latencies` | latencies of successful operations, in ms: `all`, and each function |
     /// | `warnings` | `kind`, `node`, `count` and `first` of each |
     /// | `page` | the path of the run's page |
     pub fn to_json(self) -> Json {
@@ -123,7 +123,7 @@ impl RunResults<'_> {
     }
 }
 
-/// The results of a run that was not judged: the content of `results.edn` and of `results.json`.
+/// Returns the contents of `results.edn` and `results.json` for a run that was not checked.
 pub(super) fn unchecked(
     record: &RunRecord,
     is_interrupted: bool,

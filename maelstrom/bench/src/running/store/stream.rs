@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-/// The interval at which lines are flushed to the file. A killed program loses later lines.
+/// The interval at which lines are flushed to the file. If the program is killed, unflushed lines are lost.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The number of items that are formatted before they are written: enough to make a write cheap.
@@ -23,7 +23,7 @@ const ITEMS_PER_WRITE: usize = 256;
 pub struct LineStream<T> {
     path: PathBuf,
     items: Sender<T>,
-    /// While it is there, the thread waits for more items.
+    /// The thread keeps waiting for items until this sender is dropped.
     is_open: Option<Sender<()>>,
     thread: Option<JoinHandle<std::io::Result<()>>>,
 }
@@ -34,7 +34,7 @@ impl<T: Send + 'static> LineStream<T> {
     ///
     /// # Errors
     ///
-    /// The file cannot be created.
+    /// Returns an error if the file cannot be created.
     pub fn create(
         path: &Path,
         line: impl Fn(&T, &mut String) + Send + 'static,
@@ -60,7 +60,7 @@ impl<T: Send + 'static> LineStream<T> {
     ///
     /// # Errors
     ///
-    /// Those of [`finish`](Self::finish).
+    /// Returns the same errors as [`finish`](Self::finish).
     pub(crate) fn write_all(self, items: &[T]) -> Result<()>
     where
         T: Clone,
@@ -73,7 +73,7 @@ impl<T: Send + 'static> LineStream<T> {
     ///
     /// # Errors
     ///
-    /// An item could not be written; the error names the file.
+    /// Returns an error that names the file if an item could not be written.
     pub fn finish(mut self) -> Result<()> {
         self.close()
             .with_context(|| format!("{}", self.path.display()))

@@ -227,7 +227,7 @@ fn results_json_contains_everything_known_about_the_run() {
     assert_eq!(json["page"], "store/index.html");
 }
 
-/// The beginning of a log as upstream writes it, with two of the many entries that cannot be read.
+/// The start of a Maelstrom log, including two of the many entries that cannot be parsed.
 const UPSTREAM_LOG: &str = r#"2024-01-06 15:07:51,693{GMT}	INFO	[jepsen test runner] jepsen.core: Command line:
 lein run test -w txn-rw-register --bin ./node --node-count 2 --nemesis partition -- --slow
 2024-01-06 15:07:51,735{GMT}	INFO	[jepsen test runner] jepsen.core: Running test:

@@ -1,7 +1,7 @@
-//! What the log of an upstream run says about it: its options, and why it aborted.
+//! Extracts a Maelstrom run's options, warnings and failure reason from its log.
 //!
-//! Upstream keeps the options in a binary file, and prints them at the beginning of `jepsen.log`: after
-//! `Running test:` follows a map with one entry per line or more, of which only the simple ones can be read back.
+//! Maelstrom stores the options in a binary file, and also prints them at the start of `jepsen.log`. The line `Running
+//! test:` is followed by a map in which each entry starts on a new line. Only the simple entries can be parsed.
 
 mod failure;
 
@@ -20,18 +20,18 @@ use crate::text::{counted, cut_off};
 pub use failure::MaelstromFailure;
 pub(super) use failure::exceptions;
 
-/// The directory of a store in which Eddy has Maelstrom store its runs. It has the layout of a store itself.
+/// The subdirectory of a store in which Maelstrom saves the runs that Eddy starts. It has the layout of a store.
 pub const MAELSTROM_STORE: &str = "upstream/store";
 
-/// The part of a log that is searched for the options, and the part that is searched for a failure. Operations fill
-/// the rest.
+/// The number of bytes searched for the options at the start of a log, and for a failure at its end. The rest of the
+/// log consists of operations.
 const SEARCHED_BYTES: u64 = 256 * 1024;
 
 /// Maelstrom takes no lock, so a run counts as running while its log is this recent. The log is silent for 10 s
 /// before the final reads, and for the length of the analysis.
 const LONGEST_SILENCE: Duration = Duration::from_secs(60);
 
-/// The number of characters that a warning quotes of an error, which contains a whole message.
+/// The maximum number of characters that a warning quotes from an error, which contains a whole message.
 const ERROR_CHARS_MAX: usize = 160;
 
 /// The workload's own options.
@@ -42,7 +42,7 @@ const WORKLOAD_OPTIONS: [&str; 4] = [
     "max-writes-per-key",
 ];
 
-/// Returns the record of the run with this log; `None` if the log does not begin as upstream's.
+/// Returns the record of the run with this log, or `None` if the log does not start like a Maelstrom log.
 pub(super) fn record(log: &Path) -> Option<RunRecord> {
     let text = part(log, SeekFrom::Start(0))?;
     let (_, test) = text.split_once("Running test:\n")?;
@@ -152,7 +152,7 @@ pub(super) fn is_being_written(log: &Path) -> bool {
     modified.is_ok_and(|at| at.elapsed().unwrap_or_default() < LONGEST_SILENCE)
 }
 
-/// Reads a part of a log that begins there. A log that is shorter is read from its beginning.
+/// Reads up to `SEARCHED_BYTES` of a log, starting at `from`. If the log is too short for that, reads from its start.
 fn part(log: &Path, from: SeekFrom) -> Option<String> {
     let mut file = File::open(log).ok()?;
     if file.seek(from).is_err() {
@@ -173,7 +173,7 @@ impl Options {
         let text = lines.join("\n");
         let text = text.strip_prefix('{').unwrap_or(&text);
         let text = text.strip_suffix('}').unwrap_or(text);
-        // Entries begin in the second column; what belongs to them is further to the right.
+        // Entries start in the second column, and their continuation lines are indented further.
         let entries = text.split("\n :").filter_map(|entry| {
             let entry = entry.trim_start_matches([' ', ':']);
             let (name, value) = entry.split_once([' ', '\n'])?;
@@ -186,7 +186,7 @@ impl Options {
         self.0.get(name)?.as_number()
     }
 
-    /// Returns an entry as a word; that of an object, such as a time, is the last of its parts.
+    /// Returns an entry as text. For a tagged object, such as a time, returns its last element.
     fn text(&self, name: &str) -> Option<String> {
         match self.0.get(name)? {
             Value::Nil => None,
@@ -196,7 +196,7 @@ impl Options {
     }
 }
 
-/// Returns a value as a command line has it.
+/// Formats a value as it would appear on a command line.
 fn word(value: &Value) -> String {
     let name = value.as_str().or_else(|| value.as_keyword());
     name.map_or_else(|| value.to_string(), str::to_owned)
@@ -214,14 +214,14 @@ fn faults(arguments: &[String]) -> Vec<String> {
     named.map(str::to_owned).collect()
 }
 
-/// Returns the command that performs the run again.
+/// Returns the command that repeats the run.
 fn command(text: &str) -> Option<String> {
     let (_, command) = text.split_once("Command line:\n")?;
     let command = command.lines().next()?.trim();
     Some(command.replacen("lein run", "maelstrom", 1))
 }
 
-/// Returns the run in one line.
+/// Returns a one-line description of the run.
 fn describe(record: &RunRecord) -> String {
     format!(
         "Maelstrom: {}, {}, {}, {} op/s for {} s, latency {} ms {}, {}",

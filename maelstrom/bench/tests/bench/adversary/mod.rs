@@ -1,4 +1,4 @@
-//! The adversary finds the flaws of Rafts from their histories alone, and leaves a correct one alone.
+//! Tests that the adversary exposes flawed Raft implementations in their histories, and that a correct Raft passes.
 
 mod raft;
 
@@ -30,7 +30,7 @@ fn attack(seed: u64, flaw: Option<Flaw>) -> Run {
         .run(sampled.load())
 }
 
-/// Returns the first seed whose history is not linearizable. The rarest flaw shows in about one seed of twenty.
+/// Returns the first seed whose history is not linearizable. The rarest flaw appears in about one seed in twenty.
 fn first_failing_seed(flaw: Flaw) -> u64 {
     let fails = |seed: &u64| {
         let run = attack(*seed, Some(flaw));

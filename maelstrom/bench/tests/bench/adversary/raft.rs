@@ -1,4 +1,4 @@
-//! A Raft without a disk, correct or with one flaw.
+//! An in-memory Raft implementation, either correct or with one flaw.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,22 +13,22 @@ const BATCH_MAX: usize = 50;
 pub enum Flaw {
     /// The leader answers reads from its own state.
     LocalRead,
-    /// The same, within a lease that counts from the arrival of an acknowledgement.
+    /// The leader answers reads locally, within a lease that starts when an acknowledgement arrives.
     Lease,
-    /// A waiting client is found by the index of its entry alone.
+    /// A waiting client is matched to its entry by index only, ignoring the term.
     ReplacedEntry,
     /// A follower forwards a request again if the reply is late.
     ForwardsAgain,
-    /// A vote does not compare the logs.
+    /// Voters do not compare logs.
     VotesForAnyLog,
-    /// A vote compares only their lengths.
+    /// Voters compare only the lengths of the logs.
     VotesByLength,
-    /// A vote compares only their last terms.
+    /// Voters compare only the last terms of the logs.
     VotesByTerm,
     VotesTwice,
     /// A leader commits an entry of an earlier term by counting its replicas: Figure 8 of the paper.
     CommitsOldTerm,
-    /// A follower cuts its log even without a conflict.
+    /// A follower truncates its log even without a conflict.
     AlwaysTruncates,
     /// A follower does not compare the term of the previous entry.
     IgnoresPreviousTerm,
@@ -96,7 +96,7 @@ struct State {
     commit: usize,
     applied: usize,
     registers: BTreeMap<u64, u64>,
-    /// By the index of the entry: its term, and the client.
+    /// The term and the waiting client of each proposed entry, by log index.
     waiting: BTreeMap<usize, (u64, oneshot::Sender<Result<Value>>)>,
     next: BTreeMap<String, usize>,
     matched: BTreeMap<String, usize>,

@@ -1,10 +1,10 @@
-//! A log whose follower, while it is alone in sync with its leader, commits what it receives at once.
+//! A replicated log whose follower commits entries on receipt while it is the leader's only in-sync replica.
 //!
-//! It must commit the entry that it receives, and not all that it has: a message from before a join may arrive after a later one,
-//! whose entry the new member must have too.
+//! The follower must commit only the entry that it receives, not its whole log. A message from before a join may arrive
+//! after a later message, whose entry the new member must also store.
 //!
-//! The cluster is as small as the bug allows. n0 leads, n1 follows and n2 joins. Sends are answered before anything is copied, with an
-//! uncertain outcome.
+//! The cluster is as small as the bug allows. n0 leads, n1 follows and n2 joins. A send gets an indefinite error before
+//! anything is replicated.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,13 +32,13 @@ enum Request {
     },
     Poll {},
     CommitOffsets {},
-    /// An entry of the leader, and whether nobody but the receiver must have it too.
+    /// An entry from the leader. `alone` is true if the receiver is the only replica that must store it.
     Entry {
         offset: usize,
         msg: Value,
         alone: bool,
     },
-    /// n2 asks for all entries, those to come included.
+    /// n2 asks for all current and future entries.
     Join {},
     /// n2 has every entry from before its join.
     Joined {},
@@ -58,7 +58,8 @@ struct Broker {
     journal: RefCell<Journal>,
     committed: RefCell<BTreeSet<usize>>,
     has_joined: Cell<bool>,
-    /// Whether n2 has everything that may be committed, so that it may take over. It stands for a record in a linearizable store.
+    /// Whether n2 has every entry that may be committed, so that it can take over. This flag simulates a record in a
+    /// linearizable store.
     is_in_sync: Rc<Cell<bool>>,
 }
 
@@ -67,7 +68,7 @@ impl Broker {
         let offset = self.journal.borrow().len();
         let nodes = cx.nodes();
         if *cx.id() == *nodes[2] {
-            // A member that is in sync takes over, and decides alone.
+            // An in-sync member takes over and assigns offsets on its own.
             return match self.is_in_sync.get() {
                 true => Ok(Reply::SendOk { offset }),
                 false => Err(Error::temporarily_unavailable("another node leads")),

@@ -1,8 +1,8 @@
-//! Figure 8 of the Raft paper (Ongaro and Ousterhout, 2014): a leader must not count the copies of an entry from an earlier
-//! term, since a server with a later entry may still be elected and overwrite it.
+//! Figure 8 of the Raft paper (Ongaro and Ousterhout, 2014). A leader must not commit an entry from an earlier term by
+//! counting its replicas, because a server with a later entry may still be elected and overwrite it.
 //!
-//! The servers are as small as the figure allows. A request makes its server stand for election, with n1 as the other half of
-//! the majority; an append is answered before it is copied, with an uncertain outcome.
+//! The servers are as simple as the figure allows. Each request makes its server start an election, in which n1
+//! completes the majority. An append gets an indefinite error before it is replicated.
 
 use std::cell::{Cell, RefCell};
 
@@ -13,7 +13,7 @@ use glomers::prelude::*;
 
 use super::assert_found;
 
-/// An entry of the log: its term, and the value that it appends; none for an entry without effect.
+/// A log entry: its term, and the value that it appends, or `None` for a no-op.
 type Entry = (u64, Option<u64>);
 
 #[derive(Serialize, Deserialize)]
@@ -33,7 +33,7 @@ enum Reply {
 }
 
 struct Server {
-    /// Whether a new leader adds an entry of its own term, whose copies it may count.
+    /// Whether a new leader appends an entry of its own term, whose replicas it may count.
     begins_with_own_entry: bool,
     term: Cell<u64>,
     log: RefCell<Vec<Entry>>,
@@ -45,7 +45,7 @@ impl Server {
         (log.last().map_or(0, |(term, _)| *term), log.len())
     }
 
-    /// Moves on to a term, unless a later one is known.
+    /// Advances to `term`, or fails if a later term is known.
     fn enter(&self, term: u64) -> Result<()> {
         if term < self.term.get() {
             return Err(Error::abort("there is a later term"));
@@ -58,7 +58,7 @@ impl Server {
     async fn stand(&self, cx: &Context) -> Result<u64> {
         let own = cx.nodes().iter().position(|node| **node == *cx.id());
         let own = own.expect("a node is one of all") as u64;
-        // No two servers stand in the same term.
+        // No two servers are candidates in the same term.
         let term = 3 * (self.term.get() / 3 + 1) + own;
         self.term.set(term);
         let (last, length) = self.last();
@@ -74,7 +74,7 @@ impl Server {
         Err(Error::timeout("not copied yet"))
     }
 
-    /// Copies the log to n1, and returns the values in it, which are committed then.
+    /// Replicates the log to n1, which commits it, and returns its values.
     async fn read(&self, cx: &Context) -> Result<Vec<u64>> {
         let term = self.stand(cx).await?;
         if self.begins_with_own_entry {

@@ -1,5 +1,5 @@
-//! Nodes with a bug that needs one particular order of events. Each is found among all schedules of a small scope, and its
-//! correct sibling passes all of them.
+//! Tests of the exhaustive search, on nodes with a bug that needs one particular order of events. The search must find
+//! each bug in a small scope, and the correct version of each node must pass every schedule.
 
 mod commit_rule;
 mod figure_8;
@@ -12,7 +12,7 @@ use std::panic::catch_unwind;
 use eddy_bench::simulation::Simulation;
 use eddy_bench::simulation::explore::{Scope, explore};
 
-/// Asserts that a schedule of the scope fails with this text, and that none does for the correct sibling.
+/// Asserts that some schedule in the scope fails with this text, and that the correct version passes all schedules.
 fn assert_found(
     scope: &Scope,
     text: &str,

@@ -1,5 +1,5 @@
-//! One decision by Paxos (Lamport, "Paxos made simple", 2001), whose acceptors must remember what they promised, also after a
-//! crash.
+//! Single-decree Paxos (Lamport, "Paxos made simple", 2001), whose acceptors must remember their promises across
+//! crashes.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -12,7 +12,7 @@ use glomers::prelude::*;
 
 use super::assert_found;
 
-/// What an acceptor must not forget.
+/// The state that an acceptor must persist.
 #[derive(Clone, Copy, Debug, Default)]
 struct Acceptor {
     promised: u64,
@@ -22,7 +22,7 @@ struct Acceptor {
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {
-    /// Proposes a value. A client's write is answered once its value is chosen, and refused if another one is.
+    /// Proposes a value. The write succeeds if its value is chosen, and fails if another value is chosen.
     Write {
         key: u64,
         value: u64,

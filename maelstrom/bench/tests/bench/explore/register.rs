@@ -1,4 +1,5 @@
-//! A replicated register after Attiya, Bar-Noy and Dolev (1995), whose reads must write back what they return.
+//! The replicated register of Attiya, Bar-Noy and Dolev (1995), in which a read must write back the value that it
+//! returns.
 //!
 //! Without that, a read may return a value that only one node has, and a later read may miss this node.
 
@@ -11,7 +12,7 @@ use glomers::prelude::*;
 
 use super::assert_found;
 
-/// A value with the number of its write. There is one writer, so the number is its time stamp.
+/// A value with its write's sequence number. There is only one writer, so the number serves as a timestamp.
 #[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd, Serialize, Deserialize)]
 struct Version(u64, Option<u64>);
 
@@ -54,7 +55,7 @@ impl Register {
     }
 }
 
-/// The node before this one, which forms a majority of three with it.
+/// Returns the previous node in the ring. Together with this node, it forms a majority of the three nodes.
 fn before(cx: &Context) -> &str {
     let own = cx.nodes().iter().position(|node| **node == *cx.id());
     let own = own.expect("a node is one of all");

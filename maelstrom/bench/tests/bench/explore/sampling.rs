@@ -1,4 +1,4 @@
-//! How many runs it takes to find each bug with schedules that are drawn: the figures in `docs/simulation.md`.
+//! Measures how many sampled schedules it takes to find each bug, for the table in `docs/simulation.md`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,7 +10,7 @@ use eddy_bench::simulation::{Simulation, for_seeds, ms};
 
 type Run = fn(Simulation, bool);
 
-/// The bugs, each with the crashes that it needs.
+/// The bugs, each with the number of crashes that it needs.
 const BUGS: [(&str, Run, usize); 4] = [
     ("reads do not write back", super::register::run, 0),
     ("a promise is forgotten", super::paxos::run, 1),
@@ -21,7 +21,7 @@ const BUGS: [(&str, Run, usize); 4] = [
 /// The number of runs after which a search gives up.
 const RUNS_MAX: u64 = 40_000;
 
-/// Returns how many runs it takes on average to find a bug, from this many runs.
+/// Formats the mean number of runs needed to find a bug, given that `failed` of `runs` runs failed.
 fn needed(failed: u64, runs: u64) -> String {
     match failed {
         0 => format!("> {runs}"),
@@ -33,7 +33,7 @@ fn fails(run: Run, simulation: Simulation) -> bool {
     catch_unwind(AssertUnwindSafe(|| run(simulation, true))).is_err()
 }
 
-/// Draws from latencies, as a swarm does.
+/// Samples schedules through random latencies, as a swarm does.
 fn from_latencies(run: Run, crashes: usize, vary: fn(Simulation) -> Simulation) -> String {
     let failed = AtomicU64::new(0);
     let total = for_seeds(RUNS_MAX, |seed| {

@@ -5,17 +5,16 @@ use memchr::memchr2;
 /// The capacity that the buffer keeps after a long line, in bytes.
 const KEPT_CAPACITY: usize = 1 << 17;
 
-/// Assembles lines from the pieces in which they arrive.
+/// Assembles lines from chunks of bytes.
 ///
-/// As in Java's `readLine`, which upstream uses, a line ends with a line feed, a carriage return,
-/// or both.
+/// As in Java's `readLine`, which Maelstrom uses, a line ends with a line feed, a carriage return, or both.
 #[derive(Default)]
 pub(super) struct Lines {
-    /// The bytes after the last line end.
+    /// The bytes after the last line break.
     buffer: Vec<u8>,
-    /// The number of bytes at the start of the buffer that are known to hold no line end.
+    /// The number of bytes at the start of the buffer that are known to contain no line break.
     searched: usize,
-    /// Whether the last line ended with a carriage return, to which a line feed may belong.
+    /// Whether the last line ended with a carriage return, which may be the first half of a CRLF.
     after_return: bool,
 }
 
@@ -26,7 +25,7 @@ impl Lines {
         self.split()
     }
 
-    /// Returns the bytes after the last line end.
+    /// Returns the bytes after the last line break.
     pub(super) fn unfinished(&self) -> &[u8] {
         &self.buffer
     }
@@ -45,7 +44,7 @@ impl Lines {
         while let Some(length) = memchr2(b'\n', b'\r', &self.buffer[self.searched..]) {
             let end = self.searched + length;
             let is_feed = self.buffer[end] == b'\n';
-            // The second half of a line end that began with a carriage return.
+            // Skip the line feed of a CRLF.
             if !(is_feed && self.after_return && end == start) {
                 lines.push(text(&self.buffer[start..end]));
             }
@@ -75,7 +74,7 @@ fn text(bytes: &[u8]) -> String {
 mod tests {
     use super::*;
 
-    /// Returns all lines of a stream that arrives in these pieces.
+    /// Returns all lines of a stream that arrives in these chunks.
     fn lines(pieces: &[&str]) -> Vec<String> {
         let mut reader = Lines::default();
         let mut all = Vec::new();

@@ -12,10 +12,10 @@ use crate::limits::NODE_LOG_BYTES;
 use crate::text::{cut_off, repeats_message};
 use crate::trace::StateUpdate;
 
-/// The number of characters that are kept of each of the last lines.
+/// The number of characters kept from each recent line.
 const LAST_LINE_CHARS: usize = 500;
 
-/// The number of last lines of a stream that are shown when a node fails.
+/// The number of recent lines of a stream that are shown when a node fails.
 const LAST_LINES: usize = 32;
 
 /// The log of one node, over all its incarnations.
@@ -25,9 +25,9 @@ pub(super) struct NodeLog {
     logged: u64,
     /// The number of bytes that did not fit.
     pub(super) dropped: u64,
-    /// The last lines of this incarnation, oldest first, without states and copies of messages.
+    /// The last lines of this incarnation, oldest first, excluding state reports and logged messages.
     pub(super) last: VecDeque<String>,
-    /// The stack traces among all lines, those that did not fit included.
+    /// The stack traces in all lines, including lines that did not fit.
     pub(super) traces: Traces,
 }
 
@@ -36,7 +36,7 @@ impl NodeLog {
     ///
     /// # Errors
     ///
-    /// The file cannot be created.
+    /// Returns an error if the file cannot be created.
     pub(super) fn create(path: Option<PathBuf>) -> Result<NodeLog> {
         let create = |path: PathBuf| {
             let file = File::create(&path).with_context(|| path.display().to_string());
@@ -109,7 +109,7 @@ impl Drop for NodeLog {
     }
 }
 
-/// Keeps the beginnings of the last [`LAST_LINES`] lines.
+/// Appends `lines` to `last`, truncating each line and keeping only the last [`LAST_LINES`].
 pub(super) fn remember<'a>(
     last: &mut VecDeque<String>,
     lines: impl IntoIterator<Item = &'a String, IntoIter: DoubleEndedIterator>,

@@ -1,4 +1,4 @@
-//! What node programs write: messages on stdout, and logs and states on stderr.
+//! The output of node programs: messages on stdout, and logs and state reports on stderr.
 //!
 //! A host that runs programs passes their bytes to [`Outputs`], which splits them into lines, writes the logs and
 //! enforces the [limits](crate::limits).
@@ -31,13 +31,13 @@ const EXCERPT_CHARS: usize = 60;
 /// The output of all nodes of a run, over all their restarts.
 pub(super) struct Outputs {
     nodes: Vec<Output>,
-    /// Whether the nodes' stderr is copied to that of this process.
+    /// Whether the nodes' stderr is copied to this process's stderr.
     pub(super) echoes_stderr: bool,
-    /// The total size of all lines that have not ended yet.
+    /// The total size of all unterminated lines.
     unfinished_bytes: usize,
     /// The lines of stderr that the runner has not taken yet.
     untaken: Vec<StderrLine>,
-    /// Bounds `untaken`: a supervised node can write any amount before the runner gets its turn.
+    /// Bounds `untaken`, because a supervised node can write any amount before control returns to the runner.
     untaken_quota: Quota,
 }
 
@@ -63,7 +63,7 @@ impl Outputs {
     ///
     /// # Errors
     ///
-    /// The directory or a log cannot be created.
+    /// Returns an error if the directory or a log cannot be created.
     pub(super) fn create(names: &[String], log_dir: Option<&Path>) -> Result<Outputs> {
         if let Some(log_dir) = log_dir {
             std::fs::create_dir_all(log_dir).with_context(|| log_dir.display().to_string())?;
@@ -87,7 +87,7 @@ impl Outputs {
         })
     }
 
-    /// Forgets the unfinished and the last lines of a node's previous process. Call it whenever a node starts.
+    /// Discards the buffered output of a node's previous process. Call this whenever a node starts.
     pub(super) fn begin(&mut self, node: usize) {
         self.change(node, |output| {
             output.stdout = Lines::default();
@@ -97,12 +97,12 @@ impl Outputs {
         });
     }
 
-    /// Takes bytes of a node's stdout, and returns the lines that they complete.
+    /// Processes bytes from a node's stdout, and returns the lines that they complete.
     ///
     /// # Errors
     ///
-    /// A line is longer than [`LINE_BYTES`], or the unfinished lines of all nodes exceed [`BACKLOG_BYTES`]. The run
-    /// cannot continue.
+    /// Returns a fatal error if a line is longer than [`LINE_BYTES`], or if the unfinished lines of all nodes exceed
+    /// [`BACKLOG_BYTES`].
     pub(super) fn stdout(&mut self, node: usize, bytes: &[u8]) -> Result<Vec<String>> {
         let lines = self.change(node, |output| output.stdout.push(bytes));
         let output = &mut self.nodes[node];
@@ -130,11 +130,11 @@ impl Outputs {
         line
     }
 
-    /// Takes bytes that a node wrote to stderr at a time of the host's clock.
+    /// Processes bytes that a node wrote to stderr at host time `at`.
     ///
     /// # Errors
     ///
-    /// The unfinished lines of all nodes exceed [`BACKLOG_BYTES`]. The run cannot continue.
+    /// Returns a fatal error if the unfinished lines of all nodes exceed [`BACKLOG_BYTES`].
     pub(super) fn stderr(&mut self, node: usize, bytes: &[u8], at: Duration) -> Result<()> {
         let lines = self.change(node, |output| {
             let mut lines = output.stderr.push(bytes);
@@ -184,7 +184,7 @@ impl Outputs {
         self.nodes[node].log.dropped
     }
 
-    /// Describes how a node ended: the likely reason, a `hint` of the host, and the last lines of both streams. Call
+    /// Describes a node's exit: the likely reason, the host's `hint`, and the last lines of both streams. Call
     /// [`end_stdout`](Outputs::end_stdout) and [`end_stderr`](Outputs::end_stderr) first.
     pub(super) fn exit_report(
         &self,

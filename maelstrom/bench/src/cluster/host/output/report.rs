@@ -1,4 +1,4 @@
-//! The report about a node that ended by itself.
+//! The report about a node that exited on its own.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
@@ -8,10 +8,10 @@ use signal_hook::low_level::signal_name;
 use super::Output;
 use super::traces::Traces;
 
-/// The number of last lines of stdout that are shown. More messages would push the stack trace off the screen.
+/// The number of recent stdout lines that are shown. More would push the stack trace off the screen.
 const STDOUT_LINES: usize = 3;
 
-/// Describes how a node ended. The first line has the likely reason, because lists of runs show only that line.
+/// Describes a node's exit. The first line gives the likely reason, because lists of runs show only that line.
 pub(super) fn exit_report(output: &Output, status: ExitStatus, hint: Option<&str>) -> String {
     let Output { name, log, .. } = output;
     let mut report = format!("Node {name} {} before the test was over.", how(status));

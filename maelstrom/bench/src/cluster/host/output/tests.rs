@@ -43,7 +43,7 @@ fn line_of_the_maximum_length_is_read_and_a_longer_one_is_an_error() {
 fn unfinished_lines_of_all_nodes_share_one_limit() {
     let (_directory, mut outputs) = outputs(2);
     outputs.stdout(1, b"{\"src\"").unwrap();
-    // Stands for the lines of many other nodes.
+    // Simulate the unfinished lines of many other nodes.
     outputs.unfinished_bytes += BACKLOG_BYTES.get() as usize - 7;
     outputs.stdout(0, b"{").unwrap();
     let error = outputs.stderr(0, b"x", Duration::ZERO).unwrap_err();

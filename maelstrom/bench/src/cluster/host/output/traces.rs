@@ -1,11 +1,11 @@
-//! Stack traces on standard error: a node may go on after an exception that nobody handled, or that it only logged.
+//! Detects stack traces on stderr. A node may keep running after an unhandled or logged exception.
 
 use crate::text::{first_chars, repeats_message};
 
-/// The longest line that is kept, in characters.
+/// The maximum number of characters kept from a line.
 const CHARS_MAX: usize = 200;
 
-/// The beginnings of the first lines of stack traces, by language.
+/// The prefixes that start a stack trace, by language.
 const HEADS: [&str; 9] = [
     "Traceback (most recent call last)", // Python
     "Exception in thread \"", // The JVM; Python has no quotation mark, and a traceback follows
@@ -18,25 +18,26 @@ const HEADS: [&str; 9] = [
     "Uncaught ",              // JavaScript
 ];
 
-/// The stack traces among the lines of a log.
+/// The stack traces found in a log.
 #[derive(Debug, Default)]
 pub(super) struct Traces {
-    /// The number of traces, and the first line of the first with what follows it in words; `None` if there are none.
+    /// The number of traces and a one-line summary of the first trace, or `None` if there are none.
     pub(super) found: Option<(u64, String)>,
     /// The first line of the latest trace with its message.
     latest: Option<String>,
-    /// Whether the line with the message of the latest trace is still to come.
+    /// Whether the latest trace's error message is still expected on a later line.
     awaits_message: bool,
-    /// The last line that is neither indented, nor empty, nor a state. It is the message if a line of a stack follows.
+    /// The last unindented, nonempty line that is not a state report. If a stack frame follows, this line is the error
+    /// message.
     last: String,
     is_in_stack: bool,
 }
 
 impl Traces {
-    /// Takes note of the next line.
+    /// Processes the next line.
     pub(super) fn note(&mut self, line: &str) {
         let is_indented = line.starts_with([' ', '\t']);
-        // Languages of the JVM, C# and JavaScript list a stack as "   at function (file:line)".
+        // JVM languages, C# and JavaScript print a stack frame as "   at function (file:line)".
         let is_of_stack =
             is_indented && line.trim_start().starts_with("at ") && line.contains(['(', ':']);
         let is_rust = line.starts_with("thread '") && line.contains("panicked at");
@@ -52,7 +53,7 @@ impl Traces {
         } else if is_head {
             self.begin(line);
             self.awaits_message = is_rust || line.starts_with("Traceback");
-            // The stack that follows belongs to it.
+            // The frames that follow belong to this trace.
             self.is_in_stack = true;
         } else if is_of_stack && !self.is_in_stack {
             let message = std::mem::take(&mut self.last);
@@ -67,17 +68,17 @@ impl Traces {
         }
     }
 
-    /// Returns the latest trace in one line.
+    /// Returns a one-line summary of the latest trace.
     pub(super) fn latest(&self) -> Option<&str> {
         self.latest.as_deref()
     }
 
-    /// Returns the last line that is neither indented, nor empty, nor a state.
+    /// Returns the last unindented, nonempty line that is not a state report.
     pub(super) fn last_unindented(&self) -> Option<&str> {
         Some(self.last.as_str()).filter(|line| !line.is_empty())
     }
 
-    /// Keeps only the count and the first trace, when the node starts again.
+    /// Resets everything but the count and the first trace. Called when the node restarts.
     pub(super) fn forget_latest(&mut self) {
         *self = Traces {
             found: self.found.take(),

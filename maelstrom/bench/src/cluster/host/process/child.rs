@@ -22,27 +22,27 @@ pub(super) enum Pipe {
     Stderr,
 }
 
-/// A node process. It is killed when this is dropped.
+/// A node process, which is killed on drop.
 pub(super) struct Process {
     pub(super) child: Child,
     stdin: ChildStdin,
-    /// `None` once the process closed it, as one that has ended does.
+    /// `None` once the process has closed the pipe, for example by exiting.
     pub(super) stdout: Option<ChildStdout>,
     stderr: Option<ChildStderr>,
-    /// The lines for the node, of which it has read the first `written` bytes.
+    /// The node's buffered input. The first `written` bytes have already been written to the pipe.
     outgoing: Vec<u8>,
     written: usize,
-    /// Whether a shell runs the program, which has no `#!` line.
+    /// Whether the program runs in a shell because it has no `#!` line.
     in_shell: bool,
 }
 
 impl Process {
-    /// Starts a process with pipes that do not block, which is asked to say its state if it is watched. It runs in the
-    /// directory of this process, so that its arguments can name files there, and `data` is its own.
+    /// Starts a process with non-blocking pipes and the data directory `data`. A watched node is asked to report its
+    /// state. The process inherits the working directory, so that its arguments can be relative paths.
     ///
     /// # Errors
     ///
-    /// The program cannot be run.
+    /// Returns an error if the program cannot be run.
     pub(super) fn spawn(
         command: &Command,
         data: &Path,
@@ -91,8 +91,7 @@ impl Process {
         })
     }
 
-    /// Adds the pipes to wait for: standard input while the node has not read everything, and its
-    /// open outputs.
+    /// Adds the pipes to poll: stdin if input is buffered, and the outputs that are still open.
     pub(super) fn watch<'a>(&'a self, mut add: impl FnMut(Pipe, PollFd<'a>)) {
         if self.written < self.outgoing.len() {
             add(Pipe::Stdin, PollFd::new(&self.stdin, PollFlags::OUT));
@@ -105,14 +104,14 @@ impl Process {
         }
     }
 
-    /// Returns the process group, whose id is that of the process.
+    /// Returns the process group ID, which equals the process ID.
     pub(super) fn group(&self) -> Pid {
         Pid::from_child(&self.child)
     }
 
-    /// Sends SIGKILL to the process and its child processes, and does not wait for their end.
+    /// Sends SIGKILL to the process and its descendants, without waiting for them to exit.
     pub(super) fn kill(&mut self) {
-        // The id of a process that has been reaped may belong to another process by now.
+        // The ID of a reaped process may have been reused.
         let descendants = match self.child.try_wait() {
             Ok(None) => descendants(self.group()),
             _ => Vec::new(),
@@ -143,7 +142,7 @@ impl Process {
                 Ok(count) => self.written += count,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => break,
-                // The process reads no more, and its exit will be noticed.
+                // The process has stopped reading. Its exit is detected elsewhere.
                 Err(_) => self.written = self.outgoing.len(),
             }
         }
@@ -151,7 +150,7 @@ impl Process {
             self.outgoing.clear();
             self.written = 0;
         } else if self.written > self.unread_bytes().max(1 << 20) {
-            // Only when most of it is written, or a long backlog would be moved again and again.
+            // Compact only when most of the buffer has been written, to avoid moving a long backlog repeatedly.
             self.outgoing.drain(..self.written);
             self.written = 0;
         }
@@ -201,7 +200,7 @@ pub(super) enum Chunk<'a> {
     End,
 }
 
-/// Reads from a pipe, and drops the pipe at its end.
+/// Reads from a pipe, and drops the pipe at end of file.
 fn read_chunk<'a>(pipe: &mut Option<impl Read>, buffer: &'a mut [u8]) -> Chunk<'a> {
     let Some(open) = pipe else {
         return Chunk::Nothing;

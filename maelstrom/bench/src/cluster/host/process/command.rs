@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 
-/// The maximum length of a script's first line that is searched, in bytes. Kernels read less.
+/// The maximum number of bytes read from a script's first line. Kernels read fewer.
 const MAX_FIRST_LINE: u64 = 4096;
 
 /// The extensions of source files that cannot run without a build, so that `chmod` would not help.
@@ -14,20 +14,19 @@ const COMPILED_LANGUAGES: [&str; 9] = ["go", "rs", "java", "kt", "c", "cc", "cpp
 /// The shell that runs scripts without a `#!` line, as `execvp` does.
 pub(super) const SHELL: &str = "/bin/sh";
 
-/// What the report on a node's end says if [`SHELL`] ran its program.
+/// The hint in a node's exit report if [`SHELL`] ran its program.
 pub(in crate::cluster::host) const SHELL_HINT: &str = "Its program has no #! line, so /bin/sh ran it: if it is written in another \
      language, begin it with a line such as #!/usr/bin/env python3.";
 
-/// The environment variable with the path of a node's own data directory, which exists and is empty
-/// when the run begins. A restarted node finds there the files of its previous incarnation.
-/// (Upstream has no data directories, and kills no nodes.)
+/// The environment variable with the path of a node's data directory. The directory is empty when the run starts, and
+/// its files survive restarts. (Maelstrom has no data directories and does not kill nodes.)
 const DATA_DIR: &str = "EDDY_DATA_DIR";
 
 /// The environment variable that asks a node to report its state; see [`NodeState`](crate::trace::NodeState).
 const STATE: &str = "EDDY_STATE";
 
-/// The environment variable that tells a node that it may report changes instead of whole states. It is always set,
-/// because users may set [`STATE`] themselves.
+/// The environment variable that allows a node to report changes instead of whole states. It is always set, because
+/// users may set [`STATE`] themselves.
 const STATE_CHANGES: &str = "EDDY_STATE_CHANGES";
 
 /// The program that runs as a node, with its arguments.
@@ -44,10 +43,10 @@ impl Command {
     ///
     /// # Errors
     ///
-    /// There is no such file, or it cannot be executed.
+    /// Returns an error if the file does not exist or cannot be executed.
     pub fn new(program: &Path, arguments: Vec<String>) -> Result<Command> {
         let shown = program.display();
-        // The path stays as it is: a link in a virtual environment is how Python finds the environment.
+        // Do not resolve symlinks: Python finds its virtual environment through the path of the link.
         let program = std::path::absolute(program)
             .and_then(|path| path.metadata().map(|_| path))
             .with_context(|| {
@@ -79,7 +78,7 @@ impl Command {
         Ok(Command { program, arguments })
     }
 
-    /// Explains why the program, which exists, could not be started.
+    /// Explains why an existing program could not be started.
     pub(in crate::cluster::host) fn explain(&self, error: std::io::Error) -> anyhow::Error {
         let shown = self.program.display();
         let interpreter = interpreter(&self.program);
@@ -100,8 +99,8 @@ impl Command {
         }
     }
 
-    /// Returns whether the program is text without a `#!` line, which the kernel refuses to run and
-    /// a shell may run.
+    /// Returns whether the program is a text file without a `#!` line. The kernel refuses to run such a file, but a
+    /// shell can.
     pub(in crate::cluster::host) fn lacks_shebang(&self) -> bool {
         let Ok(mut file) = std::fs::File::open(&self.program) else {
             return false;
@@ -137,7 +136,7 @@ pub fn on_path(name: &Path) -> Option<PathBuf> {
     })
 }
 
-/// Returns the interpreter that a script's `#!` line names, up to its arguments.
+/// Returns the interpreter in a script's `#!` line, without its arguments.
 fn interpreter(program: &Path) -> Option<String> {
     let file = std::fs::File::open(program).ok()?;
     let mut line = Vec::new();

@@ -6,15 +6,15 @@ use std::io::Read;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// The system that a binary is for, with the names of [`std::env::consts`].
+/// The target platform of a binary, named as in [`std::env::consts`].
 #[derive(Debug, PartialEq, Eq)]
 struct Target {
     os: &'static str,
-    /// `None` if the format is reason enough, or macOS would translate the code.
+    /// `None` if the file format alone rules out running the binary, or if macOS would translate the code.
     arch: Option<&'static str>,
 }
 
-/// Returns which system a program is for and how to build it for this one, or `None` if it may run here.
+/// Describes a foreign program's target platform and how to rebuild it. Returns `None` if the program may run here.
 pub(super) fn foreign_system(program: &Path) -> Option<String> {
     let mut header = Vec::new();
     let file = File::open(program).ok()?;
@@ -36,7 +36,8 @@ pub(super) fn foreign_system(program: &Path) -> Option<String> {
     ))
 }
 
-/// Returns Go's and Docker's name for this machine's processor, which differs from Eddy's own if Eddy is emulated.
+/// Returns the name that Go and Docker use for this machine's architecture. Under emulation, that is not the
+/// architecture Eddy was built for.
 pub(in crate::cluster::host) fn go_arch() -> &'static str {
     match native_arch().unwrap_or(ARCH) {
         "x86_64" => "amd64",
@@ -45,7 +46,8 @@ pub(in crate::cluster::host) fn go_arch() -> &'static str {
     }
 }
 
-/// Asks the kernel for its processor, because emulators such as Rosetta answer `uname` with the emulated one.
+/// Reads the architecture from the kernel, because `uname` reports the emulated architecture under Rosetta and similar
+/// emulators.
 fn native_arch() -> Option<&'static str> {
     if OS == "macos" {
         // The key does not exist on an Intel Mac.
@@ -70,7 +72,7 @@ fn os_name(os: &str) -> &str {
     }
 }
 
-/// Returns the system of an ELF, Mach-O or PE file that begins with these bytes.
+/// Returns the target platform of an ELF, Mach-O or PE file with this header.
 fn target(header: &[u8]) -> Option<Target> {
     let (os, arch) = match header {
         [0x7f, b'E', b'L', b'F', ..] => {
@@ -84,7 +86,8 @@ fn target(header: &[u8]) -> Option<Target> {
             };
             ("linux", Some(arch))
         }
-        // A universal binary counts its parts where a Java class, with the same magic number, has a version from 45.
+        // Universal binaries and Java classes share a magic number. It is followed by a small architecture count in a
+        // binary, and by a version of at least 45 in a class.
         [0xce | 0xcf, 0xfa, 0xed, 0xfe, ..] | [0xca, 0xfe, 0xba, 0xbe, 0, 0, 0, ..45, ..] => {
             ("macos", None)
         }
@@ -94,8 +97,8 @@ fn target(header: &[u8]) -> Option<Target> {
     Some(Target { os, arch })
 }
 
-/// Returns whether Linux runs a foreign binary all the same, as it does with QEMU, Rosetta or WSL. Containers hide the
-/// list of such formats, so the only way to know is to try.
+/// Returns whether Linux can run a foreign binary anyway, through QEMU, Rosetta or WSL. Containers hide the list of
+/// supported formats, so the only way to find out is to try.
 fn is_emulated(program: &Path) -> bool {
     if OS != "linux" {
         return false;
@@ -108,7 +111,7 @@ fn is_emulated(program: &Path) -> bool {
     let Ok(mut child) = started else {
         return false;
     };
-    // It may have ended already.
+    // It may have exited already.
     let _ = child.kill();
     let _ = child.wait();
     true

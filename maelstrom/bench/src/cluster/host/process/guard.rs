@@ -1,8 +1,8 @@
-//! Ends every process that the nodes started, however this process ends.
+//! Kills every process that the nodes started, no matter how this process exits.
 //!
-//! Nodes run in process groups of their own, so a SIGKILL of this process (by the kernel when memory runs out, say) does
-//! not reach them. A small shell script reads the list of groups from a pipe. When the pipe closes, which happens at any
-//! end of this process, the script kills the groups that are left.
+//! Each node runs in its own process group, so a SIGKILL sent to this process (by the OOM killer, for example) does not
+//! reach the nodes. A small shell script reads the list of groups from a pipe. The pipe closes when this process exits,
+//! and the script then kills the remaining groups.
 //!
 //! A child that calls `setsid` leaves its node's group, and a daemon also leaves the node's process tree. Both keep the
 //! environment, so the script also kills every process that has inherited the run's [`MARKER`].
@@ -57,7 +57,7 @@ pub(super) struct Guard {
 }
 
 impl Guard {
-    /// Starts the script. Returns `None`, and does not guard nodes, if there is no shell.
+    /// Starts the script. Returns `None` if there is no shell, which leaves the nodes unguarded.
     pub(super) fn start() -> Option<Guard> {
         let [high, low] = [Seed::from_entropy().0, Seed::from_entropy().0];
         let run_id = format!("{}-{high:08x}{low:08x}", std::process::id());
@@ -88,7 +88,7 @@ impl Guard {
         self.write_change('+', group);
     }
 
-    /// Removes a process group that has ended, since its number may be reused.
+    /// Removes a process group that has exited, because its ID may be reused.
     pub(super) fn remove(&mut self, group: Pid) {
         self.write_change('-', group);
     }

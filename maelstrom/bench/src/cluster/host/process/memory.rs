@@ -1,13 +1,13 @@
-//! The memory of this process, where `ulimit -v` limits it.
+//! Checks this process's memory use against `ulimit -v`.
 //!
-//! The history of a run is kept in memory and has no limit of its own, because machines differ. A failed allocation
-//! would abort Eddy without a report, so the run ends before that.
+//! A run's history is kept in memory and has no fixed limit, because machines differ. A failed allocation would abort
+//! Eddy without a report, so the run is stopped before that happens.
 
 use anyhow::{Result, bail};
 use rustix::process::{Resource, getrlimit};
 
-/// The run may use one part in this many of the address space. The rest is for checking the history and drawing the
-/// pages, and for what the allocator reserves but does not use.
+/// The run may use `1 / PARTS` of the address space. The rest is for checking the history, rendering the reports, and
+/// memory that the allocator reserves but does not use.
 const PARTS: u64 = 4;
 
 /// Fails if the run has used its share of a limited address space. It never fails without `/proc`.

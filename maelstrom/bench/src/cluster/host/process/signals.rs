@@ -1,10 +1,9 @@
 //! Ctrl-C and SIGTERM.
 //!
-//! While [`Interrupts`] are watched, a signal asks for an orderly end: the run stops, and what it saw is
-//! judged and saved. `timeout` signals a program and then its whole group, and people press Ctrl-C several
-//! times, so signals that follow within [`SAME_REQUEST`] mean the same. A later one comes from a user who does
-//! not want to wait any longer, for an analysis for example, and ends this process. While nothing is watched,
-//! every signal does.
+//! While an [`Interrupts`] exists, a signal requests a graceful shutdown: the run stops, and its history is checked and
+//! saved. `timeout` signals a program and then its whole group, and people press Ctrl-C several times, so signals
+//! within [`SAME_REQUEST`] of the first count as one request. A later signal terminates this process, because the user
+//! does not want to wait for the analysis. Without an [`Interrupts`], every signal terminates the process.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -16,11 +15,11 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::{flag, low_level};
 
-/// The time after a signal in which further ones do not count.
+/// How long after a signal further signals are ignored.
 const SAME_REQUEST: Duration = Duration::from_secs(1);
 
-/// What a signal does. There is one for the whole process, because handlers cannot be removed: the signal
-/// would be ignored from then on.
+/// The state of the signal handlers. It is global because handlers cannot be removed without leaving the signal
+/// ignored.
 struct Handlers {
     /// Whether a signal arrived. The handler itself sets it, so that an interrupted system call finds it set.
     arrived: Arc<AtomicBool>,
@@ -29,28 +28,28 @@ struct Handlers {
 
 #[derive(Default)]
 struct State {
-    /// The number of [`Interrupts`] that are watched.
+    /// The number of live [`Interrupts`].
     watchers: usize,
     asked_at: Option<Instant>,
-    /// Whether the last request was met, so that another one counts as the first.
+    /// Whether the last request was handled, so that the next signal counts as a first request again.
     is_met: bool,
     last_act: Option<LastAct>,
 }
 
-/// What is done before a second request ends the process.
+/// A callback that runs before a second request terminates the process.
 type LastAct = Box<dyn FnOnce() + Send>;
 
 static HANDLERS: OnceLock<Handlers> = OnceLock::new();
 
-/// Keeps the first signal from ending this process, until it is dropped.
+/// A guard that prevents the first signal from terminating this process.
 pub struct Interrupts(&'static Handlers);
 
 impl Interrupts {
-    /// Starts to watch for signals.
+    /// Starts watching for signals.
     ///
     /// # Errors
     ///
-    /// The handlers cannot be set.
+    /// Returns an error if the handlers cannot be installed.
     pub fn watch() -> Result<Interrupts> {
         let handlers = match HANDLERS.get() {
             Some(handlers) => handlers,
@@ -70,21 +69,21 @@ impl Interrupts {
         asked_at.is_none_or(|asked_at| asked_at.elapsed() >= SAME_REQUEST)
     }
 
-    /// Sets what is done if the user asks a second time, right before this process ends.
+    /// Sets a callback that runs just before a second request terminates this process.
     pub fn before_the_end(&self, act: impl FnOnce() + Send + 'static) {
         self.0.state().last_act = Some(Box::new(act));
     }
 
-    /// Does something that no second request interrupts, and that replaces what
-    /// [`before_the_end`](Interrupts::before_the_end) set.
+    /// Runs `work` without letting a second request interrupt it. Removes the callback that was set with
+    /// [`before_the_end`](Interrupts::before_the_end).
     pub fn undisturbed<T>(&self, work: impl FnOnce() -> T) -> T {
         let mut state = self.0.state();
         state.last_act = None;
         work()
     }
 
-    /// Goes on although a signal arrived, because what the user asked for happens. Another request counts
-    /// as the first.
+    /// Marks the pending request as handled, so that the process continues. The next signal counts as a first request
+    /// again.
     pub fn meet(&self) {
         let mut state = self.0.state();
         state.is_met = true;
@@ -132,16 +131,16 @@ impl Handlers {
         if let Some(act) = last_act {
             act();
         }
-        // Signals do not end process 1, which is the first one of a container.
+        // Signals do not terminate PID 1, the first process of a container.
         if std::process::id() == 1 {
             std::process::exit(128 + signal);
         }
-        // SIGINT and SIGTERM have a default, which does not return.
+        // The default handlers of SIGINT and SIGTERM do not return.
         let _ = low_level::emulate_default_handler(signal);
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        // The state is whole at any time.
+        // The state is always consistent, so poisoning can be ignored.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,4 +1,4 @@
-//! Waking the host from other threads.
+//! Lets other threads wake the host.
 
 use std::io::{PipeReader, PipeWriter, Read, Write};
 use std::sync::Arc;
@@ -6,19 +6,19 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use rustix::event::{PollFd, PollFlags};
 
-/// Ends a host's wait from another thread. Clones wake the same host.
+/// Interrupts a host's wait from another thread. Clones wake the same host.
 #[derive(Clone, Debug)]
 pub struct Waker(Arc<PipeWriter>);
 
 impl Waker {
-    /// Ends the current wait, or else the next one.
+    /// Interrupts the current wait, or the next wait if the host is not waiting.
     pub fn wake(&self) {
-        // A full pipe wakes the host as well, and a host that is gone needs no waking.
+        // Errors are harmless: a full pipe already wakes the host, and a closed pipe means that the host is gone.
         let _ = (&*self.0).write(&[0]);
     }
 }
 
-/// The host's end.
+/// The host's end of the wake-up pipe.
 pub(super) struct Wakes(PipeReader);
 
 impl Wakes {
@@ -26,7 +26,7 @@ impl Wakes {
     ///
     /// # Errors
     ///
-    /// No pipe can be created.
+    /// Returns an error if the pipe cannot be created.
     pub(super) fn new() -> Result<(Waker, Wakes)> {
         let (reader, writer) = std::io::pipe().context("creating a pipe")?;
         rustix::io::ioctl_fionbio(&reader, true).context("making a pipe non-blocking")?;
@@ -38,7 +38,7 @@ impl Wakes {
         PollFd::new(&self.0, PollFlags::IN)
     }
 
-    /// Forgets all calls so far.
+    /// Discards all pending wake-ups.
     pub(super) fn clear(&self) {
         let mut bytes = [0; 64];
         while (&self.0)

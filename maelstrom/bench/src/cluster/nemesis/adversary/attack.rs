@@ -1,4 +1,4 @@
-//! The adversary at work: a state machine that sees messages and acknowledgements, and plays one round after another.
+//! The adversary's state machine, which observes messages and acknowledgements and plays one round after another.
 
 mod clients;
 mod network;
@@ -18,49 +18,49 @@ use crate::nemesis::{FaultContext, FaultRecord, Loss, crash};
 use crate::net::{FaultId, Message};
 use crate::seed::{ChaCha8Rng, Seed};
 
-/// The failover time until one has been measured, and in a cluster that needs no failover.
+/// The failover time that is assumed until one has been measured, or if the cluster needs no failover.
 const FAILOVER_ASSUMED: Duration = Duration::from_millis(700);
 
-/// The shortest failover time. With less, the rounds of a fast cluster would consist of requests alone.
+/// The minimum failover time. With a lower value, the rounds of a fast cluster would consist only of requests.
 const FAILOVER_MIN: Duration = Duration::from_millis(100);
 
 /// How long the first acknowledgement and the first failover may take. Election timeouts of 2 to 4 s are common, and a
 /// split vote doubles them.
 const FIRST_WAIT: Duration = Duration::from_secs(10);
 
-/// How many failover times any later round waits for the event that ends it.
+/// How long a later round waits for the event that ends it, as a multiple of the failover time.
 const ROUND_MAX: f64 = 3.0;
 
-/// A request that the runner is to send.
+/// A request for the runner to send.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Request {
     pub node: usize,
-    /// Keys count from 0.
+    /// The key, counted from 0.
     pub key: u64,
-    /// Whether it writes a new value, or else reads.
+    /// Whether the request is a write of a new value rather than a read.
     pub is_write: bool,
-    /// Whether the node is isolated, so that no answer is expected.
+    /// Whether the node is isolated, in which case no reply is expected.
     pub is_isolated: bool,
     pub cause: MoveId,
 }
 
-/// Something to do at a later time.
+/// A scheduled task of the attack.
 #[derive(Clone, Copy, Debug)]
 enum Step {
     Open,
-    /// The stall of this round begins, and lasts at most this many failover times.
+    /// Starts the given round's stall, which lasts at most the given multiple of the failover time.
     Stall(u64, f64),
-    /// The stall of this round is over.
+    /// Ends the given round's stall.
     EndStall(u64),
-    /// This round has waited for its event in vain.
+    /// Times out the given round if its ending has not occurred.
     GiveUp(u64),
-    /// This round is over.
+    /// Ends the given round.
     EndRound(u64),
-    /// Write and read on the connected side, if this is still the latest series of polls.
+    /// Writes and reads on the connected side, if the given series of polls is still current.
     Poll(u64),
     Send(Request),
     Campaigns(usize),
-    /// This node took over, with the message of this number.
+    /// Handles a node's takeover, which began with the given message ID.
     TookOver(usize, u64),
     Acknowledged(Request),
     Crash(usize),
@@ -69,7 +69,7 @@ enum Step {
 /// One attack, from the start of the adversary to its end.
 pub(crate) struct Attack {
     seed: Seed,
-    /// Decides targets and times. A shrunk run may use another one than that of the rounds.
+    /// The seed for targets and times. In a shrunk run, it may differ from the seed of the rounds.
     dice_seed: Seed,
     dice: ChaCha8Rng,
     style: Style,
@@ -78,16 +78,17 @@ pub(crate) struct Attack {
     steps: BTreeMap<(Duration, u64), Step>,
     step_count: u64,
     now: Duration,
-    /// The time that a failover takes, once it is known. It scales everything, so slow and fast clusters fare alike.
+    /// The failover time, once it is known. All delays scale with it, so that the attack works equally on slow and fast
+    /// clusters.
     failover: Option<Duration>,
     round: Round,
     round_began: Duration,
-    /// Whether the round still waits for its ending.
+    /// Whether the round is still waiting for its ending.
     is_waiting: bool,
     stall: stall::Progress,
     /// The number of messages that connected nodes have sent in this round.
     sent_count: u64,
-    /// The victim first.
+    /// The isolated nodes, starting with the victim.
     isolated: Vec<usize>,
     /// The connected node that broadcast last in this round.
     in_charge: Option<usize>,
@@ -142,7 +143,7 @@ impl Attack {
         attack
     }
 
-    /// Sees a message from one node to another.
+    /// Observes a message between two nodes.
     pub fn sent(&mut self, now: Duration, message: &Message) {
         self.now = now;
         let (from, sign) = (message.src.index(), self.traffic.sent(now, message));
@@ -170,7 +171,7 @@ impl Attack {
                 self.candidate = Some(from);
                 self.time_stall();
             }
-            // A leader's answers to late messages can look like an election.
+            // A leader's replies to late messages can look like an election.
             Sign::Takeover(first_id) if self.took_over.replace(from) != Some(from) => {
                 self.after(Duration::ZERO, Step::TookOver(from, first_id));
             }
@@ -178,19 +179,19 @@ impl Attack {
         }
     }
 
-    /// Sees that one of its writes was acknowledged.
+    /// Records that one of the adversary's writes was acknowledged.
     pub fn acknowledged(&mut self, now: Duration, request: Request) {
         self.now = now;
         self.after(Duration::ZERO, Step::Acknowledged(request));
     }
 
-    /// Returns when it acts next. It has played all its rounds if there is no such time.
+    /// Returns the time of the next task, or `None` if all rounds have been played.
     pub fn next_at(&self) -> Option<Duration> {
         self.steps.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// Takes the step that is due first, and returns its records. Its requests follow from
-    /// [`take_requests`](Attack::take_requests).
+    /// Runs the earliest task and returns its records. Call [`take_requests`](Attack::take_requests) afterward to
+    /// collect its requests.
     pub fn act(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         self.now = now;
         let round = self.round.number;
@@ -217,7 +218,7 @@ impl Attack {
         std::mem::take(&mut self.requests)
     }
 
-    /// Ends its faults, and makes no more moves.
+    /// Ends the attack and all its faults.
     pub fn end(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         self.end_stall(cx);
         self.heal(cx);
@@ -280,7 +281,7 @@ impl Attack {
     }
 
     fn give_up(&mut self, cx: &mut FaultContext<'_>) {
-        // A cluster that did not fail over in all that time never will, so no later round waits as long.
+        // Assume that a cluster that has not failed over by now never will, and shorten later waits.
         if self.round.number > 0 && self.round.ending == Ending::Acknowledgement {
             self.failover.get_or_insert(FAILOVER_ASSUMED);
         }
@@ -303,7 +304,7 @@ impl Attack {
         }
     }
 
-    /// Takes the time since the cut for that of a failover, if this is the first one.
+    /// Records the time since the cut as the failover time, unless one is already known.
     fn time_failover(&mut self) {
         if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
             let took = self.now - self.round_began;
@@ -311,7 +312,7 @@ impl Attack {
         }
     }
 
-    /// Ends the round, whose event has happened, at once or a moment later.
+    /// Ends the round, immediately or after a short delay, because its ending has occurred.
     fn end_round(&mut self) {
         if !std::mem::take(&mut self.is_waiting) {
             return;
@@ -341,7 +342,7 @@ impl Attack {
         }
     }
 
-    /// Returns whether this move of the current round is made. A shrunk run leaves some out.
+    /// Records a move of the current round and returns true, unless shrinking has removed the move.
     fn makes(&mut self, kind: Move) -> bool {
         self.moves.make(self.id(kind), self.now)
     }

@@ -6,8 +6,9 @@
 //! committed, writes on the other side, reads each acknowledged write back on the victim, and delivers dropped messages
 //! late. A round ends at the moment when a write is acknowledged or another node takes over.
 //!
-//! It knows no protocol. [`traffic`] infers who is in charge from the shapes of the messages, and the workload
-//! turns "write" and "read" into its own operations. [`round`] samples what each round will do, and [`attack`] does it.
+//! The adversary is independent of the protocol. [`traffic`] infers which node is in charge from the shapes of the
+//! messages, and the workload turns "write" and "read" into its own operations. [`round`] samples a plan for each
+//! round, and [`attack`] executes the plan.
 
 mod attack;
 mod moves;
@@ -39,7 +40,7 @@ pub struct Adversary {
 }
 
 impl Adversary {
-    /// The name that `--nemesis` takes, and the function of the history entries that describe its moves.
+    /// The adversary's name in `--nemesis`, and the `:f` of the history entries that describe its moves.
     pub const NAME: &str = "adversary";
 
     /// Creates an adversary that attacks only the network.

@@ -1,14 +1,14 @@
 //! The parts of an attack that a shrunk run can leave out.
 //!
-//! A move is named by its round and its kind, not by its time or its target. So it still means the same, such as "read
-//! the write back on the victim", when earlier moves are left out and another node wins the election.
+//! A move is identified by its round and its kind, not by its time or its target. It therefore keeps its meaning, such
+//! as "read the write back on the victim", when earlier moves are removed and another node wins the election.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::decisions::Kept;
 
-/// The numbers that each round takes. They leave room for all kinds of move and the longest burst.
+/// The number of IDs reserved for each round, enough for every kind of move and the longest burst.
 const IDS_PER_ROUND: u64 = 32;
 
 /// A part of a round.
@@ -35,7 +35,7 @@ pub(crate) enum Move {
     Burst(u64),
 }
 
-/// The number of a move.
+/// The ID of a move.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MoveId(pub u64);
 
@@ -65,7 +65,7 @@ impl MoveId {
         self.0 / IDS_PER_ROUND
     }
 
-    /// Returns whether it is of this kind, in whichever round.
+    /// Returns whether the move is of this kind, in any round.
     pub(crate) fn is(self, kind: Move) -> bool {
         self.has_kind_of(MoveId::new(0, kind))
     }
@@ -93,7 +93,7 @@ impl Moves {
         }
     }
 
-    /// Returns whether a move is kept, and if so notes that it is made.
+    /// Returns whether a move is kept, and if so records it as made.
     pub(super) fn make(&mut self, id: MoveId, now: Duration) -> bool {
         let is_kept = self.kept.contains(id.0);
         if is_kept {

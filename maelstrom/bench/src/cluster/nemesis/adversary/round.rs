@@ -1,21 +1,21 @@
-//! What a round will do. That depends only on the seed and the round's number, never on how the run went.
+//! The plan of a round. It depends only on the seed and the round's number, never on what happened in the run.
 //!
-//! The probabilities were tuned on Rafts with one bug each. No single setting is best for all bugs: a heal between two
-//! cuts exposes some, and repairs the damage of others before it can be seen. So each seed also has its own [`Style`].
+//! The probabilities were tuned on Raft implementations with one bug each. No single setting is best for all bugs:
+//! healing the network between two cuts exposes some bugs but masks others. Each seed therefore has its own [`Style`].
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use crate::seed::{ChaCha8Rng, Seed};
 
-/// The keys that are written on the connected side, in turn. With one key, later or pending writes would explain a lost
-/// write away.
+/// The number of keys that are written in turn on the connected side. With only one key, later or pending writes would
+/// mask a lost write.
 pub(super) const SHARED_KEYS: u64 = 2;
 
-/// The shared keys, and three that only victims are asked for.
+/// The total number of keys: the shared keys, and three for the bursts sent to victims.
 pub(super) const KEYS: u64 = SHARED_KEYS + 3;
 
-/// The most requests that a victim gets at once. They make its log longer than that of the connected side.
+/// The maximum number of requests in a burst. A burst makes the victim's log longer than the connected side's.
 const BURST_MAX: u64 = 12;
 
 /// How often the rounds of one run make their optional moves, as probabilities.
@@ -47,11 +47,12 @@ impl Style {
 /// Which links a round cuts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Cut {
-    /// Those between the victim's side and the rest. The victim takes this share of the rest of a minority along.
+    /// The links between the victim's side and the rest. `company` is the fraction of a minority's remaining places
+    /// that other nodes fill on the victim's side.
     Victim { company: f64 },
-    /// Each with probability ½.
+    /// Each link with probability ½.
     RandomLinks,
-    /// None.
+    /// No links.
     Heal,
 }
 
@@ -70,25 +71,27 @@ pub(super) enum Ending {
     Acknowledgement,
     /// A node takes over, and has had no time to replicate anything. No writes are sent meanwhile.
     Takeover,
-    /// A node answers a candidate. The next round catches that vote in flight, and may deliver it in a later election.
+    /// A node replies to a candidate. The next round catches that vote in flight, and may deliver it in a later
+    /// election.
     Answer,
-    /// This many failover times pass.
+    /// This multiple of the failover time has elapsed.
     Time(f64),
 }
 
-/// When a round cuts all links for a while. Their messages then arrive together.
+/// The timing of a stall, which cuts all links for a while and then delivers their messages together.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Stall {
-    /// After this many failover times, for that many. Requests time out, and acknowledgements are old when they arrive.
+    /// Starts at `after` and lasts for `length`, both multiples of the failover time. Requests time out, and
+    /// acknowledgements are stale when they arrive.
     Timed { after: f64, length: f64 },
     /// From one candidacy to the next, so that there are rival candidates.
     AtCandidacy,
 }
 
-/// Whom a round kills and restarts.
+/// The nodes that a round kills and restarts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Crash {
-    /// The connected node that sends the message of this number in the round, right after it.
+    /// The connected node that sends the round's nth message, right after sending it.
     Sender(u64),
     /// The victim, at the end of the round.
     Victim,
@@ -96,7 +99,7 @@ pub(super) enum Crash {
     All,
 }
 
-/// The plan of one round. Times are multiples of the time that a failover takes.
+/// The plan of one round. Times are multiples of the failover time.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Round {
     pub number: u64,
@@ -104,9 +107,9 @@ pub(super) struct Round {
     pub burst: Burst,
     pub ending: Ending,
     pub stall: Option<Stall>,
-    /// How long the round goes on after the event that ends it.
+    /// How long the round continues after its ending occurs.
     pub linger: Option<f64>,
-    /// The key that is read beside the one acknowledged last.
+    /// The key that is read in addition to the most recently acknowledged key.
     pub read_key: u64,
     pub has_loss: bool,
     pub has_late_messages_at_start: bool,
@@ -159,7 +162,7 @@ impl Round {
             read_key: rng.random_range(0..KEYS),
             ..Round::opening()
         };
-        // The first failover is timed, so nothing else may disturb it.
+        // Round 1 measures the failover time, so it must have no other faults.
         if number == 1 {
             return isolation;
         }
@@ -216,7 +219,7 @@ impl Round {
     }
 }
 
-/// Returns a sampled value with this probability.
+/// Returns a sampled value with the given probability, and otherwise `None`.
 fn chance<T>(
     rng: &mut ChaCha8Rng,
     probability: f64,

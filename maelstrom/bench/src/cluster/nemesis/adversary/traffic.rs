@@ -18,7 +18,7 @@ const BROADCAST_SPAN: Duration = Duration::from_millis(2);
 /// The number of recent messages among which the busiest sender is chosen.
 const RECENT_SENDERS: usize = 6;
 
-/// The levels of nested objects that a shape includes. Two see through an envelope. More would reach into the
+/// The number of levels of nested objects in a shape. Two levels see through an envelope. More would reach into the
 /// replicated data.
 const SHAPE_DEPTH: usize = 2;
 
@@ -46,7 +46,7 @@ impl Shape {
         }
     }
 
-    /// Returns whether two messages are of one kind. Many encoders leave out empty fields.
+    /// Returns whether two messages are of the same kind. A subset matches, because many encoders omit empty fields.
     fn resembles(&self, other: &Shape) -> bool {
         self.0.is_subset(&other.0) || other.0.is_subset(&self.0)
     }
@@ -58,7 +58,7 @@ struct Sent {
     at: Duration,
     id: u64,
     body: Body,
-    /// Its receiver, and those of the messages that continued it.
+    /// The receivers of this message and of the later messages in the broadcast.
     receivers: Vec<usize>,
 }
 
@@ -70,7 +70,7 @@ pub(super) enum Sign {
     Broadcast,
     /// An unusual broadcast.
     Candidacy,
-    /// A routine broadcast after an unusual one. It began with the message of this number.
+    /// A routine broadcast after an unusual one, with the ID of its first message.
     Takeover(u64),
 }
 
@@ -87,7 +87,7 @@ pub(super) struct Traffic {
 }
 
 impl Traffic {
-    /// Sees a message from one node to another.
+    /// Observes a message between two nodes.
     pub fn sent(&mut self, at: Duration, message: &Message) -> Sign {
         let from = message.src.index();
         self.recent_senders.push_back(from);
@@ -112,7 +112,7 @@ impl Traffic {
         }
     }
 
-    /// Returns the number of the first message of a broadcast and their shape, if this message is the second.
+    /// Returns the ID of a broadcast's first message and its shape, if `message` is the broadcast's second message.
     fn broadcast(&mut self, at: Duration, message: &Message) -> Option<(u64, Shape)> {
         if is_reply(&message.body) {
             return None;
@@ -129,7 +129,7 @@ impl Traffic {
             *first = sent;
             return None;
         }
-        // Parsing is the adversary's main cost, so the third and later messages are taken on trust.
+        // Parsing is the adversary's main cost, so the third and later messages are assumed to match.
         if first.receivers.len() > 1 {
             first.receivers.push(to);
             return None;
@@ -143,7 +143,8 @@ impl Traffic {
         Some((first.id, shape))
     }
 
-    /// Takes the last broadcast and those that follow for routine, because the cluster has just acknowledged a write.
+    /// Treats the last broadcast and all following broadcasts as routine. Called when the cluster has just acknowledged
+    /// a write.
     pub fn start_learning(&mut self) {
         self.is_learning = true;
         self.routine.extend(self.last_broadcast.clone());

@@ -1,4 +1,4 @@
-//! The lines of the log, and what happens when it cannot be written.
+//! Tests of the log's format and of write failures.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,7 +8,7 @@ use super::*;
 use crate::net::{EndpointId, Latency, LinkFault, Net, Recording, Role};
 use crate::seed::Seed;
 
-/// A file in memory with room for so many bytes.
+/// An in-memory file with a capacity of `room` bytes.
 #[derive(Clone)]
 struct Disk {
     text: Rc<RefCell<Vec<u8>>>,

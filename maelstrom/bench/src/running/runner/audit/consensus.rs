@@ -28,8 +28,8 @@ struct Change {
 pub(super) struct Consensus {
     /// The leaders of each term, each with the time of its first claim, in order of time.
     leaders: BTreeMap<u64, Vec<(usize, Duration)>>,
-    /// The first report of each committed entry, by log and index. Nodes that report a term replicate one log, which is
-    /// `None`. Any other node may have a log of its own.
+    /// The first report of each committed entry, by log and index. Nodes that report a term share one replicated log,
+    /// with the key `None`. Any other node may have its own log.
     committed: BTreeMap<(Option<usize>, u64), Committed>,
     changed_indices: BTreeSet<u64>,
     first_change: Option<Change>,

@@ -1,4 +1,4 @@
-//! Nodes that wait for each other's replies, while their clients wait for them.
+//! Detects deadlocks: nodes that wait for each other's replies while their clients time out.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::net::Body;
 /// The shortest wait that counts. Elections and lease expiries, which correct nodes wait for, are shorter.
 const WAIT_MIN: Duration = Duration::from_secs(3);
 
-/// The most unanswered requests that are kept for a link. Only the oldest one is reported.
+/// The maximum number of unanswered requests kept per link. Only the oldest is reported.
 const REQUESTS_MAX: usize = 32;
 
 /// A request that arrived and has no reply.
@@ -52,7 +52,7 @@ impl Waits {
         };
         match requests.iter().position(|request| request.id == id) {
             Some(position) => drop(requests.drain(..=position)),
-            // The reply may be to a later request, for which there was no room.
+            // The reply may belong to a later request that did not fit into the queue.
             None if requests.len() == REQUESTS_MAX => requests.clear(),
             None => {}
         }
@@ -75,7 +75,7 @@ impl Waits {
             return None;
         }
         let stuck = stuck_nodes(run);
-        // A node that keeps sending new messages is not blocked, whatever became of its earlier requests.
+        // A node that keeps sending new messages is not blocked, even if earlier requests are unanswered.
         let is_blocked = |node: &usize| {
             self.progress
                 .get(node)

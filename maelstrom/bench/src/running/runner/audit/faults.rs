@@ -1,4 +1,4 @@
-//! Faults that were requested and never dropped a message, so that the run did not test them.
+//! Detects faults that never dropped a message, and that the run therefore did not test.
 
 use super::{Ended, Finding, WarningKind, seconds};
 

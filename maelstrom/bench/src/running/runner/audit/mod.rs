@@ -1,7 +1,7 @@
-//! Mistakes that Maelstrom's checkers miss. They become warnings, and leave the verdict unchanged.
+//! Detects bugs that Maelstrom's checkers miss. They become warnings and do not change the verdict.
 //!
-//! The audit watches messages and states while the run goes on, so it works on every host and needs no stored
-//! record. `docs/explanations.md` states the rule behind each warning.
+//! The audit observes messages and states during the run, so it works on every host and needs no stored record.
+//! `docs/explanations.md` gives the rule behind each warning.
 
 mod consensus;
 mod deadlock;
@@ -28,7 +28,7 @@ use crate::net::{Body, CausalPast, EndpointId, FaultCounts, Net, Role, is_reply}
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// Returns the warnings that a history alone shows, for a run that Eddy did not observe.
+/// Returns the warnings that can be derived from the history alone, for a run that Eddy did not observe.
 pub fn audit_history(workload: &str, history: &History, settings: &Settings) -> Vec<Warning> {
     let run = Ended::new(history, settings, FaultCounts::default(), history.end());
     let mut warnings = Warnings::default();
@@ -41,10 +41,10 @@ pub fn audit_history(workload: &str, history: &History, settings: &Settings) -> 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Finding {
     pub kind: WarningKind,
-    /// The number of the node that it concerns, if it concerns one.
+    /// The index of the affected node, if there is one.
     pub node: Option<usize>,
     pub count: u64,
-    /// The first example, as a sentence without its full stop.
+    /// The first example, as a sentence without a final period.
     pub text: String,
 }
 
@@ -75,7 +75,7 @@ impl Route {
     }
 }
 
-/// A run that came to its end.
+/// The data of a completed run.
 pub(super) struct Ended<'a> {
     history: &'a History,
     settings: &'a Settings,
@@ -102,7 +102,7 @@ impl<'a> Ended<'a> {
     }
 }
 
-/// What the audit has seen so far. All times count from the start of the history.
+/// The observations of the audit so far. All times are relative to the start of the history.
 pub(super) struct Audit {
     consensus: consensus::Consensus,
     offsets: offsets::Offsets,
@@ -125,19 +125,20 @@ impl Audit {
         }
     }
 
-    /// Enables the search for values that no message carried, if the workload of this name allows it.
+    /// Enables side-channel detection, if the named workload supports it.
     pub fn look_for_side_channels(&mut self, workload: &str) {
         self.side_channels = side_channel::SideChannels::new(workload);
     }
 
-    /// Sees the last entry of the history, which invokes an operation on `node`.
+    /// Observes the last entry of the history, which invokes an operation on `node`.
     pub fn invoked(&mut self, node: usize, history: &History) {
         if let Some(invocation) = history.iter().next_back() {
             self.side_channels.invoked(node, invocation);
         }
     }
 
-    /// Sees the last entry of the history, which completes an operation on `node`, and the causal past of its client.
+    /// Observes the last entry of the history, which completes an operation on `node`. `past` is the causal past of the
+    /// operation's client.
     pub fn completed(&mut self, node: usize, history: &History, past: &CausalPast) {
         if let Some(completion) = history.iter().next_back() {
             self.side_channels
@@ -145,7 +146,7 @@ impl Audit {
         }
     }
 
-    /// Sees a message that enters the network.
+    /// Observes a message that enters the network.
     pub fn sent(&mut self, at: Duration, route: Route, body: &Body) {
         match route {
             Route::Peers { from, to } if from != to => {
@@ -168,7 +169,7 @@ impl Audit {
         }
     }
 
-    /// Sees a message that arrives.
+    /// Observes a message that is delivered.
     pub fn delivered(&mut self, at: Duration, route: Route, body: &Body) {
         if let Route::Peers { from, to } = route
             && from != to
@@ -184,18 +185,18 @@ impl Audit {
         }
     }
 
-    /// Sees a `state` line of a node.
+    /// Observes a node's `state` line.
     pub fn state(&mut self, at: Duration, node: usize, state: &str) {
         self.consensus.reported(at, node, state);
     }
 
-    /// Sees that a node lost its memory.
+    /// Records that a node was killed and lost its in-memory state.
     pub fn killed(&mut self, node: usize) {
         self.offsets.forget(node);
         self.waits.forget(node);
     }
 
-    /// Returns the findings that hold however the run ends.
+    /// Returns the findings that hold even if the run did not complete.
     pub fn violations(
         &self,
         workload: &str,
@@ -216,15 +217,15 @@ impl Audit {
         self.retries.findings(run)
     }
 
-    /// Returns the findings about what never happened, which only a complete run can show.
+    /// Returns the findings about events that never happened, which only a complete run can show.
     pub fn omissions(&self, run: &Ended<'_>) -> Vec<Finding> {
         let mut findings = writes::findings(run);
         match self.waits.finding(run) {
-            // Nodes in a deadlock retry in vain, which needs no second warning.
+            // Deadlocked nodes also retry endlessly, which does not need a second warning.
             Some(deadlock) => findings.push(deadlock),
             None => findings.extend(self.endless_retries(run)),
         }
-        // A fault between nodes cannot affect nodes that do not talk to each other, whatever the seed is.
+        // With any seed, a network fault cannot affect nodes that never talk to each other.
         if self.has_peer_traffic {
             findings.extend(faults::findings(run));
         }
@@ -243,7 +244,7 @@ fn has_field(body: &str, name: &Finder<'_>) -> bool {
     name.find(body.as_bytes()).is_some()
 }
 
-/// Returns whether a body is a reply. The usual reply has a number there, and is not parsed.
+/// Returns whether a body is a reply. The body is parsed only if a text search cannot find a numeric `in_reply_to`.
 fn answers_request(body: &str) -> bool {
     has_field(body, &IN_REPLY_TO)
         && Id::find(body, &IN_REPLY_TO).map_or_else(|| is_reply(body), |id| id.value != 0)
@@ -256,8 +257,8 @@ struct Id<'a> {
 }
 
 impl<'a> Id<'a> {
-    /// Finds a field by its quoted name. Parsing every body would slow simulations down severalfold, so this searches
-    /// the text, and gives up on a body that has the name twice because it wraps another message.
+    /// Finds a field by its quoted name. This searches the text, because parsing every body would make simulations
+    /// several times slower. Returns `None` if the name appears twice, as in a body that wraps another message.
     fn find(body: &'a str, name: &Finder<'_>) -> Option<Id<'a>> {
         let start = name.find(body.as_bytes())?;
         let (before, rest) = (&body[..start], &body[start + name.needle().len()..]);
@@ -271,7 +272,7 @@ impl<'a> Id<'a> {
     }
 }
 
-/// Returns a time as warnings print it: `1.204 s`.
+/// Formats a time for a warning, such as `1.204 s`.
 fn seconds(at: Duration) -> String {
     format!("{:.3} s", at.as_secs_f64())
 }

@@ -1,5 +1,5 @@
-//! Committed offsets of the kafka workload that go back or disappear. Maelstrom's client ignores the listed offsets,
-//! so they are not in the history.
+//! Detects committed offsets in the Kafka workload that decrease or disappear. Maelstrom's client ignores the listed
+//! offsets, so they are not in the history.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,8 +11,8 @@ use crate::net::Body;
 use crate::trace::FaultInterval;
 use crate::workload::Settings;
 
-/// In a cluster, a node may acknowledge a commit and then hand it to the key's owner. It gets this long, plus two round
-/// trips. Keys retire within about a second at the official rate, so a much longer time would leave nothing to check.
+/// The time allowed, in addition to two round trips, for a node to pass an acknowledged commit to the key's owner. Keys
+/// retire within about a second at the official rate, so a much longer time would leave nothing to check.
 const HANDOVER: Duration = Duration::from_millis(100);
 
 /// A commit on one node may overwrite a commit on another node that is up to this much newer, because replication
@@ -60,7 +60,7 @@ struct Pending {
 #[derive(Clone)]
 struct Commit {
     call: Call,
-    /// The node that was asked; `None` once it has been killed.
+    /// The node that received the request, or `None` once that node has been killed.
     node: Option<usize>,
     offset: i64,
     requested: Duration,
@@ -78,11 +78,11 @@ struct Regression {
 pub(super) struct Offsets {
     /// How long after its acknowledgement a commit must be listed.
     grace: Duration,
-    /// How much older a commit may be than one that it overwrites.
+    /// How much older a commit may be than the commit that it overwrites.
     reordering: Duration,
     pending: BTreeMap<Call, Pending>,
     commits: BTreeMap<String, Vec<Commit>>,
-    /// The number of regressions of each node, and the first one.
+    /// Each node's number of regressions and its first regression.
     regressions: BTreeMap<usize, (u64, Regression)>,
 }
 
@@ -159,7 +159,7 @@ impl Offsets {
             let is_due = |at: Duration| at.saturating_add(self.grace) < list.at;
             commit.node == Some(list.node) && commit.acknowledged.is_some_and(is_due)
         })?;
-        // Clients may commit a lower offset, and a node may keep either the highest one or the last one.
+        // Clients may commit a lower offset, and a node may keep either the highest or the latest offset.
         let may_be_last = |other: &Commit| {
             let is_recent = |at: Duration| at.saturating_add(self.reordering) >= commit.requested;
             Some(other.offset) == listed && other.acknowledged.is_none_or(is_recent)
@@ -172,7 +172,7 @@ impl Offsets {
         })
     }
 
-    /// Excuses a node that was killed: no challenge requires committed offsets to be durable.
+    /// Stops checking a killed node's commits, because no challenge requires committed offsets to be durable.
     pub fn forget(&mut self, node: usize) {
         for commit in self.commits.values_mut().flatten() {
             commit.node = commit.node.filter(|asked| *asked != node);

@@ -1,5 +1,5 @@
-//! Reads that no correct node returns, although Maelstrom's checkers accept them: a value that nobody wrote, and a
-//! transaction that misses its own write.
+//! Detects impossible reads that Maelstrom's checkers accept: a read of a value that nobody wrote, and a transaction
+//! that misses its own write.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -135,7 +135,7 @@ impl<'a> Reads<'a> {
         }
     }
 
-    /// Counts a wrong read. `what` says what the operation did, and is called only for the first of its kind.
+    /// Counts a wrong read. `what` describes the operation, and is called only for the first read of each kind.
     fn report(&mut self, kind: WarningKind, operation: &Operation, what: impl FnOnce() -> String) {
         let node = self.node(operation);
         let first = || Finding {

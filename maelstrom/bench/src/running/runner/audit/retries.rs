@@ -1,8 +1,8 @@
-//! Messages that a node keeps sending until the run ends, although they arrive.
+//! Detects messages that a node keeps resending until the run ends, even though they are delivered.
 //!
-//! Heartbeats and periodic gossip repeat too. A retry differs from them in one of two ways: it asks for a reply that
-//! never comes, or it piles up with other retries, whereas gossip replaces its previous content. Equal messages
-//! are not retries either if each one forwards another of several equal client requests.
+//! Heartbeats and periodic gossip also repeat. A retry differs in one of two ways: it requests a reply that never
+//! comes, or it piles up with other retries, whereas gossip replaces its previous content. Identical messages are also
+//! not retries if each forwards a separate but identical client request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
@@ -15,17 +15,18 @@ use super::{Ended, Finding, Id, Link, MSG_ID, WarningKind, has_field, quoted, se
 use crate::net::Body;
 use crate::trace::scalars;
 
-/// The fewest deliveries of an endless retry. Duplication and slow replies explain two or three.
+/// The minimum number of deliveries of an endless retry. Duplication and slow replies can explain two or three.
 const DELIVERIES_MIN: u32 = 5;
 
-/// The shortest time from its first delivery to its last. A burst of equal messages, such as the same increment from
-/// several clients, is shorter.
+/// The minimum time between the first and last delivery of an endless retry. A burst of identical messages, such as the
+/// same increment from several clients, is shorter.
 const DURATION_MIN: Duration = Duration::from_secs(3);
 
-/// A message that was not delivered again for this long counts as given up.
+/// A message that is not delivered again for this long counts as abandoned.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
-/// The fewest different messages on one link that count as piled up. Heartbeats for a handful of shards are fewer.
+/// The minimum number of distinct messages on one link that counts as a pile-up. Heartbeats for a handful of shards
+/// stay below it.
 const PILE_MIN: usize = 16;
 
 /// The size of the table below which it is not pruned.
@@ -54,7 +55,8 @@ pub(super) struct Retries {
     /// The repeated requests that may still get a reply, by link and `msg_id`.
     open: foldhash::HashMap<(Link, u64), Content>,
     size_after_pruning: usize,
-    /// The nodes that give even their replies a `msg_id`, so that a `msg_id` of theirs does not ask for a reply.
+    /// The nodes that put a `msg_id` even in their replies. A `msg_id` from such a node does not imply that it expects
+    /// a reply.
     numbering_everything: BTreeSet<usize>,
 }
 
@@ -168,7 +170,8 @@ impl Deliveries {
         serde_json::from_str(self.body.as_deref()?).ok()
     }
 
-    /// Returns whether equal client requests, each given with its count, can account for most of the deliveries.
+    /// Returns whether identical client requests account for at least half of the deliveries. Each request is paired
+    /// with its count.
     fn forwards(&self, requests: &[(Json, u32)]) -> bool {
         let message = self.json().unwrap_or_default();
         let content = payload(&message, &["msg_id"]);
@@ -193,7 +196,7 @@ impl Deliveries {
     }
 }
 
-/// Returns the numbers and strings in all but some fields of a body.
+/// Returns the scalars in a body, except those in the `ignored` fields.
 fn payload<'a>(body: &'a Json, ignored: &[&str]) -> Vec<&'a Json> {
     body.as_object()
         .into_iter()

@@ -1,7 +1,7 @@
-//! Values that reached a node although no message could have carried them, for example through a shared file.
+//! Detects values that reached a node although no message could have carried them, for example through a shared file.
 //!
 //! The proof uses only the [causal past](CausalPast) of a reply and never the content of messages, so it holds for any
-//! encoding. It follows that nodes which exchange messages often enough can share state unnoticed.
+//! encoding. As a consequence, nodes that exchange messages often enough can share state undetected.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -22,7 +22,7 @@ enum Model {
     Transactions,
 }
 
-/// Compares what each operation returned with the writes that its client can know of.
+/// Compares each operation's result with the writes in its client's causal past.
 #[derive(Default)]
 pub(super) struct SideChannels {
     /// `None` if nothing can be proved in this run.
@@ -31,7 +31,8 @@ pub(super) struct SideChannels {
     writers: foldhash::HashMap<Value, foldhash::HashMap<Value, Vec<Request>>>,
     /// The requests that added to a counter.
     additions: Vec<Request>,
-    /// The entries of the causal past whose first final read of a counter was checked. Each check scans all additions.
+    /// The causal-past entries for which a final counter read has been checked. Only the first such read is checked,
+    /// because each check scans all additions.
     checked: BTreeSet<usize>,
     count: u64,
     first: Option<Leak>,
@@ -98,7 +99,7 @@ impl SideChannels {
         }
         let of_key = self.writers.entry(key.clone()).or_default();
         let writers = of_key.entry(value.clone()).or_default();
-        // Whoever knows of a later write to a node also knows of the first one.
+        // A causal past that includes a later write to a node also includes the first write.
         if writers.iter().all(|first| first.entry() != request.entry()) {
             writers.push(request);
         }
@@ -135,8 +136,8 @@ impl SideChannels {
         }
     }
 
-    /// Returns the first of `values` whose writes are all outside of `past`, with one of these writes. A value that
-    /// nobody has written is a different bug.
+    /// Returns the first of `values` whose writes are all outside `past`, together with one of those writes. Values
+    /// that nobody wrote are skipped, because they are a different bug.
     fn unknown_value<'a>(
         &self,
         key: &Value,
@@ -155,8 +156,8 @@ impl SideChannels {
         Some((words, writers[0]))
     }
 
-    /// Returns a final read of a counter that is correct although the additions in `past` cannot add up to it, with an
-    /// addition outside of `past`. Incorrect reads are the checker's business.
+    /// Checks whether a final counter read is correct even though the additions in `past` cannot produce its sum. If
+    /// so, returns the sum's description and an addition outside `past`. Incorrect reads are left to the checker.
     fn unknown_sum(
         &mut self,
         node: usize,

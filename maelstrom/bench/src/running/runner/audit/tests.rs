@@ -1,4 +1,4 @@
-//! Each warning with a small run that earns it, and a near twin that does not.
+//! Tests each warning with a small run that triggers it and a similar run that does not.
 
 use eddy_judge::notation::history;
 

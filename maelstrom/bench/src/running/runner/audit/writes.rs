@@ -1,5 +1,5 @@
-//! Writes of transactions that never become readable. Weak consistency models allow a read to return nothing, so a
-//! node that stores or replicates nothing satisfies them.
+//! Detects transactional writes that never become readable. Weak consistency models allow a read to return nothing, so
+//! even a node that stores or replicates nothing satisfies them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -11,14 +11,15 @@ use crate::edn::Value;
 use crate::history::{Kind, Process};
 use crate::trace::FaultInterval;
 
-/// The fewest reads by which a node counts as never showing writes. With fewer, concurrent writes may have hidden them.
+/// The minimum number of missed reads before a node is reported as never returning writes. With fewer reads, concurrent
+/// writes may explain the misses.
 const READS_MIN: u64 = 10;
 
 /// The fault-free time after which a write should be readable on other nodes. It is twice the gossip interval of
 /// typical solutions.
 const REPLICATION: Duration = Duration::from_secs(2);
 
-/// The fault-free time after which even one read that finds a written key empty counts.
+/// The fault-free time after which a single empty read of a written key is reported.
 const CONVERGENCE: Duration = Duration::from_secs(10);
 
 /// An acknowledged write.
@@ -101,7 +102,8 @@ pub(super) fn findings(run: &Ended<'_>) -> Vec<Finding> {
 fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
     let mut readers: BTreeMap<&str, Reader> = BTreeMap::new();
     let calm = &calm_intervals(run);
-    // The node of each write that was requested, by key and value; and each node's first acknowledged write of a key.
+    // `origins` has the node of each requested write, by key and value. `first_writes` has each node's first
+    // acknowledged write to each key.
     let mut origins: BTreeMap<(&Value, &Value), &str> = BTreeMap::new();
     let mut first_writes: BTreeMap<&Value, Vec<Write<'_>>> = BTreeMap::new();
     for transaction in run.history.clients().filter(|op| op.f == "txn") {
@@ -122,7 +124,7 @@ fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
         let reader = readers.entry(node).or_default();
         let written_keys: BTreeSet<&Value> = writes.clone().map(|write| write.key).collect();
         for read in steps(transaction).filter(|step| step.is_read) {
-            // A transaction's own write may hide those of others.
+            // A transaction's own write may hide the writes of other transactions.
             if written_keys.contains(read.key) {
                 continue;
             }
@@ -186,8 +188,8 @@ fn calm_intervals(run: &Ended<'_>) -> Vec<Range<Duration>> {
     intervals
 }
 
-/// Returns whether a write had `age` and two round trips to spread, in one calm interval before a read. A kill may erase
-/// it.
+/// Returns whether a write had `age` plus two round trips to spread, within one calm interval before the read. Returns
+/// false if a kill may have erased the write.
 fn has_settled(
     run: &Ended<'_>,
     calm: &[Range<Duration>],

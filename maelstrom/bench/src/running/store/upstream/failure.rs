@@ -1,4 +1,4 @@
-//! Why a run of Maelstrom has no verdict, and whether that is the fault of a node or of Maelstrom.
+//! Determines why a Maelstrom run has no verdict, and whether a node or Maelstrom is at fault.
 
 use std::fmt;
 
@@ -6,10 +6,10 @@ use crate::check::Verdict;
 use crate::edn::Value;
 use crate::text::cut_off;
 
-/// The number of characters that are quoted of an exception's message, which may contain a whole history.
+/// The maximum number of characters quoted from an exception's message, which may contain a whole history.
 const MESSAGE_CHARS_MAX: usize = 300;
 
-/// The number of last lines that are shown of output without an exception.
+/// The number of final lines shown when the output contains no exception.
 const OUTPUT_LINES: usize = 5;
 
 /// The checkers that only draw pictures, so that no node can fail them.
@@ -35,8 +35,8 @@ impl MaelstromFailure {
             let log = node_log(crash.node);
             return Some(MaelstromFailure::Node(crash.describe(log.as_deref())));
         }
-        // Maelstrom throws this class on purpose, when a node does not follow the protocol. And only nodes are started
-        // in a directory of their own.
+        // Maelstrom throws `ExceptionInfo` when a node violates the protocol. An error that mentions a directory also
+        // concerns a node, because only nodes are started in their own directory.
         let is_nodes = exception.starts_with("clojure.lang.ExceptionInfo")
             || exception.contains("(in directory ")
             || without_class(exception) == exception;
@@ -79,7 +79,7 @@ impl MaelstromFailure {
         Some(MaelstromFailure::of_exception(exception))
     }
 
-    /// Finds the cause in the output of a Maelstrom that ended before it began a test, or without finishing its log.
+    /// Finds the cause in Maelstrom's output when it exited before starting a test or without finishing its log.
     pub fn of_output(output: &str) -> MaelstromFailure {
         let is_exception = |line: &&str| {
             line.starts_with("Caused by: ")
@@ -169,7 +169,7 @@ impl<'a> Crash<'a> {
 #[cfg(unix)]
 use crate::host::cause_in_log;
 
-/// In WebAssembly no run is stored.
+/// A stub for WebAssembly, where runs are not stored.
 #[cfg(not(unix))]
 fn cause_in_log(_: &str) -> Option<String> {
     None
@@ -208,7 +208,7 @@ fn missing_program(exception: &str) -> Option<&str> {
     Some(rest.split_once('"')?.0)
 }
 
-/// Returns the text of a Java exception without the class that begins it.
+/// Returns the text of a Java exception without the leading class name.
 pub(super) fn without_class(exception: &str) -> &str {
     match exception.split_once(": ") {
         Some((class, text)) if class.contains('.') && !class.contains(char::is_whitespace) => text,

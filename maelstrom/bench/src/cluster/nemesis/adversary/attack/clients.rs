@@ -1,4 +1,4 @@
-//! The requests of an attack: bursts for the victim, polls of the connected side, and reads of what was acknowledged.
+//! The requests of an attack: bursts to the victim, polls of the connected side, and reads of acknowledged writes.
 
 use std::time::Duration;
 
@@ -10,10 +10,11 @@ use crate::nemesis::adversary::Move;
 use crate::nemesis::adversary::round::{Burst, Ending, KEYS, SHARED_KEYS};
 use crate::text::counted;
 
-/// The time between two requests of a burst, so that a node handles each by itself.
+/// The time between two requests of a burst, so that a node handles them separately.
 const BURST_GAP: Duration = Duration::from_millis(2);
 
-/// How many failover times the polls wait for a sign that a node is in charge. A cluster without a leader gives none.
+/// How long polling waits for a sign that a node is in charge, as a multiple of the failover time. A leaderless cluster
+/// never gives such a sign.
 const POLL_DELAY_MAX: f64 = 2.0;
 
 /// What a request does to a key.
@@ -26,7 +27,7 @@ enum Access {
 /// The state of the polls. A **poll** is a write on the connected side, with up to two reads.
 #[derive(Default)]
 pub(super) struct Polls {
-    /// The number of the current series. Steps of earlier ones are ignored.
+    /// The number of the current series. Scheduled polls of earlier series are ignored.
     series: u64,
     /// The number of polls since the last [`stop`](Polls::stop).
     count: u64,
@@ -41,14 +42,14 @@ impl Polls {
 }
 
 impl Attack {
-    /// Polls from a moment after now until the round has its ending.
+    /// Starts polling after a short delay. Polling continues until the round's ending occurs.
     pub(super) fn start_polling(&mut self) {
         self.polls.series += 1;
         let wait = self.scaled_between(0.05, 0.5);
         self.after(wait, Step::Poll(self.polls.series));
     }
 
-    /// Polls after a longer while, unless [`start_polling`](Attack::start_polling) is called first.
+    /// Starts polling after a long delay, unless [`start_polling`](Attack::start_polling) is called first.
     pub(super) fn poll_soon_at_the_latest(&mut self) {
         self.after(self.scaled(POLL_DELAY_MAX), Step::Poll(self.polls.series));
     }
@@ -68,7 +69,7 @@ impl Attack {
             let other = Access::Read(self.round.read_key);
             self.send(Duration::ZERO, Move::Read, node, other);
         }
-        // The audited key must keep its value until a read has shown whether that was lost.
+        // Do not overwrite the audited key until a read has shown whether its value was lost.
         let key = audited.map_or(0, |key| (key + 1) % SHARED_KEYS);
         self.send(Duration::ZERO, Move::Round, node, Access::Write(key));
         let wait = self.scaled_between(0.15, 0.45);
@@ -110,8 +111,8 @@ impl Attack {
             }
             return;
         }
-        // In a cluster that stays available, the victim's own writes would end every round at once. Those of an earlier
-        // victim count: a leader that commits them has just committed the entries of an old term.
+        // Ignore the victim's own writes, which would end every round immediately in a cluster that stays available. An
+        // earlier victim's writes do count: a leader that commits them has just committed entries of an old term.
         if self.isolated.contains(&request.node) {
             return;
         }
@@ -130,12 +131,13 @@ impl Attack {
             }
             self.end_round();
         } else if self.round.ending == Ending::Takeover && !self.is_waiting {
-            // This is what the round lingered for.
+            // The round was lingering for this acknowledgement.
             self.after(Duration::ZERO, Step::EndRound(self.round.number));
         }
     }
 
-    /// Writes the other keys, because a read of a missing key proves little. Meanwhile it learns the routine.
+    /// Writes the other keys, because a read of a missing key proves little. Meanwhile, the adversary learns which
+    /// broadcasts are routine.
     fn end_opening(&mut self, node: usize) {
         self.polls.stop();
         self.is_waiting = false;
@@ -148,7 +150,7 @@ impl Attack {
         self.after(wait, Step::EndRound(0));
     }
 
-    /// Sends a request after a while, and returns true, unless its move is left out.
+    /// Schedules a request and returns true, unless shrinking has removed its move.
     fn send(&mut self, wait: Duration, kind: Move, node: usize, access: Access) -> bool {
         let is_made = self.makes(kind);
         if is_made {

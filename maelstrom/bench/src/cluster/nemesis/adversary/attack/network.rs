@@ -11,19 +11,20 @@ use crate::nemesis::{Fault, FaultContext, FaultRecord, Loss};
 use crate::net::{DroppedMessage, EndpointId};
 use crate::text::counted;
 
-/// The share of the messages on healthy links that a round with loss drops.
+/// The fraction of messages on healthy links that a lossy round drops.
 const LOSS: f64 = 0.2;
 
-/// The share of the chosen messages that are delivered late. All of them would mostly restore their order.
+/// The fraction of the chosen messages that are delivered late. Delivering all of them would mostly restore their
+/// order.
 const LATE_SHARE: f64 = 0.25;
 
-/// How many dropped messages count as recent: those of about the last two rounds of a Raft with three nodes.
+/// The number of dropped messages that count as recent. It covers about two rounds of a three-node Raft cluster.
 const RECENT_MESSAGES: usize = 60;
 
-/// How many of its own old messages a node that takes over may meet again.
+/// The number of dropped messages from and to a new leader that are considered for late delivery.
 const OWN_MESSAGES: usize = 200;
 
-/// The longest time until a late message arrives, in failover times.
+/// The maximum delay before a late message arrives, as a multiple of the failover time.
 const LATE_SPREAD: f64 = 0.02;
 
 impl Attack {
@@ -33,7 +34,7 @@ impl Attack {
             .collect()
     }
 
-    /// Decides which nodes the round isolates, and says so.
+    /// Chooses the nodes that the round isolates, and records the choice in the history.
     pub(super) fn choose_victims(&mut self, cx: &FaultContext<'_>) {
         let mut connected = self.connected(cx);
         let earlier = std::mem::take(&mut self.isolated);
@@ -70,7 +71,7 @@ impl Attack {
         self.isolated = [victim].into_iter().chain(others).collect();
     }
 
-    /// Replaces the partition in force with that of the round.
+    /// Replaces the current partition with the round's partition.
     pub(super) fn cut(&mut self, cx: &mut FaultContext<'_>) {
         self.blocked = match self.round.cut {
             Cut::Victim { .. } => {
@@ -139,8 +140,8 @@ impl Attack {
         self.deliver_some(RECENT_MESSAGES, |_| true, "", cx);
     }
 
-    /// Delivers old messages from and to a node that has just taken over. It may mistake them, or the answers to them,
-    /// for those of its new term.
+    /// Delivers old messages from and to a node that has just taken over. The node may mistake these messages, or the
+    /// replies to them, for messages of its new term.
     pub(super) fn deliver_messages_of(&mut self, node: usize, cx: &FaultContext<'_>) {
         let end = EndpointId::of_node(node);
         let is_own = |it: &DroppedMessage| it.message.src == end || it.message.dest == end;
@@ -155,7 +156,7 @@ impl Attack {
         self.deliver_some(RECENT_MESSAGES, is_own, &whose, cx);
     }
 
-    /// Delivers a share of the newest `count` messages that were dropped and are chosen.
+    /// Delivers a random subset of the newest `count` dropped messages that satisfy `is_chosen`.
     fn deliver_some(
         &mut self,
         count: usize,

@@ -1,4 +1,4 @@
-//! Stalls: all links stop for a while, and then deliver what they held back.
+//! Stalls, in which all links hold back their messages for a while and then deliver them.
 
 use std::time::Duration;
 
@@ -9,15 +9,15 @@ use crate::nemesis::adversary::round::Stall;
 use crate::nemesis::partition::Blocked;
 use crate::net::EndpointId;
 
-/// How many failover times a stall waits for the next candidacy.
+/// How long a stall waits for the next candidacy, as a multiple of the failover time.
 pub(super) const LENGTH_MAX: f64 = 2.0;
 
-/// How far the stall of a round has come.
+/// The state of a round's stall.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Progress {
     AwaitsCandidacy,
     AwaitsTime,
-    /// It began at this time.
+    /// The stall started at this time.
     Active(Duration),
     Over,
 }
@@ -35,7 +35,7 @@ impl Attack {
         };
     }
 
-    /// Sees the candidacy of a connected node, which may begin or end the stall.
+    /// Handles the candidacy of a connected node, which may start or end the stall.
     pub(super) fn time_stall(&mut self) {
         let round = self.round.number;
         match (self.stall, self.round.stall) {
@@ -50,7 +50,7 @@ impl Attack {
         }
     }
 
-    /// Cuts all links for at most this many failover times.
+    /// Cuts all links for at most `length` times the failover time.
     pub(super) fn stall(&mut self, length: f64, cx: &mut FaultContext<'_>) {
         let nodes = 0..cx.nodes.len();
         if nodes.len() < 2 {
@@ -68,7 +68,7 @@ impl Attack {
         self.after(self.scaled(length), Step::EndStall(self.round.number));
     }
 
-    /// Delivers what the stall held back on the links that the round does not cut, in its order.
+    /// Delivers the held-back messages in order, except on the links that the round cuts.
     pub(super) fn end_stall(&mut self, cx: &mut FaultContext<'_>) {
         let Progress::Active(since) = self.stall else {
             return;
