@@ -406,7 +406,7 @@ fn pause_in_service_is_recovered_slow_or_stuck_by_its_length() {
 }
 
 #[test]
-fn one_node_that_stops_serving_beside_the_others_is_stuck() {
+fn single_node_that_stops_serving_is_stuck() {
     let run = registers(1, Service::LosesOneNode).run(operations(10));
     run.assert_valid();
     assert_status(&run, RecoveryStatus::Stuck, "n2 refused every write");
@@ -429,7 +429,7 @@ fn timeout_that_is_too_short_for_the_latency_is_slow() {
 }
 
 #[test]
-fn majority_that_needs_a_dead_leader_is_only_noted() {
+fn majority_that_needs_a_dead_leader_only_gets_a_warning() {
     let mut victims = BTreeSet::new();
     for seed in 1..=6 {
         let cluster = registers(seed, Service::NeedsLeader);

@@ -111,7 +111,7 @@ fn same_seed_gives_same_messages() {
 
 /// Each state report has the timestamp of the message that caused it, to the microsecond.
 #[test]
-fn watched_run_is_the_same_and_has_the_states_of_its_nodes() {
+fn watching_states_records_them_without_changing_the_run() {
     let watched = storm_in(Simulation::new(7).watch_states());
     watched.assert_same(&storm(7));
     let place = tempfile::tempdir().unwrap();

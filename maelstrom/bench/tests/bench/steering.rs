@@ -63,7 +63,7 @@ fn completions(run: &Run) -> Vec<String> {
 }
 
 #[test]
-fn requests_by_hand_are_operations_and_are_judged() {
+fn manual_requests_are_checked_as_operations() {
     let run = run(
         r#"{"at":1,"do":"request","node":"n0","body":{"type":"broadcast","message":7}}
            {"at":2,"do":"request","node":"n2","body":{"type":"read"}}
@@ -92,18 +92,18 @@ fn requests_by_hand_are_operations_and_are_judged() {
 }
 
 /// Writes its values to a disk only when it is dropped.
-struct SavesAtItsEnd {
+struct SavesOnDrop {
     node: Gossip,
     disk: Rc<RefCell<Vec<Value>>>,
 }
 
-impl Drop for SavesAtItsEnd {
+impl Drop for SavesOnDrop {
     fn drop(&mut self) {
         *self.disk.borrow_mut() = self.node.values.take();
     }
 }
 
-impl Node for SavesAtItsEnd {
+impl Node for SavesOnDrop {
     type Request = Value;
     type Reply = Value;
 
@@ -123,7 +123,7 @@ fn killed_node_runs_no_destructor() {
                       {"at":5,"do":"stop"}"#;
     let schedule = Schedule::parse(schedule, &["n0".to_owned()]).expect("a schedule");
     let run = Simulation::new(3)
-        .nodes(1, move |_: &Context| SavesAtItsEnd {
+        .nodes(1, move |_: &Context| SavesOnDrop {
             node: Gossip {
                 values: of_node.borrow().clone().into(),
             },
@@ -141,7 +141,7 @@ fn killed_node_runs_no_destructor() {
 }
 
 #[test]
-fn commands_after_the_end_of_a_run_are_mentioned() {
+fn commands_after_the_end_of_a_run_cause_a_warning() {
     let heal = |at: u64| format!("{{\"at\":{at},\"do\":\"heal\"}}\n");
     let stop = "{\"at\":99,\"do\":\"stop\"}";
     let warnings = |schedule: String| {
@@ -162,7 +162,7 @@ fn commands_after_the_end_of_a_run_are_mentioned() {
 }
 
 #[test]
-fn faults_by_hand_last_until_they_are_ended() {
+fn manual_faults_last_until_they_are_ended() {
     let value = |at: u32, node: u32| {
         format!(
             r#"{{"at":{at},"do":"request","node":"n{node}","body":{{"type":"broadcast","message":{at}}}}}"#
@@ -212,7 +212,7 @@ fn faults_by_hand_last_until_they_are_ended() {
 }
 
 #[test]
-fn single_message_is_dropped_held_and_delivered_by_its_place() {
+fn single_message_is_dropped_held_and_delivered_by_its_position() {
     let run = run(
         r#"{"at":0.5,"do":"drop","message":{"from":"n0","to":"n1","nth":1}}
            {"at":0.5,"do":"hold","message":{"from":"n0","to":"n2","nth":1}}
@@ -258,7 +258,7 @@ fn command_changes_the_future_and_not_the_past() {
 }
 
 #[test]
-fn request_with_a_number_of_its_own_is_an_operation() {
+fn request_with_its_own_msg_id_is_an_operation() {
     let run = run(
         r#"{"at":1,"do":"request","node":"n0","body":{"type":"broadcast","message":7,"msg_id":9}}"#,
     );
@@ -266,7 +266,7 @@ fn request_with_a_number_of_its_own_is_an_operation() {
 }
 
 #[test]
-fn last_polls_read_the_logs_that_were_named_by_hand() {
+fn final_polls_read_the_keys_of_manual_sends() {
     let sends = ["k1", "007", ""].map(|key| {
         let body = json!({ "type": "send", "key": key, "msg": 123 });
         json!({ "at": 1, "do": "request", "node": "n0", "body": body }).to_string()

@@ -34,7 +34,7 @@ fn kind(request: &Value) -> &str {
 }
 
 /// Runs a load against a single node.
-fn alone<F>(load: Load, seed: eddy_bench::seed::Seed, node: fn() -> F) -> Run
+fn run_single_node<F>(load: Load, seed: eddy_bench::seed::Seed, node: fn() -> F) -> Run
 where
     F: FnMut(&Value) -> Value + 'static,
 {
@@ -47,7 +47,7 @@ where
 }
 
 /// Asserts that all operations succeeded, except those whose function is in `exceptions`.
-fn assert_ok_but(run: &Run, exceptions: &[&str]) {
+fn assert_ok_except(run: &Run, exceptions: &[&str]) {
     for operation in run.history().clients() {
         let excepted = exceptions.contains(&operation.f.as_ref());
         let ended_ok = matches!(operation.kind, Kind::Invoke | Kind::Ok);
@@ -69,8 +69,8 @@ fn correct_set_is_accepted_by_g_set() {
         }
     };
     for_seeds(5, |seed| {
-        let run = alone(Load::of(workload::GSet).rate(50.0), seed, node);
-        assert_ok_but(&run, &[]);
+        let run = run_single_node(Load::of(workload::GSet).rate(50.0), seed, node);
+        assert_ok_except(&run, &[]);
         run.assert_valid();
     });
 }
@@ -90,8 +90,8 @@ fn correct_sum_is_accepted_by_both_counters() {
     let workloads: [AnyWorkload; 2] = [Arc::new(workload::GCounter), Arc::new(workload::PnCounter)];
     for workload in workloads {
         for_seeds(5, |seed| {
-            let run = alone(Load::of_any(workload.clone()).rate(50.0), seed, node);
-            assert_ok_but(&run, &[]);
+            let run = run_single_node(Load::of_any(workload.clone()).rate(50.0), seed, node);
+            assert_ok_except(&run, &[]);
             run.assert_valid();
         });
     }
@@ -125,12 +125,12 @@ fn serial_transactions_are_accepted() {
     ];
     for workload in workloads {
         for_seeds(5, |seed| {
-            let run = alone(
+            let run = run_single_node(
                 Load::of_any(workload.clone()).rate(100.0).concurrency(4),
                 seed,
                 node,
             );
-            assert_ok_but(&run, &[]);
+            assert_ok_except(&run, &[]);
         });
     }
 }
@@ -166,8 +166,8 @@ fn correct_logs_are_accepted_with_every_message_read() {
     };
     for_seeds(5, |seed| {
         let load = Load::of(workload::Kafka).rate(200.0).concurrency(4);
-        let run = alone(load, seed, node);
-        assert_ok_but(&run, &["crash"]);
+        let run = run_single_node(load, seed, node);
+        assert_ok_except(&run, &["crash"]);
         run.assert_valid();
         // The final phase ends as soon as every client has polled every message.
         let last = run.history().iter().last().expect("operations");
@@ -205,7 +205,7 @@ fn lin_kv_service_behind_three_nodes_is_accepted() {
         assert!(run.failure().is_none(), "{:?}", run.failure());
         assert_eq!(run.protocol_violations(), 0);
         // A compare-and-set fails if the key has a different value, and a read fails if the key does not exist.
-        assert_ok_but(&run, &["cas", "read"]);
+        assert_ok_except(&run, &["cas", "read"]);
         let denied = run.history().clients().filter_map(|op| op.error.as_ref());
         for error in denied {
             let name = error.as_seq().and_then(|error| error[0].as_keyword());

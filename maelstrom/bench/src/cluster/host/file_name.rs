@@ -14,12 +14,15 @@ const MAX_BYTES: usize = 200;
 /// Capital letters are also encoded in names that differ only in case: `n1` and `N1` become `n1` and `%4E1`. Names that
 /// are too long are truncated and end in a hash of the whole name.
 pub fn file_names(names: &[String]) -> Vec<String> {
-    let mut alike: BTreeMap<String, usize> = BTreeMap::new();
+    let mut counts_ignoring_case: BTreeMap<String, usize> = BTreeMap::new();
     for name in names {
-        *alike.entry(name.to_ascii_lowercase()).or_default() += 1;
+        *counts_ignoring_case
+            .entry(name.to_ascii_lowercase())
+            .or_default() += 1;
     }
     let names = names.iter();
-    let names = names.map(|name| file_name(name, alike[&name.to_ascii_lowercase()] == 1));
+    let names =
+        names.map(|name| file_name(name, counts_ignoring_case[&name.to_ascii_lowercase()] == 1));
     names.collect()
 }
 
@@ -67,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_differ_by_capital_letters_have_different_files_where_case_is_ignored() {
+    fn names_that_differ_only_in_case_get_distinct_files() {
         assert_eq!(of(&["n1", "N1", "N2"]), ["n1", "%4E1", "N2"]);
         assert_eq!(of(&["Ab", "aB"]), ["%41b", "a%42"]);
     }

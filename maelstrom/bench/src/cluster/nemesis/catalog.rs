@@ -204,7 +204,7 @@ mod tests {
     use crate::seed::Seed;
 
     #[test]
-    fn records_of_every_kind_have_the_functions_in_the_list() {
+    fn every_kind_records_its_declared_start_and_stop() {
         let nodes: Vec<String> = (0..5).map(|node| format!("n{node}")).collect();
         let mut rng = Seed(1).stream("nemesis");
         for spec in Faults::default().iter() {

@@ -34,9 +34,9 @@ impl ManualFaults {
     ) -> Vec<FaultRecord> {
         match command {
             Command::Kill { node } => self.stop(node, KILL, cx),
-            Command::Restart { node } => self.go_on(number(node, cx), KILL[1], cx),
+            Command::Restart { node } => self.revive(number(node, cx), KILL[1], cx),
             Command::Pause { node } => self.stop(node, PAUSE, cx),
-            Command::Resume { node } => self.go_on(number(node, cx), PAUSE[1], cx),
+            Command::Resume { node } => self.revive(number(node, cx), PAUSE[1], cx),
             Command::Cut { groups, one_way } => self.cut(groups, *one_way, cx),
             Command::Lose { share } => replace(&mut self.loss, *share, Loss::of(*share), cx),
             Command::Duplicate { share } => {
@@ -93,8 +93,8 @@ impl ManualFaults {
         let (killed, paused): (Vec<_>, Vec<_>) = std::mem::take(&mut self.stopped)
             .into_iter()
             .partition(|(_, (f, ..))| *f == KILL[1].0);
-        for (node, deed) in killed.into_iter().chain(paused) {
-            records.extend(self.go_on(node, deed, cx));
+        for (node, transition) in killed.into_iter().chain(paused) {
+            records.extend(self.revive(node, transition, cx));
         }
         records
     }
@@ -102,22 +102,22 @@ impl ManualFaults {
     fn stop(
         &mut self,
         node: &str,
-        [stop, go_on]: [Transition; 2],
+        [stop, revive]: [Transition; 2],
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         let node = number(node, cx);
-        self.stopped.insert(node, go_on);
+        self.stopped.insert(node, revive);
         vec![record(cx, &[node], manual(), stop)]
     }
 
-    fn go_on(
+    fn revive(
         &mut self,
         node: usize,
-        deed: Transition,
+        transition: Transition,
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         self.stopped.remove(&node);
-        vec![record(cx, &[node], manual(), deed)]
+        vec![record(cx, &[node], manual(), transition)]
     }
 
     /// Cuts the links between groups, in addition to the links that are already cut.

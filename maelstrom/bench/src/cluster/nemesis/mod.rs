@@ -222,7 +222,7 @@ impl Schedule {
 
     /// Starts or stops an omitted fault on a dummy network. This consumes the same random numbers as the real fault, so
     /// all later faults keep their times and targets.
-    fn rehearse(&mut self, cx: &mut FaultContext<'_>) {
+    fn dry_run(&mut self, cx: &mut FaultContext<'_>) {
         let mut unused = FaultContext::detached(cx.nodes, cx.rng);
         if self.active {
             self.fault.start(&mut unused);
@@ -316,7 +316,7 @@ impl Nemesis {
             self.start_count += 1;
         }
         if schedule.is_left_out {
-            schedule.rehearse(cx);
+            schedule.dry_run(cx);
             return None;
         }
         Some(match schedule.active {

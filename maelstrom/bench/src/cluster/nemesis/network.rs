@@ -6,7 +6,7 @@ use super::{Fault, FaultContext, FaultRecord, named_faults};
 use crate::edn::Value;
 use crate::net::{FaultId, LinkFault};
 
-named_faults! { OfLinks:
+named_faults! { AllLinks:
     /// Loses messages between nodes.
     Loss,
     /// Delivers messages between nodes twice.
@@ -20,39 +20,39 @@ named_faults! { OfLinks:
 impl Loss {
     /// Loses each message with this probability.
     pub fn of(probability: f64) -> Loss {
-        Loss(OfLinks::new(LinkFault::Loss(probability)))
+        Loss(AllLinks::new(LinkFault::Loss(probability)))
     }
 }
 
 impl Duplication {
     /// Duplicates each message with this probability. The duplicate arrives up to 50 ms later.
     pub fn of(probability: f64) -> Duplication {
-        Duplication(OfLinks::new(LinkFault::Duplication(probability)))
+        Duplication(AllLinks::new(LinkFault::Duplication(probability)))
     }
 }
 
 impl Delays {
     /// Delays each message with this probability, by up to `max`.
     pub fn of(probability: f64, max: Duration) -> Delays {
-        Delays(OfLinks::new(LinkFault::Delay { probability, max }))
+        Delays(AllLinks::new(LinkFault::Delay { probability, max }))
     }
 }
 
 impl LatencySpike {
     /// Multiplies latencies by `factor`.
     pub fn times(factor: u32) -> LatencySpike {
-        LatencySpike(OfLinks::new(LinkFault::LatencyFactor(factor)))
+        LatencySpike(AllLinks::new(LinkFault::LatencyFactor(factor)))
     }
 }
 
 /// A fault of all links between nodes.
-struct OfLinks {
+struct AllLinks {
     fault: LinkFault,
     /// The ID of the fault while it is active.
     id: Option<FaultId>,
 }
 
-impl OfLinks {
+impl AllLinks {
     /// Returns the `:f` of the history entries that start and stop the fault.
     fn functions(&self) -> [&'static str; 2] {
         match self.fault {
@@ -64,11 +64,11 @@ impl OfLinks {
     }
 
     fn new(fault: LinkFault) -> Self {
-        OfLinks { fault, id: None }
+        AllLinks { fault, id: None }
     }
 }
 
-impl Fault for OfLinks {
+impl Fault for AllLinks {
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         let id = cx.faults.borrow_mut().add(self.fault);
         if let Some(earlier) = self.id.replace(id) {

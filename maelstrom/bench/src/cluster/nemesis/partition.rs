@@ -48,7 +48,7 @@ impl PartitionKind {
         }
     }
 
-    fn draw(self, count: usize, rng: &mut ChaCha8Rng) -> Blocked {
+    fn sample(self, count: usize, rng: &mut ChaCha8Rng) -> Blocked {
         let mut nodes: Vec<usize> = (0..count).collect();
         nodes.shuffle(rng);
         match self {
@@ -104,17 +104,19 @@ fn large_ring(count: usize, rng: &mut ChaCha8Rng) -> Blocked {
     let majority = count / 2 + 1;
     let mut links = Links::new(count);
     for degree in 1..majority {
-        while let Some(node) = links.draw(degree, None, rng) {
+        while let Some(node) = links.sample(degree, None, rng) {
             // A node that lacks a majority has unlinked peers. Link it to a peer with the lowest degree.
-            let other = (degree..count).find_map(|other| links.draw(other, Some(node), rng));
+            let other = (degree..count).find_map(|other| links.sample(other, Some(node), rng));
             links.add(node, other.expect("the node is not linked to all others"));
         }
     }
-    let deaf_to = |node: usize| {
+    let blocked_senders = |node: usize| {
         let others = 0..count;
         others.filter(|&other| !links.has(node, other)).collect()
     };
-    (0..count).map(|node| (node, deaf_to(node))).collect()
+    (0..count)
+        .map(|node| (node, blocked_senders(node)))
+        .collect()
 }
 
 /// A graph of links that can sample a node of a given degree in expected constant time. This matters because a thousand
@@ -130,7 +132,7 @@ struct Links {
 }
 
 /// The number of rejected samples after which the list is scanned instead.
-const MAX_DRAWS: usize = 16;
+const MAX_SAMPLES: usize = 16;
 
 impl Links {
     /// Creates a graph in which each node is linked only to itself.
@@ -152,7 +154,7 @@ impl Links {
     }
 
     /// Samples a node of this degree that is not linked to `unlinked_to`.
-    fn draw(
+    fn sample(
         &self,
         degree: usize,
         unlinked_to: Option<usize>,
@@ -161,7 +163,7 @@ impl Links {
         let nodes = &self.by_degree[degree];
         let admits =
             |node: &&usize| unlinked_to.is_none_or(|unlinked_to| !self.has(**node, unlinked_to));
-        for _ in 0..MAX_DRAWS {
+        for _ in 0..MAX_SAMPLES {
             if let Some(node) = Some(nodes.choose(rng)?).filter(admits) {
                 return Some(*node);
             }
@@ -231,7 +233,7 @@ impl Fault for Partition {
             let text = "a partition of a single node cuts nothing".to_owned();
             cx.warnings.push(text);
         }
-        let blocked = kind.draw(cx.nodes.len(), cx.rng);
+        let blocked = kind.sample(cx.nodes.len(), cx.rng);
         let (cut, result) = isolate(&blocked, cx);
         if let Some(old) = self.cut.replace(cut) {
             cx.faults.borrow_mut().remove(old);
@@ -267,12 +269,15 @@ pub(super) fn isolate(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, Val
     let name = |node: &usize| Value::from(cx.nodes[*node].as_str());
     let shown = blocked
         .iter()
-        .map(|(node, deaf_to)| (name(node), Value::set(deaf_to.iter().map(name))));
+        .map(|(node, blocked_senders)| (name(node), Value::set(blocked_senders.iter().map(name))));
     let shown = Value::Map(shown.collect());
     let endpoint = |node: &usize| EndpointId::of_node(*node);
-    let cut = blocked
-        .iter()
-        .map(|(node, deaf_to)| (endpoint(node), deaf_to.iter().map(endpoint).collect()));
+    let cut = blocked.iter().map(|(node, blocked_senders)| {
+        (
+            endpoint(node),
+            blocked_senders.iter().map(endpoint).collect(),
+        )
+    });
     let cut = cx.faults.borrow_mut().cut(cut.collect());
     (
         cut,
@@ -303,8 +308,8 @@ mod tests {
 
     use super::*;
 
-    fn draws(kind: PartitionKind, count: usize) -> impl Iterator<Item = Blocked> {
-        (0..50).map(move |seed| kind.draw(count, &mut ChaCha8Rng::seed_from_u64(seed)))
+    fn samples(kind: PartitionKind, count: usize) -> impl Iterator<Item = Blocked> {
+        (0..50).map(move |seed| kind.sample(count, &mut ChaCha8Rng::seed_from_u64(seed)))
     }
 
     fn sizes(blocked: &Blocked) -> Vec<usize> {
@@ -315,17 +320,17 @@ mod tests {
 
     #[test]
     fn partition_of_one_cuts_it_off_in_both_directions() {
-        for blocked in draws(PartitionKind::One, 5) {
+        for blocked in samples(PartitionKind::One, 5) {
             assert_eq!(sizes(&blocked), [1, 1, 1, 1, 4]);
         }
     }
 
     #[test]
     fn third_of_three_nodes_is_not_cut_off() {
-        for blocked in draws(PartitionKind::MinorityThird, 3) {
+        for blocked in samples(PartitionKind::MinorityThird, 3) {
             assert_eq!(sizes(&blocked), [0, 0, 0]);
         }
-        for blocked in draws(PartitionKind::MinorityThird, 7) {
+        for blocked in samples(PartitionKind::MinorityThird, 7) {
             assert_eq!(sizes(&blocked), [2, 2, 2, 2, 2, 5, 5]);
         }
     }
@@ -333,9 +338,9 @@ mod tests {
     #[test]
     fn every_node_in_a_ring_hears_a_different_majority() {
         for count in [3, 5, 6, 7, 25] {
-            for blocked in draws(PartitionKind::MajoritiesRing, count) {
-                for deaf_to in blocked.values() {
-                    assert!(count - deaf_to.len() > count / 2, "{blocked:?}");
+            for blocked in samples(PartitionKind::MajoritiesRing, count) {
+                for blocked_senders in blocked.values() {
+                    assert!(count - blocked_senders.len() > count / 2, "{blocked:?}");
                 }
                 if count <= 5 {
                     let views: BTreeSet<_> = blocked.values().collect();
@@ -348,9 +353,9 @@ mod tests {
     #[test]
     fn large_ring_links_no_node_to_many_more_than_a_majority() {
         let count = 300;
-        for blocked in draws(PartitionKind::MajoritiesRing, count).take(2) {
-            for deaf_to in blocked.values() {
-                let heard = count - deaf_to.len();
+        for blocked in samples(PartitionKind::MajoritiesRing, count).take(2) {
+            for blocked_senders in blocked.values() {
+                let heard = count - blocked_senders.len();
                 assert!((151..=154).contains(&heard), "{heard}");
             }
         }
@@ -358,7 +363,7 @@ mod tests {
 
     #[test]
     fn ring_of_two_nodes_cuts_nothing() {
-        for blocked in draws(PartitionKind::MajoritiesRing, 2) {
+        for blocked in samples(PartitionKind::MajoritiesRing, 2) {
             assert_eq!(sizes(&blocked), [0, 0]);
         }
     }

@@ -22,7 +22,7 @@ pub enum Target {
 }
 
 impl Target {
-    fn draw(self, count: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
+    fn sample(self, count: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
         match self {
             Target::One => some_of(count, 1, rng),
             Target::Minority => some_of(count, count.saturating_sub(1) / 2, rng),
@@ -64,15 +64,15 @@ pub(super) const PAUSE: [Transition; 2] = [
 
 /// Returns the action that is recorded as `f`, if it stops or revives a node.
 pub(crate) fn action_called(f: &str) -> Option<fn(usize) -> Action> {
-    let mut deeds = [KILL, PAUSE].into_iter().flatten();
-    let deed = deeds.find(|(known, ..)| *known == f);
-    deed.map(|(_, _, action)| action)
+    let mut transitions = [KILL, PAUSE].into_iter().flatten();
+    let transition = transitions.find(|(known, ..)| *known == f);
+    transition.map(|(_, _, action)| action)
 }
 
 /// Kills a node and restarts it immediately.
 pub(crate) fn crash(node: usize, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
     let name = Value::from(cx.nodes[node].as_str());
-    let records = KILL.map(|deed| record(cx, &[node], name.clone(), deed));
+    let records = KILL.map(|transition| record(cx, &[node], name.clone(), transition));
     records.into()
 }
 
@@ -110,15 +110,15 @@ impl Pause {
 /// Stops nodes and revives them later.
 struct Stop {
     target: Target,
-    deeds: [Transition; 2],
+    transitions: [Transition; 2],
     nodes: Vec<usize>,
 }
 
 impl Stop {
-    fn new(target: Target, deeds: [Transition; 2]) -> Stop {
+    fn new(target: Target, transitions: [Transition; 2]) -> Stop {
         Stop {
             target,
-            deeds,
+            transitions,
             nodes: Vec::new(),
         }
     }
@@ -126,17 +126,17 @@ impl Stop {
 
 impl Fault for Stop {
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
-        self.nodes = self.target.draw(cx.nodes.len(), cx.rng);
-        record(cx, &self.nodes, self.target.name(), self.deeds[0])
+        self.nodes = self.target.sample(cx.nodes.len(), cx.rng);
+        record(cx, &self.nodes, self.target.name(), self.transitions[0])
     }
 
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         let nodes = std::mem::take(&mut self.nodes);
-        record(cx, &nodes, Value::keyword("all"), self.deeds[1])
+        record(cx, &nodes, Value::keyword("all"), self.transitions[1])
     }
 
     fn name(&self) -> String {
-        format!("{} {}", self.deeds[0].0, self.target)
+        format!("{} {}", self.transitions[0].0, self.target)
     }
 }
 

@@ -69,15 +69,15 @@ impl InFlight {
         let messages = self.0.borrow();
         let listed = messages.by_number.range(number..);
         listed
-            .map(|(&number, on_the_way)| (number, on_the_way.message.clone()))
+            .map(|(&number, pending)| (number, pending.message.clone()))
             .collect()
     }
 
     /// Returns the memory that the messages use, in bytes.
     pub(super) fn bytes(&self) -> usize {
         let messages = self.0.borrow();
-        let on_the_way = messages.by_number.values();
-        on_the_way.map(|it| queued_bytes(&it.message.body)).sum()
+        let pending = messages.by_number.values();
+        pending.map(|it| queued_bytes(&it.message.body)).sum()
     }
 
     /// Delivers the oldest message immediately. Returns false if no message is in flight.
@@ -90,10 +90,10 @@ impl InFlight {
     /// Delivers a copy of a message immediately. Returns false if the message is not in flight.
     pub fn deliver_copy(&self, number: u64) -> bool {
         let mut messages = self.0.borrow_mut();
-        let Some(on_the_way) = messages.by_number.get(&number) else {
+        let Some(pending) = messages.by_number.get(&number) else {
             return false;
         };
-        let message = on_the_way.message.clone();
+        let message = pending.message.clone();
         messages.insert(Some(Duration::ZERO), message);
         true
     }
@@ -165,15 +165,15 @@ impl Messages {
         let number = self.next_number;
         self.next_number += 1;
         self.due.extend(due.map(|due| (due, number)));
-        let on_the_way = PendingMessage { message, due };
-        self.by_number.insert(number, on_the_way);
+        let pending = PendingMessage { message, due };
+        self.by_number.insert(number, pending);
     }
 
     fn set_due(&mut self, number: u64, due: Option<Duration>) -> bool {
-        let Some(on_the_way) = self.by_number.get_mut(&number) else {
+        let Some(pending) = self.by_number.get_mut(&number) else {
             return false;
         };
-        let before = std::mem::replace(&mut on_the_way.due, due);
+        let before = std::mem::replace(&mut pending.due, due);
         if let Some(before) = before {
             self.due.remove(&(before, number));
         }

@@ -76,7 +76,7 @@ impl Counts {
             ("recv-count", Value::from(self.received)),
             ("msg-count", Value::from(self.sent)),
         ];
-        entries.extend(per_op.map(|figure| ("msgs-per-op", Value::single(figure))));
+        entries.extend(per_op.map(|metric| ("msgs-per-op", Value::single(metric))));
         Value::map(entries)
     }
 }
@@ -112,9 +112,9 @@ impl Journal {
     }
 
     /// Records the name of a newly registered endpoint.
-    pub(super) fn introduce(&mut self, name: Rc<str>) {
+    pub(super) fn add_endpoint(&mut self, name: Rc<str>) {
         if let Some(log) = &mut self.log {
-            log.introduce(&name);
+            log.add_endpoint(&name);
         }
         self.names.push(name);
     }

@@ -114,18 +114,18 @@ pub struct ParsedLine<'a> {
 )]
 struct Envelope<'a> {
     /// Nodes may set an ID, but the network assigns its own.
-    #[serde(borrow, default, deserialize_with = "given")]
+    #[serde(borrow, default, deserialize_with = "present")]
     id: Option<&'a RawValue>,
     #[serde(borrow)]
     src: Cow<'a, str>,
     #[serde(borrow)]
     dest: Cow<'a, str>,
-    #[serde(borrow, default, deserialize_with = "given")]
+    #[serde(borrow, default, deserialize_with = "present")]
     body: Option<&'a RawValue>,
 }
 
 /// Deserializes a field that is present. By default, Serde would treat a `null` field as missing.
-fn given<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<&'de RawValue>, D::Error> {
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<&'de RawValue>, D::Error> {
     Deserialize::deserialize(deserializer).map(Some)
 }
 

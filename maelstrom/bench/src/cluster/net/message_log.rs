@@ -134,7 +134,7 @@ impl MessageLog {
         self.first_omitted
     }
 
-    pub(super) fn introduce(&mut self, name: &str) {
+    pub(super) fn add_endpoint(&mut self, name: &str) {
         self.names.push(Json::from(name).to_string());
     }
 

@@ -135,7 +135,7 @@ impl Net {
             Pump::Ready
         };
         self.by_name.insert(name.clone(), id);
-        self.journal.introduce(name.clone());
+        self.journal.add_endpoint(name.clone());
         let counts_as_client = name.starts_with('c');
         self.endpoints.push(Endpoint {
             name,
@@ -337,11 +337,10 @@ impl Net {
     /// pump starts with the next message sent to the node, so its `init` arrives first.
     pub fn bring_up(&mut self, now: Duration, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
-        let (on_the_way, lost): (Vec<Envelope>, Vec<Envelope>) =
-            std::mem::take(&mut endpoint.inbox)
-                .into_iter()
-                .partition(|envelope| envelope.deadline > now);
-        endpoint.inbox = on_the_way.into();
+        let (pending, lost): (Vec<Envelope>, Vec<Envelope>) = std::mem::take(&mut endpoint.inbox)
+            .into_iter()
+            .partition(|envelope| envelope.deadline > now);
+        endpoint.inbox = pending.into();
         endpoint.pump = Pump::Ready;
         for envelope in lost {
             let id = envelope.message.id;
@@ -364,7 +363,7 @@ impl Net {
     /// Returns the next message that has arrived by `now`, with its receiver.
     pub fn next_delivery(&mut self, now: Duration) -> Option<(EndpointId, Message)> {
         if self.arrived.is_empty() {
-            self.let_due_arrive(now);
+            self.deliver_next_due(now);
         }
         while self.arrived.is_empty() {
             let Reverse((at, id)) = *self.wakes.peek()?;
@@ -387,7 +386,7 @@ impl Net {
     }
 
     /// Moves the next independently delivered message that is due to `arrived`.
-    fn let_due_arrive(&mut self, now: Duration) {
+    fn deliver_next_due(&mut self, now: Duration) {
         let Some(in_flight) = self.in_flight.clone() else {
             return;
         };

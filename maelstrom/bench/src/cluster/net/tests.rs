@@ -40,7 +40,7 @@ fn arrivals(net: &mut Net, now: Duration) -> Vec<String> {
 }
 
 #[test]
-fn message_between_servers_takes_its_latency_and_client_traffic_none() {
+fn server_messages_have_latency_and_client_messages_do_not() {
     let (mut net, [n0, n1, service, client]) = net();
     net.send(ms(0), n0, n1, "a".into());
     net.send(ms(0), n0, service, "b".into());
@@ -82,10 +82,10 @@ fn sleep_is_rounded_down_to_whole_milliseconds() {
 #[test]
 fn partition_is_decided_when_the_pump_takes_the_message() {
     let (mut net, [n0, n1, ..]) = net();
-    let deaf = BTreeMap::from([(n1, BTreeSet::from([n0]))]);
+    let blocked = BTreeMap::from([(n1, BTreeSet::from([n0]))]);
     net.send(ms(0), n0, n1, "taken before".into());
     net.send(ms(1), n0, n1, "taken during".into());
-    let cut = net.faults().borrow_mut().cut(deaf);
+    let cut = net.faults().borrow_mut().cut(blocked);
     assert_eq!(arrivals(&mut net, ms(100)), ["taken before"]);
     assert_eq!(net.faults().borrow().counts().dropped, 1);
     net.send(ms(110), n1, n0, "the other way".into());
@@ -103,7 +103,7 @@ fn partition_is_decided_when_the_pump_takes_the_message() {
 }
 
 #[test]
-fn services_count_as_servers_and_clients_are_counted_apart() {
+fn services_count_as_servers_and_clients_are_counted_separately() {
     let (mut net, [n0, _, service, client]) = net();
     net.send(ms(0), n0, service, "{}".into());
     net.send(ms(0), client, n0, "{}".into());
@@ -163,7 +163,7 @@ fn node_that_goes_down_twice_receives_a_message_once() {
 }
 
 #[test]
-fn end_of_one_fault_leaves_others_of_its_kind_in_force() {
+fn removing_a_fault_keeps_others_of_its_kind_active() {
     let (mut net, [n0, n1, ..]) = net();
     let faults = net.faults();
     let total = faults.borrow_mut().add(LinkFault::Loss(1.0));
@@ -254,7 +254,7 @@ fn message_in_flight_is_delivered_held_or_dropped_by_its_number() {
 }
 
 #[test]
-fn reordered_message_outlives_an_outage_that_it_does_not_fall_into() {
+fn reordered_message_survives_an_outage_that_ends_before_it_arrives() {
     let (mut net, [n0, n1, ..], _) = reordering_net();
     net.send(ms(0), n0, n1, "early".into());
     net.send(ms(50), n0, n1, "late".into());
@@ -265,7 +265,7 @@ fn reordered_message_outlives_an_outage_that_it_does_not_fall_into() {
 }
 
 #[test]
-fn partition_drops_what_is_sent_while_it_lasts() {
+fn partition_drops_messages_sent_while_it_is_active() {
     let (mut net, [n0, n1, ..], _) = reordering_net();
     net.send(ms(0), n0, n1, "before".into());
     let cut = Cut::new(net.faults(), BTreeMap::from([(n1, BTreeSet::from([n0]))]));

@@ -78,8 +78,8 @@ impl FaultInterval {
 
     /// Returns whether the fault blocked messages between the two nodes in either direction.
     pub fn separates(&self, a: &str, b: &str) -> bool {
-        let is_deaf = |(to, from)| self.blocked.get(to).is_some_and(|it| it.contains(from));
-        [(a, b), (b, a)].into_iter().any(is_deaf)
+        let is_blocked = |(to, from)| self.blocked.get(to).is_some_and(|it| it.contains(from));
+        [(a, b), (b, a)].into_iter().any(is_blocked)
     }
 
     fn set_effect(&mut self, effect: &Value) {
@@ -121,8 +121,8 @@ impl Faults {
                 .extract_if(.., |fault| fault.repair.is_some());
             self.past.extend(repaired);
         }
-        let named = |is_its: fn(&Kind, &str) -> bool, prefix| {
-            let kind = KINDS.iter().find(|kind| is_its(kind, &entry.f));
+        let named = |matches_kind: fn(&Kind, &str) -> bool, prefix| {
+            let kind = KINDS.iter().find(|kind| matches_kind(kind, &entry.f));
             let other = || Some(entry.f.strip_prefix(prefix)?.replace('-', " "));
             kind.map(|(name, ..)| (*name).to_owned()).or_else(other)
         };
@@ -159,11 +159,11 @@ impl Faults {
 
     fn end(&mut self, name: &str, entry: &Operation, request: Option<usize>) {
         // A node can be started while others are still stopped.
-        let is_of_nodes = |fault: &FaultInterval| {
+        let targets_nodes = |fault: &FaultInterval| {
             let is_stopped = ["kill", "pause"].contains(&name) && !fault.nodes.is_empty();
             fault.name == name && fault.repair.is_none() && is_stopped
         };
-        if self.intervals.iter().any(is_of_nodes) {
+        if self.intervals.iter().any(targets_nodes) {
             return self.end_on(name, &nodes(&entry.value), entry);
         }
         if request.is_none() {
@@ -367,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_are_stopped_one_after_the_other_have_intervals_of_their_own() {
+    fn nodes_killed_at_different_times_get_separate_intervals() {
         let history = history(
             "nemesis info kill :by-hand
              nemesis info kill {\"n1\" :killed}

@@ -421,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn line_that_is_no_event_is_an_error() {
+    fn malformed_line_is_an_error() {
         let log = "[1,2]\nhello\n";
         let error = MessageTable::read(log.as_bytes()).unwrap_err();
         assert_eq!(format!("{error}"), "line 2");

@@ -55,7 +55,7 @@ impl Run<'_> {
     }
 
     /// Runs the adversary's tasks that are due before `end`, and returns the time of its next task.
-    pub(super) fn let_adversary_act(&mut self, end: Duration) -> Result<Option<Duration>> {
+    pub(super) fn run_adversary(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
             let Some(due) = self.attack.as_ref().map(Attack::next_at) else {
@@ -94,7 +94,7 @@ impl Run<'_> {
             self.acknowledge(request);
             return Ok(());
         }
-        let worker = self.free_hand(request.node);
+        let worker = self.idle_manual_worker(request.node);
         let rest = rest.into();
         self.continue_probe(worker, Probe { request, rest })
     }

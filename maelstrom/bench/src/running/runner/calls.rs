@@ -32,16 +32,16 @@ pub(super) struct Calls {
     by_deadline: BTreeSet<(Duration, EndpointId)>,
     /// For each node that has not answered `init` yet, the waiting client. This index exists because it is checked for
     /// every message from a node.
-    initialising: BTreeMap<usize, EndpointId>,
+    initializing: BTreeMap<usize, EndpointId>,
     /// The calls that timed out, used to recognize late replies.
-    given_up: BTreeSet<(EndpointId, u64)>,
+    timed_out: BTreeSet<(EndpointId, u64)>,
 }
 
 impl Calls {
     fn open(&mut self, client: EndpointId, call: Call) {
         self.by_deadline.insert((call.deadline, client));
         if matches!(call.purpose, Purpose::Init) {
-            self.initialising.insert(call.node, client);
+            self.initializing.insert(call.node, client);
         }
         let before = self.by_client.insert(client, call);
         assert!(before.is_none(), "a client waits for one answer at a time");
@@ -54,7 +54,7 @@ impl Calls {
             .expect("only a pending call ends");
         self.by_deadline.remove(&(call.deadline, client));
         if matches!(call.purpose, Purpose::Init) {
-            self.initialising.remove(&call.node);
+            self.initializing.remove(&call.node);
         }
         call
     }
@@ -73,8 +73,8 @@ impl Calls {
     }
 
     /// Returns the client that is waiting for this node's reply to `init`.
-    pub(super) fn initialising(&self, node: usize) -> Option<EndpointId> {
-        self.initialising.get(&node).copied()
+    pub(super) fn initializing(&self, node: usize) -> Option<EndpointId> {
+        self.initializing.get(&node).copied()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -195,7 +195,7 @@ impl Run<'_> {
         match self.calls.first() {
             Some((deadline, client)) if deadline <= now => {
                 let msg_id = self.calls.by_client[&client].msg_id;
-                self.calls.given_up.insert((client, msg_id));
+                self.calls.timed_out.insert((client, msg_id));
                 self.end_call(client, Answer::Timeout)?;
                 Ok(true)
             }
@@ -221,7 +221,7 @@ impl Run<'_> {
                 return Ok(());
             }
         };
-        if let Some((kind, why)) = self.not_the_answer(client, msg_id, &body) {
+        if let Some((kind, why)) = self.reply_mismatch(client, msg_id, &body) {
             let text = format!("{why}: {}", message.body);
             self.warn_about(message.src, kind, &text);
             return Ok(());
@@ -241,17 +241,17 @@ impl Run<'_> {
 
     /// Returns the reason why a message is not the reply to the client's request `msg_id`, or `None` if it is the
     /// reply.
-    fn not_the_answer(
+    fn reply_mismatch(
         &mut self,
         client: EndpointId,
         msg_id: u64,
         body: &Json,
     ) -> Option<(WarningKind, String)> {
-        let given_up = &mut self.calls.given_up;
+        let timed_out = &mut self.calls.timed_out;
         match body.get("in_reply_to") {
             Some(id) if id.as_u64() == Some(msg_id) => None,
             Some(id) if id.as_u64().is_some_and(|id| id < msg_id) => {
-                let is_late = given_up.remove(&(client, id.as_u64().unwrap_or_default()));
+                let is_late = timed_out.remove(&(client, id.as_u64().unwrap_or_default()));
                 Some(if is_late {
                     (
                         WarningKind::LateReply,
@@ -301,7 +301,7 @@ impl Run<'_> {
 
     /// Cancels the pending `init` of a killed node. The node gets a new `init` when it restarts.
     pub(super) fn abandon_init(&mut self, node: usize) {
-        if let Some(client) = self.calls.initialising(node) {
+        if let Some(client) = self.calls.initializing(node) {
             self.calls.close(client);
             self.net.unregister(client);
         }
@@ -309,7 +309,7 @@ impl Run<'_> {
 
     /// Resets the deadline of a node's pending `init` to `timeout` from now.
     pub(super) fn extend_init(&mut self, node: usize, timeout: Duration) {
-        if let Some(client) = self.calls.initialising(node) {
+        if let Some(client) = self.calls.initializing(node) {
             let deadline = self.host.now() + timeout;
             self.calls.set_deadline(client, deadline);
         }
@@ -359,9 +359,9 @@ impl Run<'_> {
             }
             Purpose::SetUp(reply_type) => self.check_set_up(node, &reply_type, answer),
             Purpose::Operation(worker) => self.proceed(worker, answer),
-            Purpose::Question(asker) => {
+            Purpose::Question(response_sender) => {
                 self.net.unregister(client);
-                self.end_question(node, asker, &answer);
+                self.end_manual_request(node, response_sender, &answer);
                 Ok(())
             }
         }

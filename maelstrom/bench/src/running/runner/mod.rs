@@ -143,7 +143,7 @@ struct Run<'a> {
     kills: usize,
     pauses: usize,
     /// The number of operations generated in the main phase, including omitted operations.
-    operations_drawn: u64,
+    operations_generated: u64,
     is_final_phase: bool,
     /// The time at which the wait before the final phase began, with every fault healed.
     final_wait_began: Option<Duration>,
@@ -217,7 +217,7 @@ impl<'a> Run<'a> {
             last_delivered: vec![None; node_count],
             kills: 0,
             pauses: 0,
-            operations_drawn: 0,
+            operations_generated: 0,
             is_final_phase: false,
             final_wait_began: None,
             activity: Activity::new(node_count),
@@ -266,7 +266,7 @@ impl<'a> Run<'a> {
         self.main_phase(main, begin).await?;
         // Drop the steering, so that anyone who sends a later command learns that the run is ending.
         if let Some(steering) = self.plan.steering.take() {
-            self.mention_late_commands(steering);
+            self.warn_of_late_commands(steering);
         }
         let last = match self.plan.final_operation.take() {
             Some(operation) => Some(FinalPhase::once_per_thread(operation)),
@@ -315,7 +315,7 @@ impl<'a> Run<'a> {
         }
         self.warnings.add_findings(findings);
         let decisions = DecisionCounts {
-            operations: self.operations_drawn,
+            operations: self.operations_generated,
             faults: self.plan.nemesis.start_count(),
             messages: faults.borrow().affected_count(),
         };
@@ -388,7 +388,7 @@ impl<'a> Run<'a> {
                 );
                 // Record a stop, so that a replay of the schedule also ends here.
                 self.observer.command(self.now(), &Command::Stop);
-                return self.obey(&Command::Stop);
+                return self.execute_command(&Command::Stop);
             }
             event => event?,
         };
@@ -398,7 +398,7 @@ impl<'a> Run<'a> {
                 self.net.check_backlog()
             }
             Event::Exited { node, report } if self.is_interactive() => {
-                self.lose_node(node, &report);
+                self.handle_node_exit(node, &report);
                 Ok(())
             }
             Event::Exited { node, report } => Err(self.node_ended(node, &report)),

@@ -190,7 +190,7 @@ impl Run<'_> {
         );
         let (kind, problem) = match (src, dest) {
             (Ok(src), Ok(dest)) => {
-                self.note_before_init(node, dest, line);
+                self.warn_if_before_init(node, dest, line);
                 self.net.note_author(EndpointId::of_node(node), src);
                 self.send(src, dest, parsed.body.into());
                 return;
@@ -220,8 +220,8 @@ impl Run<'_> {
 
     /// Warns if a node sends a message to another node or client before it answers `init`. Services are available from
     /// the start, so a node may call them first.
-    fn note_before_init(&mut self, node: usize, dest: EndpointId, line: &str) {
-        if let Some(client) = self.calls.initialising(node)
+    fn warn_if_before_init(&mut self, node: usize, dest: EndpointId, line: &str) {
+        if let Some(client) = self.calls.initializing(node)
             && dest != client
             && self.net.role(dest) != Role::Service
         {

@@ -13,7 +13,7 @@ use crate::workload::FinalPhase;
 pub const RECOVERY: Duration = Duration::from_secs(10);
 
 /// The result of polling the generator.
-enum Asked {
+enum Polled {
     /// An operation was invoked. It was due at this time.
     Invoked(Duration),
     /// No operation can start until this time, or until another operation completes.
@@ -43,23 +43,23 @@ impl Run<'_> {
         let mut first = true;
         while self.now() < cutoff {
             self.settle()?;
-            let next_command = self.follow_commands()?;
+            let next_command = self.execute_due_commands()?;
             if self.steered.is_stopped {
                 break;
             }
-            let next_fault = self.let_nemesis_act(faults_end)?;
-            let next_fault = earliest(next_fault, self.let_adversary_act(faults_end)?);
+            let next_fault = self.run_nemesis(faults_end)?;
+            let next_fault = earliest(next_fault, self.run_adversary(faults_end)?);
             let next_operation = match self.invoke_next(cutoff)? {
-                Asked::Invoked(at) => {
+                Polled::Invoked(at) => {
                     // The limit counts from the first operation.
                     if std::mem::take(&mut first) {
                         cutoff = at + time_limit;
                     }
                     continue;
                 }
-                Asked::Wait(until) => until,
+                Polled::Wait(until) => until,
                 // Time still passes when there are no operations.
-                Asked::Done => Some(cutoff),
+                Polled::Done => Some(cutoff),
             };
             let next = earliest(earliest(next_fault, next_command), next_operation);
             // As in Maelstrom, the phase ends as soon as nothing more can start in it. An interactive run continues,
@@ -94,14 +94,14 @@ impl Run<'_> {
         loop {
             self.settle()?;
             match self.invoke_next(cutoff.unwrap_or(Duration::MAX))? {
-                Asked::Invoked(_) => continue,
-                Asked::Wait(until) => {
+                Polled::Invoked(_) => continue,
+                Polled::Wait(until) => {
                     if cutoff.is_some_and(|cutoff| self.now() >= cutoff) {
                         break;
                     }
                     self.wait(earliest(until, cutoff)).await?;
                 }
-                Asked::Done => break,
+                Polled::Done => break,
             }
         }
         self.drain().await
@@ -128,13 +128,13 @@ impl Run<'_> {
     }
 
     /// Asks the generator for an operation that is due before `cutoff`, and invokes it.
-    fn invoke_next(&mut self, cutoff: Duration) -> Result<Asked> {
+    fn invoke_next(&mut self, cutoff: Duration) -> Result<Polled> {
         let now = self.now();
         let Some(generator) = &mut self.generator else {
-            return Ok(Asked::Done);
+            return Ok(Polled::Done);
         };
         if now >= cutoff {
-            return Ok(Asked::Wait(Some(cutoff)));
+            return Ok(Polled::Wait(Some(cutoff)));
         }
         let mut turn = Turn {
             now,
@@ -153,10 +153,10 @@ impl Run<'_> {
                     // Threads take turns. Using up this turn keeps later operations on their nodes.
                     self.threads.dispatch(None);
                 }
-                Ok(Asked::Invoked(at))
+                Ok(Polled::Invoked(at))
             }
-            Next::Wait(until) => Ok(Asked::Wait(until)),
-            Next::Done => Ok(Asked::Done),
+            Next::Wait(until) => Ok(Polled::Wait(until)),
+            Next::Done => Ok(Polled::Done),
         }
     }
 
@@ -167,14 +167,14 @@ impl Run<'_> {
         if self.is_final_phase {
             return true;
         }
-        let index = self.operations_drawn;
-        self.operations_drawn += 1;
+        let index = self.operations_generated;
+        self.operations_generated += 1;
         self.plan.kept_operations.contains(index)
     }
 
     /// Starts and stops the faults that are due before `end`, and returns when the nemesis is due next. If a fault-free
     /// period follows, all faults end at `end`.
-    fn let_nemesis_act(&mut self, end: Duration) -> Result<Option<Duration>> {
+    fn run_nemesis(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
             // Faults may come due faster than they can be applied, which must not keep the run from ending.

@@ -63,19 +63,19 @@ impl RecordedPrefix {
 }
 
 /// Identifies a reply by its node, its receiver and its `in_reply_to`.
-type Answered = (usize, String, u64);
+type ReplyKey = (usize, String, u64);
 
 /// The nodes' replies in the recorded run and in the replay.
 #[derive(Default)]
 struct Answers {
-    then: BTreeMap<Answered, Json>,
-    now: BTreeMap<Answered, Json>,
+    recorded: BTreeMap<ReplyKey, Json>,
+    now: BTreeMap<ReplyKey, Json>,
 }
 
 impl Answers {
     /// Records the body of a reply. The lists in the fields named by `sets` are treated as unordered.
     fn note(
-        answers: &mut BTreeMap<Answered, Json>,
+        answers: &mut BTreeMap<ReplyKey, Json>,
         sets: &[&str],
         node: usize,
         dest: &str,
@@ -100,14 +100,19 @@ impl Answers {
     /// Describes each node's first differing reply and its number of differing replies.
     fn differences(&self, nodes: &[String]) -> Vec<String> {
         let mut by_node: BTreeMap<usize, (usize, String)> = BTreeMap::new();
-        for (key, then) in &self.then {
+        for (key, recorded) in &self.recorded {
             let now = self.now.get(key);
-            if now == Some(then) {
+            if now == Some(recorded) {
                 continue;
             }
             let now = now.map_or_else(|| "nothing yet".to_owned(), Json::to_string);
             let (node, dest, _) = key;
-            let first = || (0, format!("it sent {dest} {then} before, and {now} now"));
+            let first = || {
+                (
+                    0,
+                    format!("it sent {dest} {recorded} before, and {now} now"),
+                )
+            };
             by_node.entry(*node).or_insert_with(first).0 += 1;
         }
         let described = by_node.into_iter().map(|(node, (count, first))| {
@@ -144,10 +149,10 @@ impl Run<'_> {
                 continue;
             }
             while let Some(fault) = faults.next_if(|fault| self.origin + fault.time <= at) {
-                self.repeat_until(self.origin + fault.time, &mut answers)?;
-                self.repeat_fault(fault)?;
+                self.replay_until(self.origin + fault.time, &mut answers)?;
+                self.replay_fault(fault)?;
             }
-            self.repeat_until(at, &mut answers)?;
+            self.replay_until(at, &mut answers)?;
             match event {
                 MessageEvent::HistoryBegan(_) => {
                     self.origin = at;
@@ -166,7 +171,7 @@ impl Run<'_> {
                     let [src, to] = ends;
                     if self.net.role(src) == Role::Node {
                         let sets = self.plan.workload.sets();
-                        Answers::note(&mut answers.then, sets, src.index(), &dest, body);
+                        Answers::note(&mut answers.recorded, sets, src.index(), &dest, body);
                     }
                     let message = Message::new(id, src, to, body.into());
                     self.net.adopt_sent(at, &message, operation);
@@ -179,22 +184,22 @@ impl Run<'_> {
                     }
                     if let Some(message) = in_flight.remove(&id).filter(|_| fate == Fate::Received)
                     {
-                        self.receive_again(message);
+                        self.replay_delivery(message);
                     }
                 }
             }
         }
         let end = self.origin + prefix.at;
         for fault in faults {
-            self.repeat_until(self.origin + fault.time, &mut answers)?;
-            self.repeat_fault(fault)?;
+            self.replay_until(self.origin + fault.time, &mut answers)?;
+            self.replay_fault(fault)?;
         }
-        self.repeat_until(end, &mut answers)?;
+        self.replay_until(end, &mut answers)?;
         self.await_late_answers(&mut answers)?;
         self.take_over(prefix, in_flight)?;
         let differences = answers.differences(&self.plan.settings.nodes);
         if differences.is_empty() {
-            let count = answers.then.len();
+            let count = answers.recorded.len();
             self.observer
                 .milestone(&format!("All {count} answers match the earlier run"));
         }
@@ -213,17 +218,17 @@ impl Run<'_> {
         let deadline = self.host.now() + TIMEOUT;
         while self.host.now() < deadline
             && answers
-                .then
+                .recorded
                 .keys()
                 .any(|key| !answers.now.contains_key(key))
         {
-            self.repeat_until(self.host.now() + POLL_INTERVAL, answers)?;
+            self.replay_until(self.host.now() + POLL_INTERVAL, answers)?;
         }
         Ok(())
     }
 
     /// Runs the nodes until the given host time, and records their replies.
-    fn repeat_until(&mut self, until: Duration, answers: &mut Answers) -> Result<()> {
+    fn replay_until(&mut self, until: Duration, answers: &mut Answers) -> Result<()> {
         while self.host.now() < until {
             match self.host.wait(Some(until))? {
                 Event::Line { node, line } => {
@@ -241,7 +246,7 @@ impl Run<'_> {
     }
 
     /// Replays a fault's actions on nodes. Link faults need no replay, because the record shows which messages arrived.
-    fn repeat_fault(&mut self, fault: &Operation) -> Result<()> {
+    fn replay_fault(&mut self, fault: &Operation) -> Result<()> {
         let Some(action) = action_called(&fault.f) else {
             return Ok(());
         };
@@ -267,7 +272,7 @@ impl Run<'_> {
         }
     }
 
-    fn receive_again(&mut self, message: Message) {
+    fn replay_delivery(&mut self, message: Message) {
         match self.net.role(message.dest) {
             Role::Node => self.deliver_to_node(message.dest.index(), message),
             // Apply the request to the service's state. Its reply is already in the record.
@@ -357,11 +362,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn order_of_a_set_is_no_difference_and_that_of_a_list_is() {
-        let differences = |sets: &[&str], then: &str, now: &str| {
+    fn order_matters_in_lists_but_not_in_sets() {
+        let differences = |sets: &[&str], recorded: &str, now: &str| {
             let mut answers = Answers::default();
             let body = |elements| format!(r#"{{"messages":{elements},"in_reply_to":1}}"#);
-            Answers::note(&mut answers.then, sets, 0, "c1", &body(then));
+            Answers::note(&mut answers.recorded, sets, 0, "c1", &body(recorded));
             Answers::note(&mut answers.now, sets, 0, "c1", &body(now));
             answers.differences(&["n0".to_owned()]).len()
         };

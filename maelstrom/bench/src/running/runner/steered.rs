@@ -80,7 +80,7 @@ impl Run<'_> {
     }
 
     /// Warns about scheduled commands that are due after the main phase reached its time limit.
-    pub(super) fn mention_late_commands(&mut self, mut steering: Box<dyn Steering>) {
+    pub(super) fn warn_of_late_commands(&mut self, mut steering: Box<dyn Steering>) {
         let Some(first) = steering.next_at().filter(|_| !self.steered.is_stopped) else {
             return;
         };
@@ -113,7 +113,7 @@ impl Run<'_> {
     }
 
     /// Executes the commands that are due. Returns the time of the next command, if it is known.
-    pub(super) fn follow_commands(&mut self) -> Result<Option<Duration>> {
+    pub(super) fn execute_due_commands(&mut self) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
             let Some(steering) = &mut self.plan.steering else {
@@ -122,8 +122,8 @@ impl Run<'_> {
             let Some(Given { command, answer_to }) = steering.next(now) else {
                 return Ok(steering.next_at());
             };
-            let command = self.repeatable(command);
-            let command = command.and_then(|command| match self.obstacle(&command) {
+            let command = self.replayable(command);
+            let command = command.and_then(|command| match self.refusal_reason(&command) {
                 Some(why) => Err(why),
                 None => Ok(command),
             });
@@ -131,10 +131,10 @@ impl Run<'_> {
                 Ok(command) => {
                     self.observer.command(now, &command);
                     if let Command::Request { node, body } = command {
-                        self.ask(self.node(&node), body, answer_to)?;
+                        self.send_manual_request(self.node(&node), body, answer_to)?;
                         continue;
                     }
-                    self.obey(&command)?;
+                    self.execute_command(&command)?;
                     Response::Done
                 }
                 Err(why) => Response::Refused(why),
@@ -158,7 +158,7 @@ impl Run<'_> {
 
     /// Converts a command to a replayable form, which identifies messages by link and position. Message IDs differ
     /// between runs.
-    fn repeatable(&self, mut command: Command) -> Result<Command, String> {
+    fn replayable(&self, mut command: Command) -> Result<Command, String> {
         let on_link = |(src, dest, nth): Place| {
             let [from, to] = [src, dest].map(|end| self.net.name(end).to_string());
             MessageName::OnLink { from, to, nth }
@@ -180,7 +180,7 @@ impl Run<'_> {
     }
 
     /// Returns the reason why a command cannot be executed now, if there is one.
-    fn obstacle(&self, command: &Command) -> Option<String> {
+    fn refusal_reason(&self, command: &Command) -> Option<String> {
         let (node, needs_process) = match command {
             Command::Request { node, .. }
             | Command::Kill { node }
@@ -203,7 +203,7 @@ impl Run<'_> {
     }
 
     /// Executes any command other than a request.
-    pub(super) fn obey(&mut self, command: &Command) -> Result<()> {
+    pub(super) fn execute_command(&mut self, command: &Command) -> Result<()> {
         match command {
             Command::Traffic { rate } => self.set_traffic(*rate),
             Command::Pace { pace } => self.set_pace(*pace),
@@ -251,18 +251,23 @@ impl Run<'_> {
 
     /// Sends a request to a node. The request is recorded as an operation if one of the workload's operations sends the
     /// same body.
-    fn ask(&mut self, node: usize, mut body: Json, asker: Option<Sender<Response>>) -> Result<()> {
+    fn send_manual_request(
+        &mut self,
+        node: usize,
+        mut body: Json,
+        response_sender: Option<Sender<Response>>,
+    ) -> Result<()> {
         // Clients number their requests themselves.
         if let Some(fields) = body.as_object_mut() {
             fields.remove("msg_id");
         }
         if let Some(invocation) = self.operation(node, &body) {
-            let worker = self.free_hand(node);
-            self.workers[worker].asker = asker;
+            let worker = self.idle_manual_worker(node);
+            self.workers[worker].response_sender = response_sender;
             return self.begin(worker, self.now(), invocation);
         }
         self.note_request(node, "body", &body);
-        self.call_once(node, body, Purpose::Question(asker));
+        self.call_once(node, body, Purpose::Question(response_sender));
         Ok(())
     }
 
@@ -283,10 +288,10 @@ impl Run<'_> {
     }
 
     /// Returns an idle worker for a manual or adversary request to a node, creating one if necessary.
-    pub(super) fn free_hand(&mut self, node: usize) -> usize {
+    pub(super) fn idle_manual_worker(&mut self, node: usize) -> usize {
         let first = self.threads.len();
-        let mut hands = self.workers[first..].iter();
-        if let Some(at) = hands.position(|worker| worker.is_free_for(node)) {
+        let mut manual_workers = self.workers[first..].iter();
+        if let Some(at) = manual_workers.position(|worker| worker.is_free_for(node)) {
             return first + at;
         }
         let process = self.threads.new_process(node % first);
@@ -295,10 +300,10 @@ impl Run<'_> {
     }
 
     /// Completes a manual request that is not an operation.
-    pub(super) fn end_question(
+    pub(super) fn end_manual_request(
         &mut self,
         node: usize,
-        asker: Option<Sender<Response>>,
+        response_sender: Option<Sender<Response>>,
         answer: &Answer,
     ) {
         let response = Response::of(answer);
@@ -307,8 +312,8 @@ impl Run<'_> {
             _ => Json::Null,
         };
         self.note_request(node, "reply", &body);
-        if let Some(asker) = asker {
-            respond(asker, response);
+        if let Some(response_sender) = response_sender {
+            respond(response_sender, response);
         }
     }
 
@@ -326,7 +331,7 @@ impl Run<'_> {
     }
 
     /// Continues the run without a node that exited on its own.
-    pub(super) fn lose_node(&mut self, node: usize, report: &str) {
+    pub(super) fn handle_node_exit(&mut self, node: usize, report: &str) {
         self.take_down(node);
         let name = Value::from(self.plan.settings.nodes[node].as_str());
         let value = Value::Map([(name, Value::keyword("exited"))].into_iter().collect());

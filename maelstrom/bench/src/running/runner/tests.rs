@@ -208,7 +208,7 @@ fn silence_is_explained_by_what_the_node_wrote() {
 }
 
 #[test]
-fn node_that_ends_is_shown_with_the_last_message_it_received() {
+fn exited_node_is_reported_with_its_last_received_message() {
     let failure = init_failure(RecentOutput::default(), |_| {
         vec!["EXIT It ended.".to_owned()]
     });
@@ -220,7 +220,7 @@ fn node_that_ends_is_shown_with_the_last_message_it_received() {
 }
 
 #[test]
-fn set_up_reply_with_a_further_field_is_refused() {
+fn setup_reply_with_an_extra_field_is_refused() {
     let outcome = perform(
         Arc::new(Broadcast),
         1,

@@ -155,23 +155,23 @@ impl WarningKind {
 
     /// Returns the machine-readable name, such as `malformed-line`.
     pub fn name(self) -> &'static str {
-        self.words().name
+        self.labels().name
     }
 
     /// Returns the plural label, such as `lines that are not messages`.
     pub fn label(self) -> &'static str {
-        self.words().plural
+        self.labels().plural
     }
 
     /// Returns a count with its label: `1 late reply`, `3 late replies`.
     pub fn counted(self, count: u64) -> String {
         let Labels {
             singular, plural, ..
-        } = self.words();
+        } = self.labels();
         format!("{count} {}", if count == 1 { singular } else { plural })
     }
 
-    fn words(self) -> Labels {
+    fn labels(self) -> Labels {
         use WarningKind::*;
         let (name, singular, plural) = match self {
             ErrorReply => ("error-reply", "error reply", "error replies"),

@@ -38,7 +38,7 @@ pub(super) struct Worker {
     /// The process of a worker for manual requests. `None` for a thread, whose process is tracked with the threads.
     process: Option<u64>,
     /// The channel that receives the response to a manual request.
-    pub(super) asker: Option<Sender<Response>>,
+    pub(super) response_sender: Option<Sender<Response>>,
     /// The request of the adversary to which the operation belongs.
     pub(super) probe: Option<Probe>,
 }
@@ -66,7 +66,7 @@ impl Worker {
             invocation: None,
             invoked_at: 0,
             process,
-            asker: None,
+            response_sender: None,
             probe: None,
         }
     }
@@ -118,15 +118,15 @@ impl Run<'_> {
     pub(super) fn proceed(&mut self, thread: usize, answer: Answer) -> Result<()> {
         let rules = &self.rules;
         let worker = &mut self.workers[thread];
-        if let Some(asker) = worker.asker.take() {
-            respond(asker, Response::of(&answer));
+        if let Some(response_sender) = worker.response_sender.take() {
+            respond(response_sender, Response::of(&answer));
         }
         let invocation = worker
             .invocation
             .as_ref()
             .expect("an answer belongs to an operation");
-        let complaint = match &answer {
-            Answer::Error(code, text) => complaint(code, text, &invocation.f, rules),
+        let error_warning = match &answer {
+            Answer::Error(code, text) => error_warning(code, text, &invocation.f, rules),
             Answer::Reply(_) | Answer::Timeout => None,
         };
         let uncertain = if rules.idempotent.contains(&invocation.f) {
@@ -170,9 +170,9 @@ impl Run<'_> {
             }
         };
         self.complete(thread, completion)?;
-        if let Some(complaint) = complaint {
+        if let Some(error_warning) = error_warning {
             let node = EndpointId::of_node(self.workers[thread].node);
-            self.warn_about(node, WarningKind::ErrorReply, &complaint);
+            self.warn_about(node, WarningKind::ErrorReply, &error_warning);
         }
         Ok(())
     }
@@ -238,8 +238,8 @@ impl Run<'_> {
     }
 
     fn process(&self, thread: usize) -> Process {
-        let by_hand = self.workers[thread].process;
-        Process::Client(by_hand.unwrap_or_else(|| self.threads.process(thread)))
+        let manual_process = self.workers[thread].process;
+        Process::Client(manual_process.unwrap_or_else(|| self.threads.process(thread)))
     }
 }
 
@@ -277,7 +277,7 @@ impl Completion {
 
 /// Describes an error reply that deserves a warning. Returns `None` for errors that correct nodes normally send, such
 /// as being temporarily unavailable, a missing key or a failed precondition.
-fn complaint(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<String> {
+fn error_warning(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<String> {
     let code = code.as_i64()?;
     let name = ErrorCode::from(code);
     let is_ordinary = match name {
@@ -313,7 +313,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn error_codes_have_the_names_of_upstream() {
+    fn error_codes_have_maelstroms_names() {
         let names = [
             (0, "timeout"),
             (1, "node-not-found"),

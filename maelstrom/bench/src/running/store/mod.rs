@@ -48,7 +48,7 @@ const RECORD: &str = "test.json";
 const LOG: &str = "eddy.log";
 
 /// The name of the log file in Maelstrom's runs.
-const LOG_UPSTREAM: &str = "jepsen.log";
+const MAELSTROM_LOG: &str = "jepsen.log";
 
 /// The file with the reason why a run aborted.
 const FAILURE: &str = "failure.txt";
@@ -237,7 +237,7 @@ impl RunDirectory {
             line.push_str(text);
         })?;
         // Ignore errors, because only scripts written for Maelstrom need the link.
-        let _ = files::link(LOG.as_ref(), &self.file(LOG_UPSTREAM));
+        let _ = files::link(LOG.as_ref(), &self.file(MAELSTROM_LOG));
         Ok(log)
     }
 

@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 
 use super::{
-    FAILURE, LOG, LOG_UPSTREAM, LOGS_FILE, RECORD, RunDirectory, RunRecord, RunState, STATES_FILE,
+    FAILURE, LOG, LOGS_FILE, MAELSTROM_LOG, RECORD, RunDirectory, RunRecord, RunState, STATES_FILE,
     files, upstream, value_at,
 };
 use crate::edn::{self, Value};
@@ -29,7 +29,7 @@ impl RunDirectory {
     pub fn record(&self) -> Result<Option<RunRecord>> {
         let path = self.file(RECORD);
         if !path.is_file() {
-            return Ok(upstream::record(&self.file(LOG_UPSTREAM)));
+            return Ok(upstream::record(&self.file(MAELSTROM_LOG)));
         }
         let read = || -> Result<RunRecord> {
             let text = self.read(RECORD)?;
@@ -109,7 +109,7 @@ impl RunDirectory {
     /// ignored a node.
     pub fn warnings(&self) -> Vec<Warning> {
         if self.is_maelstroms() {
-            return upstream::warnings(&self.file(LOG_UPSTREAM));
+            return upstream::warnings(&self.file(MAELSTROM_LOG));
         }
         let results = self.results_json().unwrap_or_default();
         let stored = results["warnings"].as_array().into_iter().flatten();
@@ -144,7 +144,7 @@ impl RunDirectory {
         }
         let is_running = match File::open(self.file(RECORD)) {
             Ok(record) => files::is_locked(&record),
-            Err(_) => !exists(LOG) && upstream::is_being_written(&self.file(LOG_UPSTREAM)),
+            Err(_) => !exists(LOG) && upstream::is_being_written(&self.file(MAELSTROM_LOG)),
         };
         if is_running {
             RunState::Running

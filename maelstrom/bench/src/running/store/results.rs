@@ -48,17 +48,17 @@ impl RunResults<'_> {
     /// | `story` | what went wrong: `anomaly`, `headline`, `cause` (its kind, or `null`), `replay` (what replays showed, or `null`), and `events` with `time-ms`, `place`, `text`, and the record that shows each as `operation` (index in the history), `message` (number in `messages.jsonl`) or `fault` (index in the history); `null` without an anomaly |
     /// | `node-logs` | the last lines that the nodes involved in a failure logged before it: `time-ms`, `node` and `text` of each |
     /// | `seed`, `options`, `command` | what was run; `null` if it is not known |
-    /// | `figures` | numbers by name, with the names that suites use in their JSON |
+    /// | `metrics_by_name` | numbers by name, with the names that suites use in their JSON |
     /// | `latencies` | latencies of successful operations, in ms: `all`, and each function |
     /// | `warnings` | `kind`, `node`, `count` and `first` of each |
     /// | `page` | the path of the run's page |
     pub fn to_json(self) -> Json {
         let mut json = self.results.to_json();
         let metrics = Metrics::read(&self.results.to_edn(), self.history);
-        let figures: BTreeMap<&str, f64> = metrics
+        let metrics_by_name: BTreeMap<&str, f64> = metrics
             .values
             .iter()
-            .map(|(figure, value)| (figure.name(), *value))
+            .map(|(metric, value)| (metric.name(), *value))
             .collect();
         let record = self.record;
         let entries = [
@@ -76,7 +76,7 @@ impl RunResults<'_> {
                 "command",
                 json!(record.and_then(|record| record.command.as_ref())),
             ),
-            ("figures", json!(figures)),
+            ("figures", json!(metrics_by_name)),
             ("latencies", self.latencies()),
             ("warnings", self.warnings()),
             ("page", json!(self.page)),

@@ -24,7 +24,7 @@ fn directory() -> (tempfile::TempDir, RunDirectory) {
 }
 
 #[test]
-fn runs_that_begin_at_once_have_directories_of_their_own() {
+fn simultaneous_runs_get_distinct_directories() {
     let place = tempfile::tempdir().unwrap();
     let create = || RunDirectory::create(place.path(), "echo").unwrap();
     let begin = std::sync::Barrier::new(8);
@@ -102,7 +102,7 @@ fn record_of(run: &RunDirectory) -> RunRecord {
 }
 
 #[test]
-fn run_that_was_not_judged_has_an_unknown_verdict_and_the_reason() {
+fn unchecked_run_has_an_unknown_verdict_and_the_reason() {
     let (_place, run) = directory();
     let json = run
         .write_unchecked(&record(), true, "nobody waited")
@@ -115,7 +115,7 @@ fn run_that_was_not_judged_has_an_unknown_verdict_and_the_reason() {
 }
 
 #[test]
-fn history_is_cut_off_unless_the_run_came_to_its_end() {
+fn history_is_cut_off_unless_the_run_completed() {
     let (_place, mut run) = directory();
     assert!(!run.is_cut_off(), "a history of upstream is whole");
     run.begin(&record()).unwrap();
@@ -228,7 +228,7 @@ fn results_json_contains_everything_known_about_the_run() {
 }
 
 /// The start of a Maelstrom log, including two of the many entries that cannot be parsed.
-const UPSTREAM_LOG: &str = r#"2024-01-06 15:07:51,693{GMT}	INFO	[jepsen test runner] jepsen.core: Command line:
+const MAELSTROM_LOG_START: &str = r#"2024-01-06 15:07:51,693{GMT}	INFO	[jepsen test runner] jepsen.core: Command line:
 lein run test -w txn-rw-register --bin ./node --node-count 2 --nemesis partition -- --slow
 2024-01-06 15:07:51,735{GMT}	INFO	[jepsen test runner] jepsen.core: Running test:
 {:args ["--slow"]
@@ -264,10 +264,10 @@ lein run test -w txn-rw-register --bin ./node --node-count 2 --nemesis partition
 "#;
 
 #[test]
-fn options_of_an_upstream_run_are_read_from_its_log() {
+fn options_of_a_maelstrom_run_are_read_from_its_log() {
     let place = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(place.path());
-    fs::write(run.file("jepsen.log"), UPSTREAM_LOG).unwrap();
+    fs::write(run.file("jepsen.log"), MAELSTROM_LOG_START).unwrap();
     let record = run.record().unwrap().unwrap();
     let description = "Maelstrom: txn-rw-register, 2 nodes, 4 clients, 1000 op/s for 20 s, latency 100 ms constant, \
                        partition every 10 s";
@@ -289,13 +289,17 @@ fn options_of_an_upstream_run_are_read_from_its_log() {
 }
 
 #[test]
-fn upstream_run_that_broke_off_has_the_reason_of_its_log() {
+fn aborted_maelstrom_run_has_the_reason_from_its_log() {
     let place = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(place.path());
     let crash = "2024-01-06 15:07:59,001{GMT}\tWARN\t[main] jepsen.core: Test crashed!\n\
                  clojure.lang.ExceptionInfo: Node n0 crashed with exit status 1.\n\nTraceback: no such file\n\
                  \tat maelstrom.process$stop_node_BANG_.invoke(process.clj:240)\n";
-    fs::write(run.file("jepsen.log"), UPSTREAM_LOG.to_owned() + crash).unwrap();
+    fs::write(
+        run.file("jepsen.log"),
+        MAELSTROM_LOG_START.to_owned() + crash,
+    )
+    .unwrap();
     let reason = "Node n0 crashed with exit status 1.\n\nTraceback: no such file";
     assert_eq!(run.state(), RunState::BrokeOff(reason.to_owned()));
 }
@@ -328,7 +332,11 @@ fn history_of_maelstrom_is_cut_off_if_a_node_crashed() {
     let place = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(place.path());
     let crash = "jepsen.core: Test crashed!\nNode n0 crashed with exit status 1.\n";
-    fs::write(run.file("jepsen.log"), UPSTREAM_LOG.to_owned() + crash).unwrap();
+    fs::write(
+        run.file("jepsen.log"),
+        MAELSTROM_LOG_START.to_owned() + crash,
+    )
+    .unwrap();
     assert!(run.is_cut_off());
 }
 
@@ -336,7 +344,7 @@ fn history_of_maelstrom_is_cut_off_if_a_node_crashed() {
 fn run_of_maelstrom_is_running_while_its_log_is_recent() {
     let place = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(place.path());
-    fs::write(run.file("jepsen.log"), UPSTREAM_LOG).unwrap();
+    fs::write(run.file("jepsen.log"), MAELSTROM_LOG_START).unwrap();
     assert_eq!(run.state(), RunState::Running);
     let log = File::options().write(true).open(run.file("jepsen.log"));
     log.unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();

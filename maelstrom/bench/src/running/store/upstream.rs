@@ -12,7 +12,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use self::failure::without_class;
-use super::{LOG_UPSTREAM, RunDirectory, RunRecord};
+use super::{MAELSTROM_LOG, RunDirectory, RunRecord};
 use crate::edn::{self, Value};
 use crate::runner::{Warning, WarningKind};
 use crate::text::{counted, cut_off};
@@ -93,7 +93,7 @@ impl RunDirectory {
             return MaelstromFailure::of_results(&results);
         }
         let end_of = |file: &Path| part(file, SeekFrom::End(-(SEARCHED_BYTES as i64)));
-        let log = end_of(&self.file(LOG_UPSTREAM))?;
+        let log = end_of(&self.file(MAELSTROM_LOG))?;
         let (_, trace) = log.rsplit_once("jepsen.core: Test crashed!")?;
         MaelstromFailure::of_crash(trace, |node| {
             end_of(&self.file(&format!("node-logs/{node}.log")))

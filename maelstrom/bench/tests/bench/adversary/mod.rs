@@ -67,7 +67,7 @@ fn flaws_of_replication_are_found() {
 }
 
 #[test]
-fn flaws_towards_clients_are_found() {
+fn flaws_in_request_handling_are_found() {
     for flaw in [
         Flaw::LocalRead,
         Flaw::Lease,
@@ -122,7 +122,7 @@ fn attack_is_a_function_of_the_seed_and_delivers_no_message_twice() {
 }
 
 #[test]
-fn every_stall_delivers_what_it_held_back() {
+fn every_stall_delivers_its_held_messages() {
     let mut stalls = 0;
     for seed in 0..6 {
         let run = attack(seed, None);
@@ -136,7 +136,7 @@ fn every_stall_delivers_what_it_held_back() {
 }
 
 #[test]
-fn only_an_adversary_with_kills_kills() {
+fn adversary_kills_nodes_only_if_kills_are_enabled() {
     let kills = |adversary: Adversary| {
         Simulation::new(1)
             .nodes(3, |_: &Context| Raft::new(None))

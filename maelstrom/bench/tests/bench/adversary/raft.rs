@@ -119,17 +119,20 @@ impl Raft {
             return answer.await.unwrap_or_else(|_| Err(unknown_outcome()));
         }
         let forwards_again = self.0.borrow().has(Flaw::ForwardsAgain);
-        let patience = Duration::from_millis(if forwards_again { 300 } else { 30_000 });
+        let reply_timeout = Duration::from_millis(if forwards_again { 300 } else { 30_000 });
         for attempt in 0..if forwards_again { 5 } else { 1 } {
             let leader = self.0.borrow().leader.clone();
             let Some(leader) = leader.filter(|_| cx.sender().starts_with('c')) else {
                 if attempt == 0 {
                     return Err(Error::new(ErrorCode::TemporarilyUnavailable, "no leader"));
                 }
-                cx.sleep(patience).await;
+                cx.sleep(reply_timeout).await;
                 continue;
             };
-            match cx.call_within::<Value>(patience, &leader, &operation).await {
+            match cx
+                .call_within::<Value>(reply_timeout, &leader, &operation)
+                .await
+            {
                 Ok(mut reply) => {
                     let fields = reply.as_object_mut().expect("a reply is an object");
                     fields.retain(|name, _| ["type", "value"].contains(&name.as_str()));

@@ -55,7 +55,7 @@ impl Server {
     }
 
     /// Wins an election with the vote of n1. Returns the term.
-    async fn stand(&self, cx: &Context) -> Result<u64> {
+    async fn campaign(&self, cx: &Context) -> Result<u64> {
         let own = cx.nodes().iter().position(|node| **node == *cx.id());
         let own = own.expect("a node is one of all") as u64;
         // No two servers are candidates in the same term.
@@ -69,14 +69,14 @@ impl Server {
     }
 
     async fn append(&self, value: u64, cx: &Context) -> Result<Reply> {
-        let term = self.stand(cx).await?;
+        let term = self.campaign(cx).await?;
         self.log.borrow_mut().push((term, Some(value)));
         Err(Error::timeout("not copied yet"))
     }
 
     /// Replicates the log to n1, which commits it, and returns its values.
     async fn read(&self, cx: &Context) -> Result<Vec<u64>> {
-        let term = self.stand(cx).await?;
+        let term = self.campaign(cx).await?;
         if self.begins_with_own_entry {
             self.log.borrow_mut().push((term, None));
         }
@@ -133,6 +133,6 @@ pub fn run(simulation: Simulation, is_broken: bool) {
 }
 
 #[test]
-fn entry_of_an_earlier_term_that_is_counted_is_found() {
+fn commit_by_counting_replicas_of_an_old_term_is_found() {
     assert_found(&Scope::new(), "incompatible", run);
 }

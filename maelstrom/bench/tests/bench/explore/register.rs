@@ -50,13 +50,13 @@ impl Register {
     /// Stores a version at a majority: this node and the one before it.
     async fn store_at_majority(&self, version: Version, cx: &Context) -> Result<()> {
         self.store(version);
-        let stored = cx.call(before(cx), &Request::Store { version });
+        let stored = cx.call(predecessor(cx), &Request::Store { version });
         stored.await.map(|_: Reply| ())
     }
 }
 
 /// Returns the previous node in the ring. Together with this node, it forms a majority of the three nodes.
-fn before(cx: &Context) -> &str {
+fn predecessor(cx: &Context) -> &str {
     let own = cx.nodes().iter().position(|node| **node == *cx.id());
     let own = own.expect("a node is one of all");
     &cx.nodes()[(own + cx.nodes().len() - 1) % cx.nodes().len()]
@@ -76,7 +76,7 @@ impl Node for Register {
             }
             Request::Read { .. } => {
                 let mut version = *self.version.borrow();
-                let loaded = cx.call(before(cx), &Request::Load {}).await?;
+                let loaded = cx.call(predecessor(cx), &Request::Load {}).await?;
                 if let Reply::LoadOk { version: other } = loaded
                     && other > version
                 {

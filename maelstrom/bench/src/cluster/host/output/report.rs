@@ -14,7 +14,10 @@ const STDOUT_LINES: usize = 3;
 /// Describes a node's exit. The first line gives the likely reason, because lists of runs show only that line.
 pub(super) fn exit_report(output: &Output, status: ExitStatus, hint: Option<&str>) -> String {
     let Output { name, log, .. } = output;
-    let mut report = format!("Node {name} {} before the test was over.", how(status));
+    let mut report = format!(
+        "Node {name} {} before the test was over.",
+        describe_status(status)
+    );
     report.extend(cause(&log.traces).map(|cause| format!(" {cause}")));
     report.extend(hint.map(|hint| format!("\n{hint}")));
     if log.last.is_empty() {
@@ -55,7 +58,7 @@ fn cause(traces: &Traces) -> Option<String> {
     }
 }
 
-fn how(status: ExitStatus) -> String {
+fn describe_status(status: ExitStatus) -> String {
     match (status.code(), status.signal()) {
         (Some(code), _) => format!("exited with status {code}"),
         (None, Some(signal)) => match signal_name(signal) {

@@ -38,7 +38,7 @@ impl Traces {
     pub(super) fn note(&mut self, line: &str) {
         let is_indented = line.starts_with([' ', '\t']);
         // JVM languages, C# and JavaScript print a stack frame as "   at function (file:line)".
-        let is_of_stack =
+        let is_stack_frame =
             is_indented && line.trim_start().starts_with("at ") && line.contains(['(', ':']);
         let is_rust = line.starts_with("thread '") && line.contains("panicked at");
         let is_head = is_rust || HEADS.iter().any(|head| line.starts_with(head));
@@ -55,7 +55,7 @@ impl Traces {
             self.awaits_message = is_rust || line.starts_with("Traceback");
             // The frames that follow belong to this trace.
             self.is_in_stack = true;
-        } else if is_of_stack && !self.is_in_stack {
+        } else if is_stack_frame && !self.is_in_stack {
             let message = std::mem::take(&mut self.last);
             self.begin(&message);
             self.is_in_stack = true;

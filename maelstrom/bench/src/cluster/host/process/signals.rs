@@ -30,14 +30,14 @@ struct Handlers {
 struct State {
     /// The number of live [`Interrupts`].
     watchers: usize,
-    asked_at: Option<Instant>,
+    requested_at: Option<Instant>,
     /// Whether the last request was handled, so that the next signal counts as a first request again.
-    is_met: bool,
-    last_act: Option<LastAct>,
+    is_handled: bool,
+    exit_hook: Option<ExitHook>,
 }
 
 /// A callback that runs before a second request terminates the process.
-type LastAct = Box<dyn FnOnce() + Send>;
+type ExitHook = Box<dyn FnOnce() + Send>;
 
 static HANDLERS: OnceLock<Handlers> = OnceLock::new();
 
@@ -65,20 +65,20 @@ impl Interrupts {
             return false;
         }
         let state = self.0.state();
-        let asked_at = state.asked_at.filter(|_| state.is_met);
-        asked_at.is_none_or(|asked_at| asked_at.elapsed() >= SAME_REQUEST)
+        let requested_at = state.requested_at.filter(|_| state.is_handled);
+        requested_at.is_none_or(|requested_at| requested_at.elapsed() >= SAME_REQUEST)
     }
 
     /// Sets a callback that runs just before a second request terminates this process.
     pub fn before_the_end(&self, act: impl FnOnce() + Send + 'static) {
-        self.0.state().last_act = Some(Box::new(act));
+        self.0.state().exit_hook = Some(Box::new(act));
     }
 
     /// Runs `work` without letting a second request interrupt it. Removes the callback that was set with
     /// [`before_the_end`](Interrupts::before_the_end).
     pub fn undisturbed<T>(&self, work: impl FnOnce() -> T) -> T {
         let mut state = self.0.state();
-        state.last_act = None;
+        state.exit_hook = None;
         work()
     }
 
@@ -86,7 +86,7 @@ impl Interrupts {
     /// again.
     pub fn meet(&self) {
         let mut state = self.0.state();
-        state.is_met = true;
+        state.is_handled = true;
         self.0.arrived.store(false, Ordering::SeqCst);
     }
 }
@@ -117,18 +117,18 @@ impl Handlers {
         let mut state = self.state();
         let now = Instant::now();
         if state.watchers > 0 {
-            let asked_at = *state.asked_at.get_or_insert(now);
-            if now - asked_at < SAME_REQUEST {
+            let requested_at = *state.requested_at.get_or_insert(now);
+            if now - requested_at < SAME_REQUEST {
                 return;
             }
-            if std::mem::take(&mut state.is_met) {
-                state.asked_at = Some(now);
+            if std::mem::take(&mut state.is_handled) {
+                state.requested_at = Some(now);
                 return;
             }
         }
-        let last_act = state.last_act.take();
+        let exit_hook = state.exit_hook.take();
         drop(state);
-        if let Some(act) = last_act {
+        if let Some(act) = exit_hook {
             act();
         }
         // Signals do not terminate PID 1, the first process of a container.

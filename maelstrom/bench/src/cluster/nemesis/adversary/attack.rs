@@ -46,14 +46,14 @@ pub(crate) struct Request {
 
 /// A scheduled task of the attack.
 #[derive(Clone, Copy, Debug)]
-enum Step {
+enum Task {
     Open,
     /// Starts the given round's stall, which lasts at most the given multiple of the failover time.
     Stall(u64, f64),
     /// Ends the given round's stall.
     EndStall(u64),
     /// Times out the given round if its ending has not occurred.
-    GiveUp(u64),
+    TimeOut(u64),
     /// Ends the given round.
     EndRound(u64),
     /// Writes and reads on the connected side, if the given series of polls is still current.
@@ -70,13 +70,13 @@ enum Step {
 pub(crate) struct Attack {
     seed: Seed,
     /// The seed for targets and times. In a shrunk run, it may differ from the seed of the rounds.
-    dice_seed: Seed,
-    dice: ChaCha8Rng,
+    choice_seed: Seed,
+    rng: ChaCha8Rng,
     style: Style,
     pub moves: Moves,
     traffic: Traffic,
-    steps: BTreeMap<(Duration, u64), Step>,
-    step_count: u64,
+    tasks: BTreeMap<(Duration, u64), Task>,
+    task_count: u64,
     now: Duration,
     /// The failover time, once it is known. All delays scale with it, so that the attack works equally on slow and fast
     /// clusters.
@@ -108,19 +108,19 @@ pub(crate) struct Attack {
 impl Attack {
     pub fn new(
         adversary: Adversary,
-        [seed, dice_seed]: [Seed; 2],
+        [seed, choice_seed]: [Seed; 2],
         moves: Moves,
         now: Duration,
     ) -> Attack {
         let mut attack = Attack {
             seed,
-            dice_seed,
-            dice: dice_seed.stream("adversary dice"),
+            choice_seed,
+            rng: choice_seed.stream("adversary dice"),
             style: Style::sample(seed, adversary.kills),
             moves,
             traffic: Traffic::default(),
-            steps: BTreeMap::new(),
-            step_count: 0,
+            tasks: BTreeMap::new(),
+            task_count: 0,
             now,
             failover: None,
             round: Round::opening(),
@@ -139,7 +139,7 @@ impl Attack {
             records: Vec::new(),
             requests: Vec::new(),
         };
-        attack.after(Duration::ZERO, Step::Open);
+        attack.after(Duration::ZERO, Task::Open);
         attack
     }
 
@@ -148,14 +148,14 @@ impl Attack {
         self.now = now;
         let (from, sign) = (message.src.index(), self.traffic.sent(now, message));
         if sign == Sign::Candidacy && self.round.has_late_messages_at_candidacy {
-            self.after(Duration::ZERO, Step::Campaigns(from));
+            self.after(Duration::ZERO, Task::Campaigns(from));
         }
         if self.isolated.contains(&from) {
             return;
         }
         self.sent_count += 1;
-        if self.round.crash == Some(Crash::Sender(self.sent_count)) && self.makes(Move::Kill) {
-            self.after(Duration::ZERO, Step::Crash(from));
+        if self.round.crash == Some(Crash::Sender(self.sent_count)) && self.try_move(Move::Kill) {
+            self.after(Duration::ZERO, Task::Crash(from));
         }
         if self.round.ending == Ending::Answer && self.candidate == Some(message.dest.index()) {
             self.end_round();
@@ -169,11 +169,11 @@ impl Attack {
         match sign {
             Sign::Candidacy => {
                 self.candidate = Some(from);
-                self.time_stall();
+                self.advance_stall();
             }
             // A leader's replies to late messages can look like an election.
             Sign::Takeover(first_id) if self.took_over.replace(from) != Some(from) => {
-                self.after(Duration::ZERO, Step::TookOver(from, first_id));
+                self.after(Duration::ZERO, Task::TookOver(from, first_id));
             }
             _ => {}
         }
@@ -182,12 +182,12 @@ impl Attack {
     /// Records that one of the adversary's writes was acknowledged.
     pub fn acknowledged(&mut self, now: Duration, request: Request) {
         self.now = now;
-        self.after(Duration::ZERO, Step::Acknowledged(request));
+        self.after(Duration::ZERO, Task::Acknowledged(request));
     }
 
     /// Returns the time of the next task, or `None` if all rounds have been played.
     pub fn next_at(&self) -> Option<Duration> {
-        self.steps.first_key_value().map(|((at, _), _)| *at)
+        self.tasks.first_key_value().map(|((at, _), _)| *at)
     }
 
     /// Runs the earliest task and returns its records. Call [`take_requests`](Attack::take_requests) afterward to
@@ -195,20 +195,20 @@ impl Attack {
     pub fn act(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         self.now = now;
         let round = self.round.number;
-        match self.steps.pop_first().map(|(_, step)| step) {
-            Some(Step::Open) => self.open(),
-            Some(Step::Stall(number, length)) if number == round => self.stall(length, cx),
-            Some(Step::EndStall(number)) if number == round => self.end_stall(cx),
-            Some(Step::GiveUp(number)) if number == round && self.is_waiting => self.give_up(cx),
-            Some(Step::EndRound(number)) if number == round => self.next_round(cx),
-            Some(Step::Poll(series)) => self.poll(series, cx),
-            Some(Step::Send(request)) => self.requests.push(request),
-            Some(Step::Campaigns(node)) if self.makes(Move::LateAtCandidacy) => {
+        match self.tasks.pop_first().map(|(_, task)| task) {
+            Some(Task::Open) => self.open(),
+            Some(Task::Stall(number, length)) if number == round => self.stall(length, cx),
+            Some(Task::EndStall(number)) if number == round => self.end_stall(cx),
+            Some(Task::TimeOut(number)) if number == round && self.is_waiting => self.time_out(cx),
+            Some(Task::EndRound(number)) if number == round => self.next_round(cx),
+            Some(Task::Poll(series)) => self.poll(series, cx),
+            Some(Task::Send(request)) => self.requests.push(request),
+            Some(Task::Campaigns(node)) if self.try_move(Move::LateAtCandidacy) => {
                 self.deliver_messages_to(node, cx);
             }
-            Some(Step::TookOver(node, first_id)) => self.on_takeover(node, first_id, cx),
-            Some(Step::Acknowledged(request)) => self.on_acknowledgement(request, cx),
-            Some(Step::Crash(node)) => self.crash(&[node], "right after it sent a message", cx),
+            Some(Task::TookOver(node, first_id)) => self.on_takeover(node, first_id, cx),
+            Some(Task::Acknowledged(request)) => self.on_acknowledgement(request, cx),
+            Some(Task::Crash(node)) => self.crash(&[node], "right after it sent a message", cx),
             _ => {}
         }
         std::mem::take(&mut self.records)
@@ -223,14 +223,14 @@ impl Attack {
         self.end_stall(cx);
         self.heal(cx);
         self.set_loss(false, cx);
-        self.steps.clear();
+        self.tasks.clear();
         std::mem::take(&mut self.records)
     }
 
     fn open(&mut self) {
-        self.makes(Move::Round);
-        self.poll_soon_at_the_latest();
-        self.after(FIRST_WAIT, Step::GiveUp(0));
+        self.try_move(Move::Round);
+        self.schedule_fallback_poll();
+        self.after(FIRST_WAIT, Task::TimeOut(0));
     }
 
     fn next_round(&mut self, cx: &mut FaultContext<'_>) {
@@ -242,8 +242,8 @@ impl Attack {
             return;
         };
         self.round = Round::sample(self.seed, self.style, number);
-        self.dice = self.dice_seed.stream(&format!("adversary dice {number}"));
-        self.makes(Move::Round);
+        self.rng = self.choice_seed.stream(&format!("adversary dice {number}"));
+        self.try_move(Move::Round);
         self.polls.stop();
         self.sent_count = 0;
         self.is_waiting = true;
@@ -254,9 +254,9 @@ impl Attack {
         self.round_began = self.now;
         self.cut(cx);
         self.plan_stall();
-        let has_loss = self.round.has_loss && self.makes(Move::Loss);
+        let has_loss = self.round.has_loss && self.try_move(Move::Loss);
         self.set_loss(has_loss, cx);
-        if self.round.has_late_messages_at_start && self.makes(Move::LateAtStart) {
+        if self.round.has_late_messages_at_start && self.try_move(Move::LateAtStart) {
             self.deliver_recent_messages(cx);
         }
         self.await_ending();
@@ -269,18 +269,18 @@ impl Attack {
             _ if self.round.stall.is_some() => self.scaled(ROUND_MAX + stall::LENGTH_MAX),
             _ => self.scaled(ROUND_MAX),
         };
-        self.after(limit, Step::GiveUp(self.round.number));
+        self.after(limit, Task::TimeOut(self.round.number));
         if matches!(self.round.ending, Ending::Takeover | Ending::Answer) {
             return;
         }
-        if self.makes(Move::EarlyWrites) {
+        if self.try_move(Move::EarlyWrites) {
             self.start_polling();
         } else {
-            self.poll_soon_at_the_latest();
+            self.schedule_fallback_poll();
         }
     }
 
-    fn give_up(&mut self, cx: &mut FaultContext<'_>) {
+    fn time_out(&mut self, cx: &mut FaultContext<'_>) {
         // Assume that a cluster that has not failed over by now never will, and shorten later waits.
         if self.round.number > 0 && self.round.ending == Ending::Acknowledgement {
             self.failover.get_or_insert(FAILOVER_ASSUMED);
@@ -289,11 +289,11 @@ impl Attack {
     }
 
     fn on_takeover(&mut self, node: usize, first_id: u64, cx: &mut FaultContext<'_>) {
-        self.tell("takeover", format!("{} took over.", cx.nodes[node]));
-        if self.round.has_late_messages_at_takeover && self.makes(Move::LateAtTakeover) {
+        self.narrate("takeover", format!("{} took over.", cx.nodes[node]));
+        if self.round.has_late_messages_at_takeover && self.try_move(Move::LateAtTakeover) {
             self.deliver_messages_of(node, cx);
         }
-        self.time_failover();
+        self.measure_failover();
         if self.round.spares_earlier_messages {
             cx.faults.borrow_mut().spare_messages_before(first_id);
         }
@@ -305,7 +305,7 @@ impl Attack {
     }
 
     /// Records the time since the cut as the failover time, unless one is already known.
-    fn time_failover(&mut self) {
+    fn measure_failover(&mut self) {
         if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
             let took = self.now - self.round_began;
             self.failover.get_or_insert(took.max(FAILOVER_MIN));
@@ -318,9 +318,9 @@ impl Attack {
             return;
         }
         self.polls.stop();
-        let linger = self.round.linger.filter(|_| self.makes(Move::Linger));
+        let linger = self.round.linger.filter(|_| self.try_move(Move::Linger));
         let wait = self.scaled(linger.unwrap_or(0.0));
-        self.after(wait, Step::EndRound(self.round.number));
+        self.after(wait, Task::EndRound(self.round.number));
     }
 
     fn crash_at_end(&mut self, cx: &mut FaultContext<'_>) {
@@ -329,21 +329,21 @@ impl Attack {
             Some(Crash::Victim) => Vec::from_iter(self.isolated.first().copied()),
             Some(Crash::Sender(_)) | None => Vec::new(),
         };
-        if !nodes.is_empty() && self.makes(Move::Kill) {
+        if !nodes.is_empty() && self.try_move(Move::Kill) {
             self.crash(&nodes, "at the end of the round", cx);
         }
     }
 
     fn crash(&mut self, nodes: &[usize], when: &str, cx: &mut FaultContext<'_>) {
         let text = format!("Killed and restarted {} {when}.", names(nodes, cx));
-        self.tell("crash", text);
+        self.narrate("crash", text);
         for &node in nodes {
             self.records.extend(crash(node, cx));
         }
     }
 
     /// Records a move of the current round and returns true, unless shrinking has removed the move.
-    fn makes(&mut self, kind: Move) -> bool {
+    fn try_move(&mut self, kind: Move) -> bool {
         self.moves.make(self.id(kind), self.now)
     }
 
@@ -351,9 +351,9 @@ impl Attack {
         MoveId::new(self.round.number, kind)
     }
 
-    fn after(&mut self, wait: Duration, step: Step) {
-        self.steps.insert((self.now + wait, self.step_count), step);
-        self.step_count += 1;
+    fn after(&mut self, wait: Duration, task: Task) {
+        self.tasks.insert((self.now + wait, self.task_count), task);
+        self.task_count += 1;
     }
 
     /// Returns a multiple of the failover time.
@@ -363,12 +363,12 @@ impl Attack {
 
     /// Returns a random multiple of the failover time.
     fn scaled_between(&mut self, low: f64, high: f64) -> Duration {
-        let factor = self.dice.random_range(low..high);
+        let factor = self.rng.random_range(low..high);
         self.scaled(factor)
     }
 
     /// Describes a move or an observation in the history.
-    fn tell(&mut self, kind: &'static str, sentence: String) {
+    fn narrate(&mut self, kind: &'static str, sentence: String) {
         self.records.push(FaultRecord {
             f: Adversary::NAME,
             request: Value::keyword(kind),

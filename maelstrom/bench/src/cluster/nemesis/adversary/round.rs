@@ -47,9 +47,9 @@ impl Style {
 /// Which links a round cuts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Cut {
-    /// The links between the victim's side and the rest. `company` is the fraction of a minority's remaining places
+    /// The links between the victim's side and the rest. `companion_share` is the fraction of a minority's remaining places
     /// that other nodes fill on the victim's side.
-    Victim { company: f64 },
+    Victim { companion_share: f64 },
     /// Each link with probability ½.
     RandomLinks,
     /// No links.
@@ -156,7 +156,7 @@ impl Round {
         let isolation = Round {
             number,
             cut: Cut::Victim {
-                company: rng.random(),
+                companion_share: rng.random(),
             },
             burst,
             read_key: rng.random_range(0..KEYS),

@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_to_two_nodes_are_no_broadcast() {
+    fn replies_to_two_nodes_are_not_a_broadcast() {
         let reply = r#"{"type":"ok","in_reply_to":1}"#;
         assert_eq!(
             broadcast(&mut Traffic::default(), 1, 0, reply),

@@ -53,8 +53,8 @@ fn log_has_a_line_for_everything_that_happens_to_a_message() {
     net.send_for(Some(3), ms(5), client, n0, r#"{"type":"read"}"#.into());
     net.send(ms(6), n0, n1, "1".into());
     while net.next_delivery(ms(16)).is_some() {}
-    let deaf = BTreeMap::from([(n1, BTreeSet::from([n0]))]);
-    let cut = net.faults().borrow_mut().cut(deaf);
+    let blocked = BTreeMap::from([(n1, BTreeSet::from([n0]))]);
+    let cut = net.faults().borrow_mut().cut(blocked);
     net.send(ms(20), n0, n1, "2".into());
     net.faults().borrow_mut().remove(cut);
     net.faults().borrow_mut().add(LinkFault::Loss(1.0));

@@ -50,7 +50,7 @@ impl<'a> Reads<'a> {
                 self.report(WarningKind::UnwrittenValue, read, || {
                     format!(
                         "returned value {}, which no client had added",
-                        words(element)
+                        json_excerpt(element)
                     )
                 });
             }
@@ -94,8 +94,8 @@ impl<'a> Reads<'a> {
                 self.report(WarningKind::UnwrittenValue, txn, || {
                     format!(
                         "read value {} from key {}, which no transaction had written",
-                        words(unwritten),
-                        words(key)
+                        json_excerpt(unwritten),
+                        json_excerpt(key)
                     )
                 });
             } else if let Some(own) = own_writes.get(key)
@@ -108,9 +108,9 @@ impl<'a> Reads<'a> {
                 self.report(WarningKind::OwnWriteMissed, txn, || {
                     format!(
                         "wrote value {} to key {}, and then read {} from that key",
-                        words(own),
-                        words(key),
-                        words(value)
+                        json_excerpt(own),
+                        json_excerpt(key),
+                        json_excerpt(value)
                     )
                 });
             }
@@ -165,6 +165,6 @@ fn normalized(value: &Value) -> Cow<'_, Value> {
 }
 
 /// Returns a value as the node wrote it, so that `"7"` and `7` differ.
-fn words(value: &Value) -> String {
+fn json_excerpt(value: &Value) -> String {
     quoted(&value.to_plain_json().to_string())
 }

@@ -37,10 +37,10 @@ impl MaelstromFailure {
         }
         // Maelstrom throws `ExceptionInfo` when a node violates the protocol. An error that mentions a directory also
         // concerns a node, because only nodes are started in their own directory.
-        let is_nodes = exception.starts_with("clojure.lang.ExceptionInfo")
+        let is_node_at_fault = exception.starts_with("clojure.lang.ExceptionInfo")
             || exception.contains("(in directory ")
             || without_class(exception) == exception;
-        if !is_nodes {
+        if !is_node_at_fault {
             return Some(MaelstromFailure::of_exception(exception));
         }
         let lines: Vec<&str> = without_class(trace.trim_start())

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rand::seq::IndexedRandom;
 
-use super::{Attack, FAILOVER_ASSUMED, Request, Step, names};
+use super::{Attack, FAILOVER_ASSUMED, Request, Task, names};
 use crate::nemesis::FaultContext;
 use crate::nemesis::adversary::Move;
 use crate::nemesis::adversary::round::{Burst, Ending, KEYS, SHARED_KEYS};
@@ -46,12 +46,12 @@ impl Attack {
     pub(super) fn start_polling(&mut self) {
         self.polls.series += 1;
         let wait = self.scaled_between(0.05, 0.5);
-        self.after(wait, Step::Poll(self.polls.series));
+        self.after(wait, Task::Poll(self.polls.series));
     }
 
     /// Starts polling after a long delay, unless [`start_polling`](Attack::start_polling) is called first.
-    pub(super) fn poll_soon_at_the_latest(&mut self) {
-        self.after(self.scaled(POLL_DELAY_MAX), Step::Poll(self.polls.series));
+    pub(super) fn schedule_fallback_poll(&mut self) {
+        self.after(self.scaled(POLL_DELAY_MAX), Task::Poll(self.polls.series));
     }
 
     pub(super) fn poll(&mut self, series: u64, cx: &FaultContext<'_>) {
@@ -61,7 +61,7 @@ impl Attack {
         self.polls.count += 1;
         let node = *self
             .connected(cx)
-            .choose(&mut self.dice)
+            .choose(&mut self.rng)
             .expect("only a minority is isolated");
         let audited = self.polls.last_acknowledged_key;
         if let Some(key) = audited {
@@ -73,7 +73,7 @@ impl Attack {
         let key = audited.map_or(0, |key| (key + 1) % SHARED_KEYS);
         self.send(Duration::ZERO, Move::Round, node, Access::Write(key));
         let wait = self.scaled_between(0.15, 0.45);
-        self.after(wait, Step::Poll(series));
+        self.after(wait, Task::Poll(series));
     }
 
     pub(super) fn send_burst(&mut self, cx: &FaultContext<'_>) {
@@ -98,7 +98,7 @@ impl Attack {
         if sent > 0 {
             let requests = counted(sent as usize, if are_writes { "write" } else { "read" });
             let text = format!("Sent {requests} to the isolated {}.", cx.nodes[victim]);
-            self.tell("burst", text);
+            self.narrate("burst", text);
         }
     }
 
@@ -118,21 +118,21 @@ impl Attack {
         }
         let isolated = self.isolated.clone();
         let mut text = format!("{} acknowledged a write.", cx.nodes[request.node]);
-        if !isolated.is_empty() && self.makes(Move::ReadBack) {
+        if !isolated.is_empty() && self.try_move(Move::ReadBack) {
             for &node in &isolated {
                 self.send(Duration::ZERO, Move::ReadBack, node, Access::Read(key));
             }
             text += &format!(" Read it back on the isolated {}.", names(&isolated, cx));
         }
-        self.tell("acknowledgement", text);
+        self.narrate("acknowledgement", text);
         if self.round.ending == Ending::Acknowledgement && self.is_waiting {
             if self.polls.count > 1 {
-                self.time_failover();
+                self.measure_failover();
             }
             self.end_round();
         } else if self.round.ending == Ending::Takeover && !self.is_waiting {
             // The round was lingering for this acknowledgement.
-            self.after(Duration::ZERO, Step::EndRound(self.round.number));
+            self.after(Duration::ZERO, Task::EndRound(self.round.number));
         }
     }
 
@@ -147,12 +147,12 @@ impl Attack {
         }
         // An election took at most this long, and heartbeats are more frequent than elections.
         let wait = (self.now - self.round_began).max(FAILOVER_ASSUMED / 2);
-        self.after(wait, Step::EndRound(0));
+        self.after(wait, Task::EndRound(0));
     }
 
     /// Schedules a request and returns true, unless shrinking has removed its move.
     fn send(&mut self, wait: Duration, kind: Move, node: usize, access: Access) -> bool {
-        let is_made = self.makes(kind);
+        let is_made = self.try_move(kind);
         if is_made {
             let (Access::Read(key) | Access::Write(key)) = access;
             let request = Request {
@@ -162,7 +162,7 @@ impl Attack {
                 is_isolated: self.isolated.contains(&node),
                 cause: self.id(kind),
             };
-            self.after(wait, Step::Send(request));
+            self.after(wait, Task::Send(request));
         }
         is_made
     }

@@ -39,13 +39,13 @@ impl Attack {
         let mut connected = self.connected(cx);
         let earlier = std::mem::take(&mut self.isolated);
         let in_charge = self.in_charge.take();
-        let Cut::Victim { company } = self.round.cut else {
+        let Cut::Victim { companion_share } = self.round.cut else {
             return;
         };
         if cx.nodes.len() < 2 {
             return;
         }
-        connected.shuffle(&mut self.dice);
+        connected.shuffle(&mut self.rng);
         let busiest = || {
             let nodes = connected.iter().copied();
             nodes.max_by_key(|node| self.traffic.activity(*node))
@@ -55,7 +55,9 @@ impl Attack {
             .expect("only a minority is isolated");
         let minority = (cx.nodes.len() - 1) / 2;
         let others = connected.into_iter().filter(|node| *node != victim);
-        let others: Vec<usize> = others.take((company * minority as f64) as usize).collect();
+        let others: Vec<usize> = others
+            .take((companion_share * minority as f64) as usize)
+            .collect();
 
         let mut text = format!("Isolated {}", cx.nodes[victim]);
         if in_charge.is_some() {
@@ -67,7 +69,7 @@ impl Attack {
         if !earlier.is_empty() {
             text += &format!(", and reconnected {}", names(&earlier, cx));
         }
-        self.tell("isolate", text + ".");
+        self.narrate("isolate", text + ".");
         self.isolated = [victim].into_iter().chain(others).collect();
     }
 
@@ -82,7 +84,7 @@ impl Attack {
             Cut::Heal => Blocked::new(),
         };
         if self.partition.is_some() && !cuts_a_link(&self.blocked) {
-            self.tell("heal", "Healed the network.".to_owned());
+            self.narrate("heal", "Healed the network.".to_owned());
         }
         self.partition(&self.blocked.clone(), cx);
     }
@@ -90,7 +92,7 @@ impl Attack {
     fn random_links(&mut self, cx: &FaultContext<'_>) -> Blocked {
         let (mut blocked, mut links) = (Blocked::new(), 0);
         for a in 0..cx.nodes.len() {
-            for b in (0..a).filter(|_| self.dice.random()) {
+            for b in (0..a).filter(|_| self.rng.random()) {
                 blocked.entry(a).or_default().insert(b);
                 blocked.entry(b).or_default().insert(a);
                 links += 1;
@@ -98,7 +100,7 @@ impl Attack {
         }
         if links > 0 {
             let links = counted(links, "link");
-            self.tell("cut", format!("Cut {links} at random, and no other."));
+            self.narrate("cut", format!("Cut {links} at random, and no other."));
         }
         blocked
     }
@@ -127,11 +129,11 @@ impl Attack {
     pub(super) fn set_loss(&mut self, is_on: bool, cx: &mut FaultContext<'_>) {
         if is_on && self.loss.is_none() {
             let text = format!("Began to drop {:.0} % of all messages.", 100.0 * LOSS);
-            self.tell("loss", text);
+            self.narrate("loss", text);
             let record = self.loss.insert(Loss::of(LOSS)).start(cx);
             self.records.push(record);
         } else if let Some(mut loss) = self.loss.take_if(|_| !is_on) {
-            self.tell("loss", "Stopped dropping messages at random.".to_owned());
+            self.narrate("loss", "Stopped dropping messages at random.".to_owned());
             self.records.push(loss.stop(cx));
         }
     }
@@ -173,7 +175,7 @@ impl Attack {
         let mut ages = Vec::new();
         faults.dropped().deliver_late(|dropped| {
             let is_late =
-                dropped.at >= since && is_chosen(dropped) && self.dice.random_bool(LATE_SHARE);
+                dropped.at >= since && is_chosen(dropped) && self.rng.random_bool(LATE_SHARE);
             is_late.then(|| {
                 ages.push(now.saturating_sub(dropped.at));
                 now + self.scaled_between(0.0, LATE_SPREAD)
@@ -185,7 +187,7 @@ impl Attack {
                 counted(ages.len(), "dropped message"),
                 oldest.as_secs_f64()
             );
-            self.tell("late-messages", text);
+            self.narrate("late-messages", text);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Attack, Step};
+use super::{Attack, Task};
 use crate::nemesis::FaultContext;
 use crate::nemesis::adversary::Move;
 use crate::nemesis::adversary::round::Stall;
@@ -24,27 +24,27 @@ pub(super) enum Progress {
 
 impl Attack {
     pub(super) fn plan_stall(&mut self) {
-        self.round.stall = self.round.stall.filter(|_| self.makes(Move::Stall));
+        self.round.stall = self.round.stall.filter(|_| self.try_move(Move::Stall));
         self.stall = match self.round.stall {
             None => Progress::Over,
             Some(Stall::AtCandidacy) => Progress::AwaitsCandidacy,
             Some(Stall::Timed { after, length }) => {
-                self.after(self.scaled(after), Step::Stall(self.round.number, length));
+                self.after(self.scaled(after), Task::Stall(self.round.number, length));
                 Progress::AwaitsTime
             }
         };
     }
 
     /// Handles the candidacy of a connected node, which may start or end the stall.
-    pub(super) fn time_stall(&mut self) {
+    pub(super) fn advance_stall(&mut self) {
         let round = self.round.number;
         match (self.stall, self.round.stall) {
             (Progress::AwaitsCandidacy, _) => {
                 self.stall = Progress::AwaitsTime;
-                self.after(Duration::ZERO, Step::Stall(round, LENGTH_MAX));
+                self.after(Duration::ZERO, Task::Stall(round, LENGTH_MAX));
             }
             (Progress::Active(_), Some(Stall::AtCandidacy)) => {
-                self.after(Duration::ZERO, Step::EndStall(round));
+                self.after(Duration::ZERO, Task::EndStall(round));
             }
             _ => {}
         }
@@ -62,10 +62,10 @@ impl Attack {
             Some(Stall::AtCandidacy) => ", because an election seemed to begin",
             _ => "",
         };
-        self.tell("stall", format!("Began to hold back all messages{when}."));
+        self.narrate("stall", format!("Began to hold back all messages{when}."));
         self.partition(&blocked, cx);
         self.stall = Progress::Active(self.now);
-        self.after(self.scaled(length), Step::EndStall(self.round.number));
+        self.after(self.scaled(length), Task::EndStall(self.round.number));
     }
 
     /// Delivers the held-back messages in order, except on the links that the round cuts.
@@ -85,7 +85,7 @@ impl Attack {
             (dropped.at >= since && is_held).then_some(now)
         });
         drop(faults);
-        self.tell(
+        self.narrate(
             "stall",
             "Delivered the messages that were held back.".to_owned(),
         );
