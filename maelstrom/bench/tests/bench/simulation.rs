@@ -164,7 +164,7 @@ fn spinning_node_fails_its_run() {
     let run = Simulation::new(1)
         .nodes(1, |_: &Context| Spinner)
         .run(Load::of(workload::Echo).time_limit(secs(1)));
-    let failure = format!("{:#}", run.failure().expect("the run breaks off"));
+    let failure = format!("{:#}", run.failure().expect("the run aborts"));
     assert!(failure.contains("node n0 spins"), "{failure}");
     assert_eq!(run.verdict(), Verdict::Invalid);
 }
@@ -196,7 +196,7 @@ fn nodes_that_exchange_messages_at_one_instant_fail_their_run() {
     let run = Simulation::new(1)
         .nodes(2, |_: &Context| PingPong)
         .run(Load::of(workload::Echo).time_limit(secs(1)));
-    let failure = format!("{:#}", run.failure().expect("the run breaks off"));
+    let failure = format!("{:#}", run.failure().expect("the run aborts"));
     assert!(failure.contains("without letting time pass"), "{failure}");
 }
 
@@ -276,7 +276,7 @@ fn scripted_cut_lasts_as_long_as_its_guard() {
             (20..90).contains(&dropped),
             "{dropped} messages were dropped"
         );
-        assert_eq!(run.verdict(), Verdict::Invalid, "what was dropped is lost");
+        assert_eq!(run.verdict(), Verdict::Invalid, "dropped values are lost");
     });
 }
 

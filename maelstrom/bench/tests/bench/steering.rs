@@ -82,7 +82,7 @@ fn manual_requests_are_checked_as_operations() {
     let mut processes: Vec<Process> = history.clients().map(|op| op.process).collect();
     processes.sort_unstable();
     processes.dedup();
-    assert_eq!(processes.len(), 6, "three by hand, three of the threads");
+    assert_eq!(processes.len(), 6, "three manual clients and three threads");
     let others = history.iter().filter(|op| op.f == "request");
     let others: Vec<String> = others.map(|op| op.value.to_string()).collect();
     assert!(
@@ -136,7 +136,7 @@ fn killed_node_runs_no_destructor() {
     assert_eq!(
         Rc::strong_count(&disk),
         1,
-        "what was killed is freed after the run"
+        "killed nodes are freed after the run"
     );
 }
 

@@ -194,7 +194,7 @@ fn replace(
 
 fn number(name: &str, cx: &FaultContext<'_>) -> usize {
     let found = cx.nodes.iter().position(|node| node == name);
-    found.expect("the names of nodes were checked with the command")
+    found.expect("node names were validated with the command")
 }
 
 /// Returns the request value in the record of a manual fault.

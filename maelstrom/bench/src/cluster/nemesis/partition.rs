@@ -228,7 +228,7 @@ impl Fault for Partition {
         let kind = *self
             .kinds
             .choose(cx.rng)
-            .expect("a partition is of some kind");
+            .expect("a partition has at least one kind");
         if cx.nodes.len() < 2 {
             let text = "a partition of a single node cuts nothing".to_owned();
             cx.warnings.push(text);

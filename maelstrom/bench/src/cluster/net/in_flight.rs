@@ -28,7 +28,7 @@ use super::message::Message;
 ///
 /// let (number, message) = messages.list().remove(0);
 /// assert_eq!(message.dest, b);
-/// assert!(messages.deliver(number), "the message is on its way");
+/// assert!(messages.deliver(number), "the message is in flight");
 /// assert!(net.next_delivery(Duration::ZERO).is_some());
 /// ```
 #[derive(Clone, Debug, Default)]

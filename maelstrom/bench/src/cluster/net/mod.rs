@@ -225,7 +225,10 @@ impl Net {
 
     /// Writes all messages to a log from now on. Must precede the registration of endpoints.
     pub fn keep_messages(&mut self, log: MessageLog) {
-        assert!(self.endpoints.is_empty(), "a log knows all endpoints");
+        assert!(
+            self.endpoints.is_empty(),
+            "the log must be set before any endpoint"
+        );
         self.journal.log = Some(log);
     }
 

@@ -243,7 +243,7 @@ fn message_in_flight_is_delivered_held_or_dropped_by_its_number() {
     }
     let numbers: Vec<u64> = in_flight.list().iter().map(|(number, _)| *number).collect();
     let [a, b, c] = numbers[..] else {
-        panic!("three messages are on their way, not {numbers:?}");
+        panic!("expected three messages in flight, found {numbers:?}");
     };
     assert!(in_flight.hold(a) && in_flight.drop_message(b) && in_flight.deliver(c));
     assert_eq!(arrivals(&mut net, ms(1)), ["c"]);

@@ -39,7 +39,9 @@ pub(super) fn read(
         let read = if number == 1 {
             match serde_json::from_str(&line) {
                 Ok(Header { version }) if version > latest => {
-                    bail!("this Eddy reads {what} of version {latest}: its version is {version}")
+                    bail!(
+                        "this Eddy reads {what} up to version {latest}, but the file's version is {version}"
+                    )
                 }
                 header => header.map(drop),
             }

@@ -70,7 +70,7 @@ impl Run<'_> {
     }
 
     fn take_adversary_step(&mut self, now: Duration) -> Result<()> {
-        let mut attack = self.attack.take().expect("the adversary is at work");
+        let mut attack = self.attack.take().expect("the adversary is active");
         let acted = self.with_faults(|_, cx| attack.act(now, cx));
         let requests = attack.take_requests();
         self.attack = Some(attack);

@@ -321,7 +321,7 @@ impl<'a> Run<'a> {
         };
         let mut journal = self.net.take_journal(self.origin);
         if let Some(error) = journal.close_log() {
-            let text = format!("the log of messages is incomplete: {error}");
+            let text = format!("the message log is incomplete: {error}");
             self.observer.warning(&text);
         }
         Outcome {
@@ -384,7 +384,7 @@ impl<'a> Run<'a> {
             Err(error) if error.is::<Interrupted>() && self.is_interactive() => {
                 self.host.continue_after_interrupt();
                 self.observer.milestone(
-                    "Interrupted: the last operations follow; interrupt again to end at once",
+                    "Interrupted: running the final operations; interrupt again to exit immediately",
                 );
                 // Record a stop, so that a replay of the schedule also ends here.
                 self.observer.command(self.now(), &Command::Stop);

@@ -40,7 +40,7 @@ impl RecordedPrefix {
         let path = run.file(MESSAGES_FILE);
         let messages = std::fs::read_to_string(&path).with_context(|| {
             format!(
-                "{}: only a run with a log of messages can be replayed",
+                "{}: only a run with a message log can be replayed",
                 path.display()
             )
         })?;

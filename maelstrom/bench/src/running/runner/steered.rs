@@ -153,7 +153,7 @@ impl Run<'_> {
     fn node(&self, name: &str) -> usize {
         let mut nodes = self.plan.settings.nodes.iter();
         let found = nodes.position(|node| node == name);
-        found.expect("the names of nodes were checked with the command")
+        found.expect("node names were validated with the command")
     }
 
     /// Converts a command to a replayable form, which identifies messages by link and position. Message IDs differ
@@ -244,7 +244,7 @@ impl Run<'_> {
         if let (Ok(src), Ok(dest), Some(messages)) = (ends.0, ends.1, &mut self.handling)
             && !messages.treat_at((src, dest, *nth), treatment)
         {
-            let text = format!("message {nth} from {from} to {to} had arrived when it was named");
+            let text = format!("message {nth} from {from} to {to} had already arrived");
             self.observer.warning(&text);
         }
     }
@@ -280,7 +280,7 @@ impl Run<'_> {
         let is_same = matches!(sent, Step::Call(sent) if sent == *body);
         if !is_same {
             self.observer.warning(&format!(
-                "{body} has other fields than the workload's requests, so the checkers do not count it: \
+                "{body} has different fields from the workload's requests, so the checkers do not count it: \
                  whatever it changes will look like a bug in the node"
             ));
         }

@@ -118,7 +118,7 @@ fn is_init(message: &Json) -> bool {
 /// Returns the error of a run whose only node answers `init` with `reply`.
 fn init_failure(output: RecentOutput, reply: impl Fn(&Json) -> Vec<String>) -> String {
     let outcome = perform(Arc::new(Echo), 1, output, |_, message| reply(message));
-    format!("{:#}", outcome.failure.expect("the run breaks off"))
+    format!("{:#}", outcome.failure.expect("the run aborts"))
 }
 
 /// Runs the echo workload on one node, which answers its `n`th request with the lines from `replies`.
@@ -233,7 +233,7 @@ fn setup_reply_with_an_extra_field_is_refused() {
             vec![answer(message, change).to_string()]
         },
     );
-    let failure = format!("{:#}", outcome.failure.expect("the run breaks off"));
+    let failure = format!("{:#}", outcome.failure.expect("the run aborts"));
     assert!(failure.contains("unexpected field topology"), "{failure}");
 }
 
@@ -318,7 +318,7 @@ fn integers_of_any_size_keep_their_digits() {
                 return vec![answer(message, json!({})).to_string()];
             }
             let reply = answer(message, json!({ "id": 0, "msg_id": 9 })).to_string();
-            let id = ids.next().expect("ids do not end");
+            let id = ids.next().expect("the sequence is infinite");
             let reply = reply.replace("\"id\":0", &format!("\"id\":{id}"));
             vec![reply.replace("\"msg_id\":9", &format!("\"msg_id\":{id}"))]
         },

@@ -117,9 +117,9 @@ fn unchecked_run_has_an_unknown_verdict_and_the_reason() {
 #[test]
 fn history_is_cut_off_unless_the_run_completed() {
     let (_place, mut run) = directory();
-    assert!(!run.is_cut_off(), "a history of upstream is whole");
+    assert!(!run.is_cut_off(), "a Maelstrom history is complete");
     run.begin(&record()).unwrap();
-    assert!(run.is_cut_off(), "it still goes on");
+    assert!(run.is_cut_off(), "the run is still in progress");
     let path = run.path().to_owned();
     drop(run);
     let run = RunDirectory::open(&path);

@@ -81,7 +81,7 @@ impl Broker {
         if !alone {
             cx.send(&nodes[2], &entry);
         }
-        Err(Error::timeout("not copied yet"))
+        Err(Error::timeout("not replicated yet"))
     }
 
     fn store(&self, offset: usize, msg: Value, alone: bool) {

@@ -57,7 +57,7 @@ impl Server {
     /// Wins an election with the vote of n1. Returns the term.
     async fn campaign(&self, cx: &Context) -> Result<u64> {
         let own = cx.nodes().iter().position(|node| **node == *cx.id());
-        let own = own.expect("a node is one of all") as u64;
+        let own = own.expect("the node is in the cluster") as u64;
         // No two servers are candidates in the same term.
         let term = 3 * (self.term.get() / 3 + 1) + own;
         self.term.set(term);
@@ -71,7 +71,7 @@ impl Server {
     async fn append(&self, value: u64, cx: &Context) -> Result<Reply> {
         let term = self.campaign(cx).await?;
         self.log.borrow_mut().push((term, Some(value)));
-        Err(Error::timeout("not copied yet"))
+        Err(Error::timeout("not replicated yet"))
     }
 
     /// Replicates the log to n1, which commits it, and returns its values.
@@ -108,7 +108,7 @@ impl Node for Server {
                 self.enter(term)?;
                 match (last, length) >= self.last() {
                     true => Ok(Reply::Granted {}),
-                    false => Err(Error::abort("the log of this server has more")),
+                    false => Err(Error::abort("this server has a newer log")),
                 }
             }
             Request::Append { term, log } => {

@@ -74,7 +74,7 @@ impl Paxos {
     /// Proposes a value to a majority: this node and n1.
     async fn propose(&self, value: u64, cx: &Context) -> Result<Reply> {
         let own = cx.nodes().iter().position(|node| **node == *cx.id());
-        let ballot = 1 + own.expect("a node is one of all") as u64;
+        let ballot = 1 + own.expect("the node is in the cluster") as u64;
         let acceptor = &*cx.nodes()[1];
         let own = self.prepare(ballot)?;
         let promised = cx.call(acceptor, &Request::Prepare { ballot }).await?;
@@ -119,7 +119,7 @@ pub fn run(simulation: Simulation, is_broken: bool) {
     let disks: [Rc<RefCell<Acceptor>>; 3] = Default::default();
     let make = move |cx: &Context| {
         let own = cx.nodes().iter().position(|node| **node == *cx.id());
-        let disk = disks[own.expect("a node is one of all")].clone();
+        let disk = disks[own.expect("the node is in the cluster")].clone();
         let acceptor = RefCell::new(*disk.borrow());
         Paxos {
             forgets_promises: is_broken,

@@ -58,7 +58,7 @@ impl Register {
 /// Returns the previous node in the ring. Together with this node, it forms a majority of the three nodes.
 fn predecessor(cx: &Context) -> &str {
     let own = cx.nodes().iter().position(|node| **node == *cx.id());
-    let own = own.expect("a node is one of all");
+    let own = own.expect("the node is in the cluster");
     &cx.nodes()[(own + cx.nodes().len() - 1) % cx.nodes().len()]
 }
 

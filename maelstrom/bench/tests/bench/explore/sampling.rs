@@ -58,7 +58,7 @@ fn from_schedules(run: Run, crashes: usize, sampling: Sampling) -> String {
 
 /// Prints a table, and asserts nothing.
 #[test]
-#[ignore = "measures, for minutes"]
+#[ignore = "a measurement that takes minutes"]
 #[expect(clippy::print_stdout, reason = "the table is the result")]
 fn runs_needed_for_each_bug() {
     println!("| | pump | latencies | uniform | partial order | priorities |");
