@@ -45,7 +45,7 @@ impl LatencySpike {
     }
 }
 
-/// A fault of all links between nodes.
+/// A fault that affects all links between nodes.
 struct AllLinks {
     fault: LinkFault,
     /// The ID of the fault while it is active.

@@ -27,7 +27,7 @@ pub struct FaultId(u64);
 /// For each receiver, the senders whose messages are blocked.
 pub type Blocked = BTreeMap<EndpointId, BTreeSet<EndpointId>>;
 
-/// A fault of all links between nodes.
+/// A fault that affects all links between nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum LinkFault {
@@ -37,7 +37,7 @@ pub enum LinkFault {
     Duplication(f64),
     /// Each message is held back with this probability, so that later ones overtake it.
     Delay {
-        /// The probability.
+        /// The probability that a message is delayed.
         probability: f64,
         /// The longest time that a message is held back.
         max: Duration,
@@ -86,7 +86,7 @@ impl Faults {
         id
     }
 
-    /// Adds a fault of all links between nodes, until it is removed.
+    /// Adds a fault that affects all links between nodes until it is removed.
     pub fn add(&mut self, fault: LinkFault) -> FaultId {
         let id = self.next_id();
         self.links.insert(id, fault);

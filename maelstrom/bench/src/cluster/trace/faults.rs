@@ -47,13 +47,13 @@ pub struct FaultInterval {
     pub index: usize,
     /// The history index of the entry that repaired the fault, or `None` if it is still active.
     pub repair: Option<usize>,
-    /// The time at which it began.
+    /// The time at which the fault began.
     pub from: Duration,
-    /// The time at which it was repaired, or else the end of the history.
+    /// The time at which the fault was repaired, or else the end of the history.
     pub to: Duration,
     /// The fault's effect, as recorded in the history.
     pub effect: Value,
-    /// The nodes that it affected directly; empty if it affected the whole network.
+    /// The nodes that the fault affected directly, or empty if it affected the whole network.
     pub nodes: Vec<String>,
     /// For a partition, the senders whose messages each receiver did not get.
     pub blocked: BTreeMap<String, BTreeSet<String>>,

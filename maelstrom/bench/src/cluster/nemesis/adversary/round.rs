@@ -18,7 +18,7 @@ pub(super) const KEYS: u64 = SHARED_KEYS + 3;
 /// The maximum number of requests in a burst. A burst makes the victim's log longer than the connected side's.
 const BURST_MAX: u64 = 12;
 
-/// How often the rounds of one run make their optional moves, as probabilities.
+/// The probabilities of the optional moves in one run's rounds.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Style {
     burst_of_writes: f64,
@@ -47,8 +47,8 @@ impl Style {
 /// Which links a round cuts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Cut {
-    /// The links between the victim's side and the rest. `companion_share` is the fraction of a minority's remaining places
-    /// that other nodes fill on the victim's side.
+    /// The links between the victim's side and the rest. The victim's side is a minority, whose size grows with
+    /// `companion_share` from the victim alone (0) toward the largest minority (1).
     Victim { companion_share: f64 },
     /// Each link with probability ½.
     RandomLinks,

@@ -12,20 +12,20 @@ const MESSAGE_CHARS_MAX: usize = 300;
 /// The number of final lines shown when the output contains no exception.
 const OUTPUT_LINES: usize = 5;
 
-/// The checkers that only draw pictures, so that no node can fail them.
+/// The checkers that only produce plots. Their failure cannot be a node's fault.
 const PICTURES: [&str; 2] = ["perf", "timeline"];
 
-/// The reason why a run of Maelstrom has no verdict. The first line of the text names the cause.
+/// The reason why a Maelstrom run has no verdict. The first line of the text names the cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MaelstromFailure {
-    /// A node crashed, did not start, or did not answer a request that sets it up.
+    /// A node crashed, did not start, or did not answer a setup request.
     Node(String),
     /// Maelstrom itself failed, or lacks a program that it runs.
     Harness(String),
 }
 
 impl MaelstromFailure {
-    /// Reads the exception that follows `Test crashed!` in `jepsen.log`. `node_log` returns what a node wrote to stderr.
+    /// Parses the exception that follows `Test crashed!` in `jepsen.log`. `node_log` returns a node's stderr.
     pub(super) fn of_crash(
         trace: &str,
         node_log: impl FnOnce(&str) -> Option<String>,
@@ -52,7 +52,7 @@ impl MaelstromFailure {
         ))
     }
 
-    /// Returns the error of a checker that made the verdict in a results map unknown, unless a node may have caused it.
+    /// Returns the checker error that made a verdict unknown, unless a node may have caused that error.
     pub(super) fn of_results(results: &Value) -> Option<MaelstromFailure> {
         if Verdict::of_results(results) != Verdict::Unknown {
             return None;
@@ -86,7 +86,7 @@ impl MaelstromFailure {
                 || line.starts_with("Exception in thread ")
                 || line.starts_with("java.")
         };
-        // The last exception of a chain is its cause, but the system's error code no longer names the program.
+        // The last exception in a chain is the root cause, but only an earlier one names a missing program.
         let exceptions: Vec<&str> = output.lines().filter(is_exception).collect();
         let exception = exceptions
             .iter()
