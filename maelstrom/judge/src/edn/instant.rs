@@ -81,8 +81,8 @@ fn days_since_1970(year: i64, month: i64, day: i64) -> i64 {
 
 /// Converts a number of days since 1970 to a year, month and day.
 fn date(days: i64) -> (i64, i64, i64) {
-    // Start from an overestimate of the year, and correct it downward.
-    let mut year = 1970 + days.div_euclid(365) + 1;
+    // 400 years have 146,097 days. Start from an overestimate of the year, and correct it downward.
+    let mut year = 1970 + (days * 400).div_euclid(146_097) + 1;
     while days_since_1970(year, 1, 1) > days {
         year -= 1;
     }
@@ -124,6 +124,11 @@ mod tests {
     fn timestamps_round_trip_and_count_from_1970() {
         for (seconds, text, printed) in [
             (0, "1970", "1970-01-01T00:00:00.000-00:00"),
+            (
+                -62_135_596_800,
+                "0001-01-01",
+                "0001-01-01T00:00:00.000-00:00",
+            ),
             (-60, "1969-12-31 23:59", "1969-12-31T23:59:00.000-00:00"),
             (
                 951_825_600,
