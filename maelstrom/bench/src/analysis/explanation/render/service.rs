@@ -108,12 +108,15 @@ pub(super) fn unchecked_write(
         add_access(draft, held, Tone::Holds),
         add_access(draft, write, Tone::Wrong),
     );
+    let held_value = match &held.value {
+        Some(value) => format!("value {value}"),
+        None => "another value".to_owned(),
+    };
     format!(
-        "{} changed {expected} to {} with a plain write, when {} already held value {} from {}",
+        "{} changed {expected} to {} with a plain write, when {} already held {held_value} from {}",
         write.node,
         write.value_or("a new value"),
         write.service,
-        held.value_or("value"),
         held.node
     )
 }
