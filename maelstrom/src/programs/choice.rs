@@ -26,7 +26,7 @@ impl Challenge {
     }
 }
 
-/// How well an executable fits a challenge, the best first.
+/// How well an executable fits a challenge, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fit {
     /// Its path names this part of the challenge.
@@ -60,13 +60,13 @@ impl Programs {
         self.candidates.iter().filter(move |it| it.kind == kind)
     }
 
-    /// Returns the files of the repository that may be nodes, and that `scorecard.toml` does not use.
+    /// Returns the files in the repository that may be nodes and are not used by `scorecard.toml`.
     pub(super) fn unconfirmed(&self) -> impl Iterator<Item = &Candidate> {
         self.of_kind(Kind::Unconfirmed)
             .filter(|file| !file.is_foreign && !self.is_listed(file))
     }
 
-    /// Returns the nodes that fit a challenge best, the likeliest first. If there are several, the user has to choose.
+    /// Returns the nodes that fit a challenge best, most likely first. If there are several, the user has to choose.
     pub(super) fn contenders(&self, suite: &Suite) -> Vec<&Candidate> {
         let challenge = Challenge::of(suite);
         let fit = |node: &Candidate| self.fit(node, challenge);
@@ -92,8 +92,8 @@ impl Programs {
         distinct
     }
 
-    /// Returns the node for the nearest earlier part, unless part a has a node of its own. With only `kafka` and
-    /// `kafka-5b`, the first is probably for 5a, and must not simply be taken for 5c.
+    /// Returns the node for the nearest earlier part, or `None` if part a has its own node. If only `kafka` and
+    /// `kafka-5b` exist, `kafka` is probably for 5a and must not be assumed to solve 5c.
     fn predecessor(&self, challenge: Challenge) -> Option<&Candidate> {
         let earlier = || {
             self.of_kind(Kind::Node)
@@ -113,8 +113,8 @@ impl Programs {
         Some(node)
     }
 
-    /// Returns the unconfirmed files that may be the program for a challenge, the likeliest first. If the challenge has
-    /// a node, only a file that fits as well and speaks the protocol is worth the user's attention.
+    /// Returns the unconfirmed files that may be the program for a challenge, most likely first. If the challenge
+    /// already has a node, a file is included only if it fits at least as well and uses the protocol.
     pub(super) fn suspects(&self, suite: &Suite) -> Vec<&Candidate> {
         let challenge = Challenge::of(suite);
         let fit = |candidate: &Candidate| self.fit(candidate, challenge);

@@ -1,7 +1,7 @@
-//! Decides, without starting a file, whether it is clearly a node.
+//! Decides whether a file is clearly a node, without running it.
 //!
-//! Starting the wrong file can destroy data, and a question costs the user a few seconds. So every doubt makes a file
-//! [`Kind::Unconfirmed`].
+//! Running the wrong file can destroy data, whereas a prompt costs the user only a few seconds. Any file in doubt is
+//! therefore [`Kind::Unconfirmed`].
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -24,7 +24,7 @@ const SCRIPT_EXTENSIONS: [&str; 4] = ["py", "js", "rb", "sh"];
 /// The first bytes of ELF, Mach-O and Windows programs.
 const MAGIC_NUMBERS: [&[u8]; 4] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe", b"MZ"];
 
-/// What linking leaves in a binary: of Maelstrom's Go library, of the crate `maelstrom-node`, and of our runtime and
+/// Strings that identify a binary built with Maelstrom's Go library, the `maelstrom-node` crate, or our runtime or
 /// starters.
 const LINKED_LIBRARIES: [&str; 3] = [
     "github.com/jepsen-io/maelstrom/demo/go",
@@ -35,7 +35,7 @@ const LINKED_LIBRARIES: [&str; 3] = [
 /// The environment variable that our runtime and our starters read.
 const STATE_VARIABLE: &str = "EDDY_STATE";
 
-/// Words of which every node has at least one, even if it leaves the envelope to a module.
+/// Protocol strings. Every node contains at least one, even if a separate module builds its message envelopes.
 #[rustfmt::skip]
 const PROTOCOL: [&str; 8] = [
     "in_reply_to", "init_ok", "echo_ok", "generate_ok", "broadcast_ok", "add_ok", "send_ok", "txn_ok",
@@ -44,35 +44,36 @@ const PROTOCOL: [&str; 8] = [
 /// A word from the requests of each of the challenges 1 to 6.
 const REQUEST_WORDS: [&str; 6] = ["echo", "generate", "broadcast", "delta", "offsets", "txn"];
 
-/// Options of a test harness.
+/// Command-line options of a test harness.
 const HARNESS_OPTIONS: [&str; 3] = ["--bin", "--node-count", "--time-limit"];
 
-/// Directories of scripts for a project's chores.
+/// Directories that usually contain maintenance scripts.
 const CHORE_DIRECTORIES: [&str; 6] = ["script", "scripts", "tools", "utils", "ci", "hack"];
 
-/// Signs that a script starts other programs or removes directories. A driver that sends requests to a node has the
-/// protocol's words too.
+/// Signs that a script starts other programs or removes directories. They identify driver scripts, which contain
+/// protocol strings because they send requests to a node.
 #[rustfmt::skip]
 const SIDE_EFFECTS: [&str; 7] = ["subprocess", "os.system", "child_process", "popen", "Open3", "rmtree", "rm -r"];
 
-/// What a file is, and so whether Eddy may start it.
+/// The classification of a file, which determines whether Eddy may run it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// It is clearly a node, or the user said so. No other file is ever started.
+    /// The file is clearly a node, or the user confirmed it. Eddy never runs any other kind of file.
     Node,
-    /// It may be a node.
+    /// The file may be a node.
     Unconfirmed,
-    /// It builds or tests programs.
+    /// The file builds or tests programs.
     Tool,
-    /// It is a program or script without the permission to execute it.
+    /// The file is a program or script without execute permission.
     NotExecutable,
 }
 
-/// What the name and the contents of a file show.
+/// The result of inspecting a file's name and contents.
 #[derive(Clone, Debug)]
 pub(super) struct Inspection {
     pub kind: Kind,
-    /// The challenges whose requests the file mentions beside the protocol. This is only good for suggestions.
+    /// The challenges whose request words appear in the file, if it also contains protocol strings. This is only
+    /// reliable enough for suggestions.
     pub mentioned: Vec<u8>,
 }
 
@@ -156,7 +157,7 @@ impl Contents {
             .any(|text| memmem::find(&self.bytes, text.as_bytes()).is_some())
     }
 
-    /// Returns whether any line of a script passes a test. Comments with `#` are skipped.
+    /// Returns whether any line of a script satisfies `is_wanted`. Lines that start with `#` are skipped.
     fn has_line(&self, is_wanted: impl Fn(&str) -> bool) -> bool {
         String::from_utf8_lossy(&self.bytes)
             .lines()
@@ -170,7 +171,7 @@ impl Contents {
                 line.split([' ', '\t', '='])
                     .any(|word| word == "test" || HARNESS_OPTIONS.contains(&word))
             }),
-            // Many nodes state the command that tests them.
+            // Many nodes include their own test command in a comment.
             Format::Script => self.has_any(&HARNESS_OPTIONS) && !self.has_any(&PROTOCOL),
         };
         runs_harness
@@ -178,8 +179,9 @@ impl Contents {
             || name.is_below(&["test", "tests"])
     }
 
-    /// Returns whether the name shows that the file is a node. A name such as `kafka` does so only if the program speaks
-    /// the protocol. That proves nothing about a shell script, which is more likely to send requests than to serve them.
+    /// Returns whether the file's name identifies it as a node. A name such as `kafka` is enough only if the file also
+    /// contains protocol strings. It is never enough for a shell script, which is more likely to send requests than to
+    /// serve them.
     fn has_name_of_node(&self, name: &Name) -> bool {
         if name.is_below(&CHORE_DIRECTORIES) {
             return false;

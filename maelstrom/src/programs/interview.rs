@@ -1,4 +1,4 @@
-//! Asks the user about the open choices, and saves the answers in `scorecard.toml`.
+//! Prompts the user to resolve ambiguous program choices, and saves the answers in `scorecard.toml`.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -18,14 +18,14 @@ const HEADER: &str = "\
 # Delete this file to be asked again.
 ";
 
-/// Where questions are asked and answered.
+/// The input and output streams for prompts.
 pub(crate) struct Terminal<'a> {
     pub(super) input: Box<dyn BufRead + 'a>,
     pub(super) output: Box<dyn Write + 'a>,
 }
 
 impl Terminal<'_> {
-    /// Returns stdin and stderr, if both are a terminal.
+    /// Returns a terminal on stdin and stderr, or `None` if either is redirected.
     pub fn of_user() -> Option<Terminal<'static>> {
         (io::stdin().is_terminal() && io::stderr().is_terminal()).then(|| Terminal {
             input: Box::new(io::stdin().lock()),
@@ -33,7 +33,8 @@ impl Terminal<'_> {
         })
     }
 
-    /// Lists files under a heading, and returns those that the user picks by number, at most `most`.
+    /// Lists files under a heading, and returns the files that the user picks by number. The user may pick up to `most`
+    /// files.
     fn pick<'c>(
         &mut self,
         heading: &str,
@@ -75,12 +76,12 @@ impl Terminal<'_> {
 }
 
 impl Programs {
-    /// Asks which of the doubtful files are nodes, and which program to use where several fit. If there was anything
-    /// to ask, it creates the file, so that the questions are asked only once.
+    /// Asks which unconfirmed files are nodes, and which program to use if several fit. Creates `scorecard.toml` if
+    /// there were any questions, so that they are asked only once.
     ///
     /// # Errors
     ///
-    /// The terminal was closed.
+    /// Returns an error if the terminal was closed.
     pub(super) fn interview(&mut self, suites: &[Suite], mut terminal: Terminal<'_>) -> Result<()> {
         let doubtful = self.doubtful(suites);
         let has_tie = suites.iter().any(|it| self.contenders(it).len() > 1);
@@ -113,7 +114,8 @@ impl Programs {
         .context("the terminal")
     }
 
-    /// Returns the unconfirmed files that are worth a question. If no challenge has a node, that is all of them.
+    /// Returns the unconfirmed files to ask about. If no challenge has a node or a likely file, returns all unconfirmed
+    /// files.
     fn doubtful(&self, suites: &[Suite]) -> Vec<&Candidate> {
         let mut doubtful: Vec<&Candidate> =
             suites.iter().flat_map(|it| self.suspects(it)).collect();
@@ -125,8 +127,9 @@ impl Programs {
         doubtful
     }
 
-    /// Asks about each selected challenge that several nodes fit. Lists every choice that Eddy would not make by itself,
-    /// also for the challenges that are not selected, and returns the text of the file.
+    /// Prompts for each selected challenge that has several matching nodes, and returns the contents of
+    /// `scorecard.toml`. The file records every choice that Eddy would not make automatically, even for unselected
+    /// challenges.
     fn choose(
         &mut self,
         selected: &[Suite],

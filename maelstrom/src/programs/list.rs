@@ -1,4 +1,4 @@
-//! `scorecard.toml`, in which a user names the command for each challenge.
+//! Reads and formats `scorecard.toml`, in which a user specifies the command for each challenge.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,10 +12,10 @@ use crate::history::read_text;
 use crate::spec::quoted;
 use crate::suite::Suite;
 
-/// The file that names the programs of a directory.
+/// The name of the file that maps challenges to programs.
 pub(super) const FILE: &str = "scorecard.toml";
 
-/// Returns the keys of the file that apply to a challenge, the most specific first: `3d`, `3` and `broadcast`.
+/// Returns the keys that apply to a challenge, most specific first, such as `3d`, `3` and `broadcast`.
 pub(super) fn keys(suite: &Suite) -> [&str; 3] {
     let challenge = suite.challenge.as_deref().unwrap_or_default();
     [
@@ -25,7 +25,7 @@ pub(super) fn keys(suite: &Suite) -> [&str; 3] {
     ]
 }
 
-/// Returns the line of the file that gives a challenge to the program at a path.
+/// Returns the TOML line that assigns the program at `path` to a challenge.
 pub(super) fn entry(suite: &Suite, path: &str) -> String {
     let command = match path.strip_prefix("~/") {
         Some(rest) => format!("~/{}", quoted(rest)),
@@ -34,11 +34,11 @@ pub(super) fn entry(suite: &Suite, path: &str) -> String {
     format!("{} = {}", keys(suite)[0], toml::Value::from(command))
 }
 
-/// Reads the programs of a file by their keys.
+/// Reads the file into a map from key to program.
 ///
 /// # Errors
 ///
-/// The file has a mistake, or names a program that cannot run.
+/// Returns an error if the file is invalid or names a program that cannot run.
 pub(super) fn read(file: &Path) -> Result<BTreeMap<String, Program>> {
     let commands: BTreeMap<String, String> = toml::from_str(&read_text(file)?)?;
     let suites = Suite::official();
@@ -57,7 +57,7 @@ pub(super) fn read(file: &Path) -> Result<BTreeMap<String, Program>> {
     commands.into_iter().map(entry).collect()
 }
 
-/// Splits a command into words and finds its program: in `directory`, or else on the `PATH`.
+/// Splits a command into words, and looks up its program in `directory` and then on the `PATH`.
 fn resolve(command: &str, directory: &Path) -> Result<Program> {
     let words: Vec<String> = shlex::split(command)
         .unwrap_or_default()
@@ -94,9 +94,10 @@ impl Program {
     }
 
     /// Returns the executable and the arguments that run this command from `start`, the directory in which the test
-    /// harness starts nodes. `None` stands for an unknown directory.
+    /// harness starts nodes. `start` is `None` if that directory is unknown.
     ///
-    /// A shell changes the directory where that is needed. This works on every harness, and in replay commands.
+    /// If necessary, the command is wrapped in a shell that changes the directory. This works with every harness and in
+    /// replay commands.
     pub(crate) fn started_in(&self, start: Option<&Path>) -> (PathBuf, Vec<String>) {
         let Some(directory) = self.directory.as_deref().filter(|it| Some(*it) != start) else {
             return (self.path.clone(), self.args.clone());

@@ -1,7 +1,7 @@
 //! Finds a user's program for each challenge.
 //!
-//! An entry in `scorecard.toml` comes first. Then come the nodes whose paths name a challenge, and last the nodes that
-//! answer its requests. A file that is not [clearly a node](inspect) is never started without the user's consent, and
+//! An entry in `scorecard.toml` has the highest priority, followed by nodes whose paths name the challenge, and then by
+//! nodes that answer its requests. A file that is not [clearly a node](inspect) never runs without the user's consent.
 //! Eddy does not choose between programs that fit equally well.
 
 mod choice;
@@ -36,9 +36,9 @@ use search::Candidate;
 pub(crate) struct Program {
     pub path: PathBuf,
     pub args: Vec<String>,
-    /// The command as the user knows it.
+    /// The command as displayed to the user.
     pub name: String,
-    /// The directory in which the command has to run, if it matters.
+    /// The working directory, if the command requires one.
     pub directory: Option<PathBuf>,
 }
 
@@ -53,13 +53,13 @@ impl From<&Candidate> for Program {
     }
 }
 
-/// The programs that were chosen for some challenges.
+/// The programs chosen for a list of challenges.
 #[derive(Debug)]
 pub(crate) struct Selection {
     /// The program for each challenge, in the order of the challenges.
     pub programs: Vec<Option<Program>>,
-    /// The executables that were not used and why, and the entries for `scorecard.toml` that settle the open choices. It
-    /// may be empty.
+    /// Notes for the user, possibly empty. They explain why executables were not used, and suggest `scorecard.toml`
+    /// entries for ambiguous choices.
     pub notes: String,
 }
 
@@ -68,22 +68,22 @@ pub(crate) struct Programs {
     directory: PathBuf,
     /// The path of `scorecard.toml`, which need not exist.
     file: PathBuf,
-    /// The entries of the file by their keys.
+    /// The entries of `scorecard.toml`, by key.
     listed: BTreeMap<String, Program>,
     candidates: Vec<Candidate>,
     /// For each node that was probed, the challenges that it implements, or why it cannot run.
     probed: BTreeMap<PathBuf, Result<Vec<u8>>>,
-    /// How long a node that is probed may take to answer `init`.
+    /// How long a probed node may take to answer `init`.
     init_timeout: Option<Duration>,
 }
 
 impl Programs {
-    /// Searches a directory, and reads `file` or else the directory's `scorecard.toml` if there is one. `init_timeout`
-    /// applies to the nodes that are probed.
+    /// Searches a directory for programs, and reads `file`. `file` defaults to the directory's `scorecard.toml`, if it
+    /// exists. `init_timeout` applies to probed nodes.
     ///
     /// # Errors
     ///
-    /// There is no such directory, or the file has a mistake or names a program that cannot run.
+    /// Returns an error if the directory does not exist, or if the file is invalid or names a program that cannot run.
     pub fn open(
         directory: &Path,
         file: Option<&Path>,
@@ -111,12 +111,12 @@ impl Programs {
         })
     }
 
-    /// Chooses the program for each challenge. With a terminal and no `scorecard.toml`, it asks about the open choices
-    /// and saves the answers.
+    /// Chooses the program for each challenge. If there is a terminal and no `scorecard.toml`, prompts the user about
+    /// ambiguous choices and saves the answers.
     ///
     /// # Errors
     ///
-    /// No challenge has a program, or the only file for a challenge is not executable.
+    /// Returns an error if no challenge has a program, or if the only file for a challenge is not executable.
     pub fn select(mut self, suites: &[Suite], terminal: Option<Terminal<'_>>) -> Result<Selection> {
         if self
             .unlisted(suites)
@@ -147,12 +147,12 @@ impl Programs {
             .find_map(|key| self.listed.get(*key))
     }
 
-    /// Returns the challenges that have no entry in the file.
+    /// Returns the challenges that have no entry in `scorecard.toml`.
     fn unlisted<'a>(&self, suites: &'a [Suite]) -> impl Iterator<Item = &'a Suite> {
         suites.iter().filter(|suite| self.listed(suite).is_none())
     }
 
-    /// Returns whether the file uses a candidate, as a program or as an argument.
+    /// Returns whether `scorecard.toml` uses a candidate, either as a program or as an argument.
     fn is_listed(&self, candidate: &Candidate) -> bool {
         self.listed
             .values()
@@ -167,7 +167,7 @@ impl Programs {
         }
     }
 
-    /// Finds out which challenges the nodes implement whose paths name none.
+    /// Probes each node whose path names no challenge, to find out which challenges it implements.
     fn probe_unnamed_nodes(&mut self) {
         for node in &self.candidates {
             let is_unnamed = node.kind == Kind::Node && node.purpose == Purpose::Unknown;
@@ -192,13 +192,13 @@ impl Programs {
                 })
             });
         if let Some(file) = forgotten {
-            // The error says how to make the file executable.
+            // This returns an error that explains how to make the file executable.
             Command::new(&file.path, Vec::new())?;
         }
         Ok(())
     }
 
-    /// Returns the line of `scorecard.toml` that gives a challenge to a candidate.
+    /// Returns the `scorecard.toml` line that assigns a candidate to a challenge.
     fn entry(&self, suite: &Suite, candidate: &Candidate) -> String {
         if self.file.parent() == Some(&self.directory) {
             return list::entry(suite, &candidate.shown);

@@ -1,8 +1,8 @@
-//! Reads from a program's path which challenge it solves: `bin/broadcast-d`, `3a_broadcast.clj`, `ch5b/main`.
+//! Infers which challenge a program solves from a path such as `bin/broadcast-d`, `3a_broadcast.clj` or `ch5b/main`.
 
 use std::path::Path;
 
-/// The words that name a challenge, by its number.
+/// The words that identify each challenge, by challenge number.
 #[rustfmt::skip]
 const WORKLOADS: [(u8, &[&str]); 6] = [
     (1, &["echo"]),
@@ -13,8 +13,8 @@ const WORKLOADS: [(u8, &[&str]); 6] = [
     (6, &["txn", "txns", "txs", "transaction", "transactions"]),
 ];
 
-/// Maelstrom's other workloads, without separators. Their names contain words of [`WORKLOADS`], or appear beside a
-/// challenge's number.
+/// Maelstrom's other workloads, without separators. They must be recognized because their names contain words from
+/// [`WORKLOADS`] or appear next to a challenge number.
 const OTHER_WORKLOADS: [&str; 6] = ["pncount", "gset", "linkv", "listappend", "datomic", "raft"];
 
 /// Words of Fly.io's titles that name a part of a challenge. The first match wins.
@@ -41,34 +41,34 @@ const FILLERS: &[&str] = &[
 /// Words that name the whole series of challenges.
 const SERIES: [&str; 2] = ["maelstrom", "glomers"];
 
-/// Words that introduce the number of a challenge.
+/// Words that precede a challenge number.
 const LABELS: [&str; 4] = ["challenge", "chall", "chal", "ch"];
 
-/// Names of programs that leave it to their directory to say what they are.
+/// Generic program names. For these, the directory name identifies the challenge.
 #[rustfmt::skip]
 const GENERIC: [&str; 8] = ["main", "node", "solution", "server", "app", "index", "bin", "out"];
 
-/// Directories that build tools create or require. They say nothing about a program.
+/// Directories that build tools create or require. They carry no information about a program.
 #[rustfmt::skip]
 const BUILD_DIRECTORIES: [&str; 9] = ["target", "debug", "release", "bin", "build", "cmd", "src", "dist", "out"];
 
-/// What a path says about its program.
+/// The purpose of a program, as inferred from its path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
     /// The program solves a challenge, or only one part of it.
     Challenge { number: u8, part: Option<char> },
     /// The program is for a workload that is not one of Fly.io's challenges.
     OtherWorkload,
-    /// The path says nothing.
+    /// The path does not identify a workload.
     Unknown,
 }
 
 /// How strongly a path suggests that its file is a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Clarity {
-    /// The name has words that no challenge has: `03-cleanup.sh`, `kafka-admin`, `3a-broadcast/deploy`.
+    /// The name contains words unrelated to any challenge: `03-cleanup.sh`, `kafka-admin`, `3a-broadcast/deploy`.
     Loose,
-    /// The name is that of a challenge, but other programs have such names too: `echo`, `kafka2`, `3a/main`.
+    /// The name matches a challenge, but could also belong to an unrelated program: `echo`, `kafka2`, `3a/main`.
     Plain,
     /// The name can only mean a challenge: `maelstrom-echo`, `3a-broadcast`, `ch3a`.
     Certain,
@@ -82,7 +82,7 @@ struct Words(Vec<String>);
 /// `target/release/echo`, have equal names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Name {
-    /// The file's name, and then each directory above it. It is never empty.
+    /// The file name, followed by its parent directories from the inside out. Never empty.
     components: Vec<Words>,
     extension: Option<String>,
 }
@@ -133,16 +133,16 @@ impl Name {
             .any(|directory| directory.0.len() == 1 && directory.has(directories))
     }
 
-    /// Returns whether this file is at the top of the repository, and `other` is a file of the same name further down,
-    /// as `old/maelstrom-echo` is.
+    /// Returns whether this file is at the top of the repository and `other` is a file of the same name in a
+    /// subdirectory, such as `old/maelstrom-echo`.
     pub fn hides(&self, other: &Name) -> bool {
         self.components.len() == 1
             && other.components.len() > 1
             && self.components[0] == other.components[0]
     }
 
-    /// Returns the challenge that the path names. A workload counts more than a number. A path that names two
-    /// workloads, such as `kafka/target/debug/echo`, says nothing.
+    /// Returns the challenge that the path names. A workload name takes precedence over a number. A path that names two
+    /// workloads, such as `kafka/target/debug/echo`, has an unknown purpose.
     pub fn purpose(&self) -> Purpose {
         let nearest = self
             .components
@@ -165,7 +165,7 @@ impl Name {
     }
 
     fn part(&self, number: u8) -> Option<char> {
-        // A directory `c` above the challenge's own is a language.
+        // A directory `c` above the challenge's directory is the C language, not part c.
         let outermost = self.components.iter().rposition(Words::names_challenge)?;
         self.components[..=outermost]
             .iter()
@@ -210,7 +210,7 @@ impl Words {
         self.0.iter().any(|word| words.contains(&&**word))
     }
 
-    /// Returns whether every word is one that the name of a challenge may have.
+    /// Returns whether every word can occur in the name of a challenge.
     fn is_exact(&self) -> bool {
         self.0.iter().all(|word| {
             workload(word).is_some()
@@ -257,7 +257,7 @@ impl Words {
         })
     }
 
-    /// Returns the number of the challenge if a part is spelled out, as in `3a`.
+    /// Returns the challenge number if a part letter follows it, as in `3a`.
     fn numbered_part(&self) -> Option<u8> {
         self.0.windows(2).find_map(|pair| {
             let number = pair[0].parse().ok()?;
@@ -265,7 +265,7 @@ impl Words {
         })
     }
 
-    /// Returns the part of a challenge that the words give: as a letter, or by its title.
+    /// Returns the part of a challenge that the words identify, either by letter or by title.
     fn part(&self, number: u8) -> Option<char> {
         let words = &self.0;
         let letter = words.iter().enumerate().find_map(|(index, word)| {

@@ -1,4 +1,4 @@
-//! Tells the user which executables were not used, and how to settle the open choices.
+//! Explains which executables were not used, and how to resolve ambiguous choices.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -11,7 +11,7 @@ use super::{Program, Programs, list};
 use crate::suite::Suite;
 
 impl Programs {
-    /// Returns the notes on a selection. `programs` has the program of each of `suites`.
+    /// Returns the notes for a selection. `programs[i]` is the program chosen for `suites[i]`.
     pub(super) fn notes(&self, suites: &[Suite], programs: &[Option<Program>]) -> String {
         let is_used = |candidate: &Candidate| {
             self.is_listed(candidate)
@@ -59,7 +59,7 @@ impl Programs {
         notes
     }
 
-    /// Returns why a candidate is not used; `None` if that is of no interest.
+    /// Returns why a candidate is not used, or `None` if the candidate is not worth mentioning.
     fn reason(&self, candidate: &Candidate, suites: &[Suite]) -> Option<String> {
         let is_among = |others: Vec<&Candidate>| others.iter().any(|it| it.path == candidate.path);
         let fits = |suite: &Suite| self.fit(candidate, Challenge::of(suite)).is_some();
@@ -91,7 +91,8 @@ impl Programs {
         Some(reason.to_owned())
     }
 
-    /// Returns an entry with the likeliest program for a challenge and its alternatives, if the choice is open.
+    /// Returns a suggested entry with the most likely program for a challenge and its alternatives. Returns `None` if
+    /// the choice is unambiguous.
     fn suggestion(&self, suite: &Suite) -> Option<String> {
         let (contenders, suspects) = (self.contenders(suite), self.suspects(suite));
         if contenders.len() <= 1 && suspects.is_empty() {
@@ -99,8 +100,8 @@ impl Programs {
         }
         let options = [contenders, suspects].concat();
         let (first, others) = options.split_first()?;
-        // Saving the lines unread must not start a script that has nothing but its name in common with a node, or one
-        // of several that are equally likely.
+        // Users may save these lines without reading them. Comment out the entry if the script resembles a node only by
+        // name, or if other files are equally likely.
         let has_rival = others.iter().any(|it| !it.mentioned.is_empty());
         let is_doubtful = first.kind != Kind::Node
             && !first.is_foreign

@@ -1,4 +1,4 @@
-//! Finds out which challenges a node implements, by sending it the first requests of each.
+//! Detects which challenges a node implements by sending it the first requests of each challenge.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;
@@ -16,7 +16,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// How long a program may take to start and answer `init`, unless the user says otherwise. It is the limit of a test.
+/// The default time that a program has to start and answer `init`. Tests use the same limit.
 const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a program may take to react to a request. Only a program that ignores the request takes this long.
@@ -26,7 +26,7 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
 ///
 /// # Errors
 ///
-/// The program cannot be started, or does not answer `init` within `init_timeout`.
+/// Returns an error if the program cannot be started or does not answer `init` within `init_timeout`.
 #[expect(clippy::disallowed_methods, reason = "the program runs in real time")]
 pub(super) fn implemented_challenges(
     program: &Path,
@@ -35,13 +35,13 @@ pub(super) fn implemented_challenges(
     let (init_timeout, began) = (init_timeout.unwrap_or(INIT_TIMEOUT), Instant::now());
     Node::start(program, init_timeout)?;
     let questions = questions();
-    // Processes that run side by side slow each other down. That matters for a JVM on a busy machine.
+    // Concurrent processes slow each other down, which matters for a JVM on a busy machine.
     let slack = began.elapsed() * questions.len() as u32;
     let ask = |question| {
         let node = Node::start(program, init_timeout.saturating_add(slack))?;
         anyhow::Ok(answers(node, question, REPLY_TIMEOUT + slack))
     };
-    // Many programs exit on a request that they do not know, so each challenge gets a process of its own.
+    // Many programs exit on an unknown request, so each challenge gets its own process.
     let outcomes = thread::scope(|scope| {
         questions
             .map(|question| scope.spawn(move || ask(question)))
@@ -98,11 +98,12 @@ fn answers(mut node: Node, question: Question, timeout: Duration) -> bool {
     reply["body"].get(question.field).is_some()
 }
 
-/// A running program, which is killed with its children when this is dropped.
+/// A running program. Dropping it kills the program and its children.
 struct Node {
     process: Child,
     messages: mpsc::Receiver<Value>,
-    /// The lines for its stdin. A thread writes them, so that a program that stops reading blocks nothing else.
+    /// Lines for the program's stdin. A separate thread writes them, so a program that stops reading cannot block the
+    /// probe.
     input: mpsc::Sender<String>,
     services: Vec<(&'static str, Box<dyn Service>)>,
     service_rng: ChaCha8Rng,
@@ -164,12 +165,12 @@ impl Node {
 
     fn deliver(&mut self, src: &str, body: &Value) {
         let message = json!({"id": 0, "src": src, "dest": "n0", "body": body});
-        // A program that has exited sends no reply, which is all that the caller needs to know.
+        // Ignore the error. If the program has exited, the caller notices the missing reply.
         let _ = self.input.send(format!("{message}\n"));
     }
 
-    /// Returns the first wanted message to the client; `None` if the program exits or the time passes before it sends
-    /// one. Meanwhile, the node can reach the services and itself.
+    /// Returns the first message to the client that satisfies `is_wanted`, or `None` if the program exits or the
+    /// timeout expires. While waiting, delivers the node's messages to services and to itself.
     #[expect(clippy::disallowed_methods, reason = "the program runs in real time")]
     fn receive(&mut self, timeout: Duration, is_wanted: impl Fn(&Value) -> bool) -> Option<Value> {
         let deadline = Instant::now() + timeout;

@@ -10,7 +10,7 @@ use walkdir::{DirEntry, WalkDir};
 use super::inspect::{Inspection, Kind, inspect};
 use super::names::{Clarity, Name, Purpose};
 
-/// The most components of a path. Gradle's `3a/app/build/install/app/bin/app` is the deepest known layout.
+/// The maximum number of path components. Gradle's `3a/app/build/install/app/bin/app` is the deepest known layout.
 const DEPTH_MAX: usize = 7;
 
 /// Directories of dependencies, intermediate files and results.
@@ -30,7 +30,7 @@ const IGNORED_DIRECTORIES: [&str; 9] = [
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     pub path: PathBuf,
-    /// The path as the user knows it: relative to the repository, or to `~`.
+    /// The path as displayed to the user, relative to the repository or to `~`.
     pub shown: String,
     pub name: Name,
     pub purpose: Purpose,
@@ -43,8 +43,8 @@ pub(super) struct Candidate {
 }
 
 impl Candidate {
-    /// Returns the candidate for a file, or `None` if the file is not a program of any kind. The relative path
-    /// `described` says what it is for.
+    /// Returns the candidate for a file, or `None` if the file is not a program. The program's purpose is inferred from
+    /// the relative path `described`.
     fn of(path: &Path, shown: String, described: &Path) -> Option<Candidate> {
         let name = Name::of(described);
         let Inspection { kind, mentioned } = inspect(path, &name)?;
@@ -61,8 +61,8 @@ impl Candidate {
     }
 }
 
-/// Returns the candidates in and below a directory, in the order of their paths, and then those in `go_bin`, where
-/// `go install` puts programs.
+/// Returns the candidates in and below a directory, sorted by path. They are followed by the candidates in `go_bin`,
+/// where `go install` puts programs.
 pub(super) fn candidates(root: &Path, go_bin: Option<&Path>) -> Vec<Candidate> {
     let files = files(root, DEPTH_MAX);
     let mut found: Vec<Candidate> = files
@@ -107,7 +107,7 @@ fn is_searched(entry: &DirEntry) -> bool {
     if !entry.file_type().is_dir() {
         return true;
     }
-    // Maelstrom's release comes with solutions of its own, and Cargo keeps build scripts in `build`.
+    // Maelstrom's release includes demo solutions, and Cargo keeps build scripts in `build`.
     let is_maelstrom = path.join("demo/ruby").is_dir() || path.join("lib/maelstrom.jar").exists();
     let is_cargo_internal = name == "build" && path.with_file_name(".fingerprint").exists();
     !(is_maelstrom || is_cargo_internal || IGNORED_DIRECTORIES.contains(&&*name))
@@ -126,7 +126,8 @@ pub(super) fn go_bin() -> Option<PathBuf> {
     Some(go_path.join("bin"))
 }
 
-/// Returns the programs in `go_bin` that have a source here, and the other nodes there.
+/// Returns the programs in `go_bin` whose source is in this repository. Other nodes in `go_bin` are returned as
+/// unconfirmed.
 fn installed(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Candidate> {
     let candidate = |file: PathBuf| {
         let path = go_bin.join(&file);
@@ -165,7 +166,8 @@ fn go_sources<'a>(root: &Path, files: &'a [PathBuf]) -> BTreeMap<PathBuf, Vec<&'
     sources
 }
 
-/// Returns the name that `go install` gives the program of a source file; `None` if it is not part of a program.
+/// Returns the name that `go install` gives to a source file's program, or `None` if the file is not in a `main`
+/// package.
 fn go_program(file: &Path) -> Option<String> {
     if file.extension()? != "go"
         || !fs::read_to_string(file)

@@ -5,7 +5,7 @@ use tempfile::TempDir;
 
 use super::*;
 
-/// A binary that speaks the protocol without a library. Its header names no platform, so none refuses it.
+/// A binary that uses the protocol without a library. Its header names no platform, so every platform accepts it.
 const COMPILED: &str = "MZ in_reply_to echo broadcast offsets";
 
 /// A binary that was built with Maelstrom's Go library.
@@ -77,13 +77,13 @@ fn interview(directory: &TempDir, answers: &str) -> (Result<Selection>, String) 
     (selection, String::from_utf8(screen).unwrap())
 }
 
-/// Saves the `scorecard.toml` that the notes suggest.
+/// Saves the `scorecard.toml` suggested in the notes.
 fn save_suggestion(directory: &TempDir, notes: &str) {
     let (_, entries) = notes.rsplit_once(&format!("{FILE}:\n")).unwrap();
     fs::write(directory.path().join(FILE), entries).unwrap();
 }
 
-/// Returns the choices as `1=echo 3a=broadcast`.
+/// Formats the choices like `1=echo 3a=broadcast`.
 fn choices(selection: &Selection) -> String {
     let choices: Vec<String> = Suite::official()
         .iter()

@@ -1,7 +1,7 @@
 //! The anomalies that checkers find: what each name means, the usual mistake behind it, and an example.
 //!
-//! They stand in `docs/anomalies.md`. The page `anomalies.html` and the sentences after an explanation are written
-//! from it, and [`text`] returns it for a terminal.
+//! The source is `docs/anomalies.md`. The page `anomalies.html` and the sentences after an explanation are generated
+//! from that file, and [`text`] formats it for a terminal.
 
 use std::sync::LazyLock;
 
@@ -14,19 +14,19 @@ use super::page;
 static GROUPS: LazyLock<Vec<Group>> =
     LazyLock::new(|| read(include_str!("../../docs/anomalies.md")));
 
-/// What begins the paragraph about the mistake.
+/// The prefix of the paragraph that describes the usual mistake.
 const MISTAKE: &str = "Usual mistake: ";
 
 /// An anomaly that a checker can report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anomaly {
-    /// The name in results, and then other names.
+    /// The name used in results, followed by its aliases.
     names: Vec<&'static str>,
     /// The meaning, in complete sentences.
     pub meaning: String,
-    /// The usual mistake behind it.
+    /// The mistake that usually causes the anomaly.
     pub mistake: String,
-    /// A short history that shows it.
+    /// A short history that shows the anomaly.
     example: String,
 }
 
@@ -54,7 +54,7 @@ fn read(file: &'static str) -> Vec<Group> {
     groups.collect()
 }
 
-/// Splits `name [one, two]`.
+/// Splits a heading such as `name [one, two]` into the name and the bracketed items.
 fn with_brackets(heading: &'static str) -> (&'static str, Vec<&'static str>) {
     match heading.trim_end_matches(']').split_once(" [") {
         Some((name, items)) => (name, items.split(", ").collect()),
@@ -63,7 +63,7 @@ fn with_brackets(heading: &'static str) -> (&'static str, Vec<&'static str>) {
 }
 
 impl Group {
-    /// Returns the identifier of an anomaly in the page.
+    /// Returns an anomaly's element ID on the page.
     fn id(&self, anomaly: &Anomaly) -> String {
         match self.workloads.first() {
             Some(workload) => format!("{workload}-{}", anomaly.name()),
@@ -85,13 +85,13 @@ impl Anomaly {
         }
     }
 
-    /// Returns the name in results.
+    /// Returns the name used in results.
     pub fn name(&self) -> &'static str {
         self.names[0]
     }
 }
 
-/// Returns the anomaly of this name that a workload can have, with its identifier in the page.
+/// Looks up one of a workload's anomalies by name. Returns its element ID and the anomaly.
 pub(super) fn of_name(workload: &str, name: &str) -> Option<(String, &'static Anomaly)> {
     let is_about =
         |group: &&Group| group.workloads.is_empty() || group.workloads.contains(&workload);
@@ -102,7 +102,7 @@ pub(super) fn of_name(workload: &str, name: &str) -> Option<(String, &'static An
     })
 }
 
-/// Returns the page of all anomalies, beside the other pages of a run.
+/// Renders the page that lists all anomalies. It is stored with the other pages of a run.
 pub(super) fn page(has_messages: bool) -> String {
     let content = html! {
         h1 { "Anomalies" }
@@ -131,7 +131,7 @@ pub fn nearest(name: &str) -> Vec<&'static str> {
     similar(name, all.flat_map(|anomaly| anomaly.names.iter().copied()))
 }
 
-/// Returns all anomalies as text; only those called `name`, if one is given.
+/// Formats the anomalies called `name` as text, or all anomalies if `name` is `None`.
 pub fn text(name: Option<&str>) -> String {
     let mut text = String::new();
     for group in &*GROUPS {

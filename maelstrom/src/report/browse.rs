@@ -1,6 +1,6 @@
-//! The store as a web site: a list of runs, and the files of each.
+//! Serves the store as a website with a list of runs and the files of each run.
 //!
-//! It never shows anything outside the store, whatever a request asks for and whatever links point to.
+//! The site never serves a file outside the store, regardless of the request path or of symbolic links.
 
 mod earlier;
 mod list;
@@ -22,7 +22,7 @@ use super::{Comparison, RunDirectory};
 use crate::http::{HTML, Method, Request, Response, Site, TEXT};
 use crate::spec::official_tests;
 
-/// The style of pictures among the files of a directory.
+/// The style sheet for images in a directory listing.
 const PICTURE_STYLE: &str = "img { max-width: 100%; background: white }";
 
 /// A web site that shows a store.
@@ -36,7 +36,7 @@ impl Browser {
     ///
     /// # Errors
     ///
-    /// There is no such directory.
+    /// Returns an error if the directory does not exist.
     pub fn open(root: &Path) -> Result<Browser> {
         let root = root
             .canonicalize()
@@ -45,14 +45,14 @@ impl Browser {
         Ok(Browser { root, runs })
     }
 
-    /// Returns the file or directory of this name; `None` outside the store.
+    /// Resolves a path relative to the store. Returns `None` if it does not exist or is outside the store.
     fn locate(&self, relative: &str) -> Option<PathBuf> {
         let place = self.root.join(relative).canonicalize().ok()?;
         place.starts_with(&self.root).then_some(place)
     }
 
-    /// Returns the files of a directory, and the pictures among them. For a run without a page, such as one that
-    /// Maelstrom performed without Eddy, it also says what was run and how it ended.
+    /// Renders a directory listing with its plots inline. For a run without an index page, such as a plain Maelstrom
+    /// run, the listing also shows the run's description and outcome.
     fn directory(&self, place: &Path, relative: &str) -> Result<Response> {
         let mut names = Vec::new();
         for entry in fs::read_dir(place)? {
@@ -81,7 +81,7 @@ impl Browser {
         ))
     }
 
-    /// Compares the runs that a query names, such as `a=echo/TIME&b=echo/TIME`.
+    /// Compares the two runs in a query string such as `a=echo/TIME&b=echo/TIME`.
     fn compare(&self, query: &str) -> Response {
         let named = |name: &str| {
             let mut parameters = query.split('&').filter_map(|pair| pair.split_once('='));
@@ -153,7 +153,8 @@ fn page_of(title: &str, style: &str, nav: &Markup, content: &Markup) -> Response
     Response::html(page::render(title, style, nav, &content))
 }
 
-/// Returns whether a file is a picture that fits on a page. Maelstrom draws all messages of a run into one.
+/// Returns whether a file is an image that fits on a page. Maelstrom's `messages.svg` does not, because it shows every
+/// message of a run.
 fn is_plot(name: &str) -> bool {
     let has_extension = |extension| name.ends_with(extension);
     [".png", ".svg"].iter().any(has_extension) && name != "messages.svg"
@@ -169,13 +170,13 @@ fn file(place: &Path) -> Result<Response> {
         _ => TEXT,
     };
     let stored = fs::read(place).with_context(|| format!("{}", place.display()))?;
-    // If a page of an earlier version cannot be drawn again, it is shown as it is.
+    // If a page from an earlier version cannot be regenerated, serve the stored page.
     let redrawn = earlier::redrawn(place, &stored).and_then(Result::ok);
     let body = redrawn.map_or(stored, String::into_bytes);
     Ok(Response::of(content_type, body))
 }
 
-/// Undoes percent-encoding; `None` if the result is not text.
+/// Decodes a percent-encoded string. Returns `None` if it is malformed, is not UTF-8 or contains a NUL byte.
 pub(crate) fn decoded(target: &str) -> Option<String> {
     let mut parts = target.split('%');
     let mut bytes = Vec::from(parts.next()?);

@@ -1,4 +1,4 @@
-//! The charts of a workload: lines, spans and distributions, all in one style.
+//! Draws a workload's line, span and distribution charts in a common style.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,7 +18,7 @@ const ROW: f64 = 24.0;
 /// The approximate width of a character of a label, in pixels.
 const CHARACTER: f64 = 6.4;
 
-/// Draws a chart of a run that lasted until `end`; `None` if there is nothing to draw.
+/// Draws a chart of a run that lasted until `end`. Returns `None` if there is nothing to draw.
 pub(super) fn draw(chart: &Chart, end: Duration, faults: &[FaultInterval]) -> Option<String> {
     match chart {
         Chart::Lines {
@@ -61,7 +61,7 @@ fn lines(
         let drawn = Series {
             name: line.name.clone(),
             colour: COLOURS[number % COLOURS.len()],
-            // Where a colour comes again, the line is dashed.
+            // Once the colors repeat, lines are dashed.
             mark: number / COLOURS.len(),
             points,
             ..Series::default()
@@ -77,7 +77,7 @@ fn lines(
     Some(plot.finish())
 }
 
-/// Returns the words that the labels of all marks share, which say what kind of marks they are.
+/// Returns the words common to all mark labels. The legend uses them to describe the marks.
 fn common_words(marks: &[chart::Mark]) -> String {
     let is_common = |word: &&str| {
         let mut labels = marks.iter().map(|mark| &mark.label);
@@ -88,7 +88,7 @@ fn common_words(marks: &[chart::Mark]) -> String {
     common.join(" ")
 }
 
-/// Draws intervals, a row for each name.
+/// Draws spans, with one row per name.
 fn rows(title: &str, spans: &[Span], end: Duration, faults: &[FaultInterval]) -> Option<String> {
     if spans.is_empty() {
         return None;

@@ -1,4 +1,4 @@
-//! Runs side by side: the differences in their options, metrics and verdicts.
+//! Compares the options, metrics and verdicts of two or more runs.
 
 #[cfg(test)]
 mod tests;
@@ -17,7 +17,7 @@ use crate::results::{Assessment, Metric, StoredRun};
 use crate::spec::{applicable_options, challenges_of};
 use crate::table::{Table, aligned, wrapped};
 
-/// The quantiles of latencies that are compared.
+/// The latency quantiles to compare.
 const QUANTILES: [(&str, f64); 4] = [
     ("median", 0.5),
     ("95th", 0.95),
@@ -25,22 +25,22 @@ const QUANTILES: [(&str, f64); 4] = [
     ("max", 1.0),
 ];
 
-/// The characters that a line of the text form has for its values. The page shows them in full.
+/// The number of characters available for the values on one line of text output. The HTML page shows them in full.
 const MAX_FACT_CHARS: usize = 72;
 
-/// The characters that a cell may have however many runs share the line.
+/// The minimum width of a cell in characters, regardless of the number of runs.
 const MIN_CELL_CHARS: usize = 22;
 
-/// Why operations take long although clients have no latency.
+/// A note that explains why operations can be slow even though client links have no latency.
 const REQUESTS_WAIT: &str = "Requests wait behind earlier messages to the same node, as in Maelstrom. So messages \
     between nodes, which have a latency, delay operations, even reads.";
 
-/// Two or more runs side by side. They may be of different programs and workloads.
+/// A comparison of two or more runs, which may use different programs and workloads.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
-    /// The parts, in order.
+    /// The sections, in display order.
     pub sections: Vec<Section>,
-    /// The addresses of the pages of the runs: by default those of their files.
+    /// The URL of each run's page. It defaults to the path of the run's `index.html`.
     pub addresses: Vec<String>,
 }
 
@@ -49,28 +49,29 @@ pub struct Comparison {
 pub struct Section {
     /// The title.
     pub title: &'static str,
-    /// The rows. There are none if the runs do not differ in this part.
+    /// The rows. Empty if the section lists only differences and the runs have none.
     pub rows: Vec<ComparedRow>,
-    /// What readers should know about the rows.
+    /// A note to display below the rows.
     pub note: Option<&'static str>,
 }
 
-/// A property of every run.
+/// One property and its value in each run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ComparedRow {
     /// The name of the property.
     pub name: String,
-    /// Its value in each run; `–` where a run does not have it.
+    /// The value in each run, or `–` if a run has none.
     pub values: Vec<String>,
-    /// The change from the first run to each run, of numbers only. It is empty for the first run.
+    /// The change in each run relative to the first run. An entry is empty for the first run and for non-numeric
+    /// values.
     pub changes: Vec<String>,
 }
 
-/// A finished run, as far as it can be read.
+/// The data that could be read from a stored run.
 struct ComparedRun {
     path: String,
     stored: StoredRun,
-    /// Empty if the run aborted before it wrote one.
+    /// Empty if the run aborted before writing its history.
     history: History,
 }
 
@@ -93,7 +94,8 @@ impl ComparedRun {
         self.stored.record.as_ref()
     }
 
-    /// Returns what the run shows about the challenges whose test it is, or else whether a warning proves a bug.
+    /// Returns the run's assessment for each challenge whose test it matches. If it matches none, returns "not solved"
+    /// if a warning proves a bug.
     fn assessment(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
         let of_challenges = self
@@ -120,7 +122,7 @@ impl Comparison {
     ///
     /// # Errors
     ///
-    /// A directory is not that of a run, or a file cannot be read; the error names it.
+    /// Returns an error that names the path if a directory is not a run or a file cannot be read.
     pub fn of(directories: &[&RunDirectory]) -> Result<Comparison> {
         let runs = directories
             .iter()
@@ -146,7 +148,7 @@ impl Comparison {
         })
     }
 
-    /// Returns the comparison as text: a paragraph for each run, then a table with a column for each.
+    /// Formats the comparison as text, with a paragraph per run followed by a table with a column per run.
     pub fn to_text(&self) -> String {
         let (runs, rest) = self.sections.split_first().expect("the runs come first");
         let count = self.addresses.len();
@@ -197,7 +199,8 @@ impl Comparison {
         format!("{}\n{}", aligned(&about), aligned(&lines))
     }
 
-    /// Returns the comparison as JSON: for each section its rows. `a`, `b` and `change` are about the first two runs.
+    /// Returns the comparison as a JSON object that maps each section to its rows. `a`, `b` and `change` refer to the
+    /// first two runs.
     pub fn to_json(&self) -> Json {
         let row = |row: &ComparedRow| {
             json!({
@@ -235,7 +238,7 @@ impl Comparison {
 const STYLE: &str = include_str!("assets/compare.css");
 
 impl Section {
-    /// Returns the title for people. In JSON, the metrics keep their older name.
+    /// Returns the display title. The JSON output keeps the older key `figures` for the metrics.
     fn heading(&self) -> &str {
         if self.title == "figures" {
             "metrics"
@@ -261,13 +264,13 @@ impl ComparedRow {
     }
 }
 
-/// Returns the name of a run: A to Z, and then its number.
+/// Returns a run's column label: A to Z for the first 26 runs, and a number after that.
 fn letter(index: usize) -> String {
     let letter = ('A'..='Z').nth(index);
     letter.map_or_else(|| (index + 1).to_string(), String::from)
 }
 
-/// Returns what a run is and how it ended, as a card.
+/// Renders a card with a run's description and outcome.
 fn run_markup(runs: &Section, i: usize, address: &str) -> Markup {
     let value = |name: &str| {
         let row = runs.rows.iter().find(|row| row.name == name);
@@ -290,7 +293,7 @@ fn run_markup(runs: &Section, i: usize, address: &str) -> Markup {
     }
 }
 
-/// Returns the rows of a section that the cards of the runs do not have.
+/// Renders a section as a table, omitting the rows that already appear on the run cards.
 fn section_markup(section: &Section, runs: &Section) -> Markup {
     let is_new = |row: &&ComparedRow| runs.rows.iter().all(|known| known.name != row.name);
     let count = section.rows.first().map_or(0, |row| row.values.len());
@@ -314,7 +317,7 @@ fn section_markup(section: &Section, runs: &Section) -> Markup {
     }
 }
 
-/// Returns a property of every run.
+/// Builds a row by applying `value` to each run.
 fn row(
     name: &str,
     runs: &[ComparedRun],
@@ -404,7 +407,7 @@ fn latencies(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     rows
 }
 
-/// Returns the row of a number, or `None` if no run has it.
+/// Builds the row for a numeric property. Returns `None` if no run has a value.
 fn compared(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<ComparedRow> {
     let values: Vec<Option<f64>> = values.collect();
     if values.iter().all(Option::is_none) {
@@ -422,8 +425,8 @@ fn compared(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<Com
     })
 }
 
-/// Returns a change in percent, and as a factor where it is large; empty if there is none or it is
-/// a change from zero.
+/// Formats a change as a percentage, or as a factor if the value at least doubled. Returns an empty string if the value
+/// is unchanged or `from` is zero.
 fn change(from: f64, to: f64) -> String {
     if from == to || from == 0.0 {
         return String::new();
@@ -439,8 +442,8 @@ fn number(value: f64) -> String {
     rounded(value, 3)
 }
 
-/// Returns the first line of a cell, cut off where it is too long for a screen. Of a path the end
-/// is kept, which is more specific than its beginning.
+/// Returns the first line of a cell, truncated to `chars_max` characters. A path keeps its end, which is more specific
+/// than its beginning.
 fn short(text: &str, chars_max: usize) -> String {
     let line = text.lines().next().unwrap_or_default();
     let length = line.chars().count();

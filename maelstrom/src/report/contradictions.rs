@@ -1,4 +1,4 @@
-//! What is wrong with a run, one contradiction at a time, with the operations that prove it.
+//! Collects the contradictions in a run, each with the operations that prove it.
 
 use eddy_bench::recording::Contradiction;
 use serde_json::Value as Json;
@@ -8,7 +8,7 @@ use crate::check::Results;
 /// The maximum number of contradictions that a page shows.
 const MAX_CONTRADICTIONS: usize = 50;
 
-/// Returns the explanation of a run as the first of its contradictions, and then those that the checker found.
+/// Returns a run's contradictions. The explained anomaly comes first, followed by the checker's findings.
 pub(super) fn all(results: &Results) -> Vec<Contradiction> {
     let told = results.explained().map(Contradiction::of_explanation);
     let found = results.contradictions().into_iter();

@@ -1,4 +1,4 @@
-//! The files of some workloads only: a history for each key, and anomalies in full.
+//! Writes the workload-specific output files: per-key histories and full anomaly descriptions.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,11 +11,11 @@ use crate::check::{Results, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Operation};
 
-/// The maximum number of keys with their own files. Keys that are not valid come first.
+/// The maximum number of keys that get their own files. Keys whose verdict is not valid have priority.
 const MAX_KEYS: usize = 500;
 
-/// Writes `independent/<key>/{history,results}.edn` where results are by key, and
-/// `elle/<anomaly>.txt` where transactions show anomalies.
+/// Writes `independent/<key>/{history,results}.edn` if the results are per key, and `elle/<anomaly>.txt` for each
+/// transactional anomaly.
 pub(super) fn write(directory: &Path, history: &History, results: &Results) -> Result<()> {
     if let Some(analysis) = results.workload_as::<TxnAnalysis>() {
         for (anomaly, text) in analysis.descriptions() {
@@ -46,7 +46,7 @@ fn save(directory: &Path, name: &str, text: &str) -> Result<()> {
     written.with_context(|| format!("{}", path.display()))
 }
 
-/// The operations on each key, and the faults without one.
+/// The operations grouped by key. Faults are stored under `None`.
 type ByKey<'a> = BTreeMap<Option<&'a Value>, Vec<&'a Operation>>;
 
 fn by_key(history: &History) -> ByKey<'_> {
@@ -61,7 +61,7 @@ fn by_key(history: &History) -> ByKey<'_> {
     by_key
 }
 
-/// Returns the operations on one key, without the key, and the faults meanwhile.
+/// Returns the operations on one key, merged with the faults. The key is stripped from each operation's value.
 fn history_of(key: &Value, operations: &ByKey<'_>) -> Vec<Operation> {
     let operations = [Some(key), None].map(|key| operations.get(&key));
     let operations = operations.into_iter().flatten().flatten();
@@ -77,7 +77,7 @@ fn history_of(key: &Value, operations: &ByKey<'_>) -> Vec<Operation> {
     history
 }
 
-/// Returns the text of a key as a safe file name.
+/// Converts a key to a safe file name.
 fn file_name(key: &Value) -> String {
     let is_special = |c: char| !c.is_alphanumeric() && c != '-';
     let name = key.to_string().replace(is_special, "_");

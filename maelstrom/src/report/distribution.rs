@@ -1,4 +1,4 @@
-//! Samples of several groups on one axis: cumulative distribution, histogram and box plot.
+//! Plots groups of samples on a shared axis as cumulative distributions, histograms and box plots.
 
 use super::plot::{COLOURS, Plot, Scale, Series};
 use crate::chart::Group;
@@ -10,10 +10,10 @@ const BARS: usize = 48;
 /// The number of points of a distribution curve.
 const CURVE_POINTS: usize = 400;
 
-/// The ratio of the greatest to the least sample above which an axis is logarithmic.
+/// An axis is logarithmic if the ratio of the largest sample to the smallest exceeds this value.
 const LOGARITHMIC_RATIO: f64 = 50.0;
 
-/// Draws the groups that have samples; `None` if there are no samples.
+/// Draws the non-empty groups. Returns `None` if there are no samples.
 pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> {
     let mut groups = groups.to_vec();
     groups.retain(|group| !group.samples.is_empty());
@@ -50,7 +50,7 @@ pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> 
     Some(plot.finish())
 }
 
-/// Returns a logarithmic axis for samples that differ much, a linear one from 0 otherwise.
+/// Returns a logarithmic scale if the samples span a wide range, and otherwise a linear scale from 0.
 fn scale(samples: impl Iterator<Item = f64> + Clone) -> Scale {
     let greatest = samples.clone().fold(0.0, f64::max);
     let least = samples.clone().filter(|sample| *sample > 0.0);
@@ -62,7 +62,7 @@ fn scale(samples: impl Iterator<Item = f64> + Clone) -> Scale {
     }
 }
 
-/// Returns the share of samples up to each value, in percent.
+/// Returns the cumulative distribution of the samples, in percent.
 fn cumulative(sorted: &[f64]) -> Vec<(f64, f64)> {
     let count = sorted.len();
     let step = count.div_ceil(CURVE_POINTS).max(1);
@@ -75,8 +75,8 @@ fn cumulative(sorted: &[f64]) -> Vec<(f64, f64)> {
         .collect()
 }
 
-/// Returns the share of samples in each of [`BARS`] equal parts of the axis, scaled so that the
-/// highest bar takes half of the plot.
+/// Counts the samples in [`BARS`] bins of equal width. The counts are scaled so that the tallest bar is half the height
+/// of the plot.
 fn histogram(sorted: &[f64], scale: Scale) -> Vec<(f64, f64)> {
     let mut counts = [0usize; BARS];
     for &sample in sorted {

@@ -1,7 +1,7 @@
-//! The picture of what went wrong, with a sentence for each of its events.
+//! Renders the diagram of an anomaly, with a sentence for each event.
 //!
-//! The picture is drawn twice, for wide and for narrow screens, and the style sheet shows one of them.
-//! Without scripts the page has the picture and all sentences; with them the arrow keys walk through both.
+//! The diagram is drawn in a wide and a narrow layout, and the style sheet selects one. Without JavaScript, the page
+//! shows the diagram and all sentences. With JavaScript, the arrow keys step through the events.
 
 use eddy_bench::drawing::{Layout, draw};
 use eddy_bench::explanation::{Event, Explanation, Record};
@@ -10,15 +10,15 @@ use maud::{Markup, PreEscaped, html};
 use super::links::Links;
 use super::modules::Module;
 
-/// The style sheet of the picture, which an exported picture contains too.
+/// The diagram's style sheet. It is also embedded in exported images.
 const STYLE: &str = include_str!("assets/story/story.css");
 
-/// The modules that walk through the events.
+/// The JavaScript modules that step through the events.
 pub(super) const MODULES: [Module; 3] = files! {
     "assets/story": "story.js" "walk.js" "export.js";
 };
 
-/// Returns the sentence of an explanation as the heading of a page.
+/// Renders an explanation's claim and cause as the page heading.
 pub(super) fn heading(story: &Explanation) -> Markup {
     html! {
         h1.claim {
@@ -31,7 +31,7 @@ pub(super) fn heading(story: &Explanation) -> Markup {
     }
 }
 
-/// Returns the picture of an explanation with its events.
+/// Renders an explanation's diagram and its list of events.
 pub(super) fn figure(story: &Explanation, links: &Links<'_>) -> Markup {
     html! {
         style id="story-style" { (PreEscaped(STYLE)) }
@@ -55,12 +55,12 @@ pub(super) fn figure(story: &Explanation, links: &Links<'_>) -> Markup {
     }
 }
 
-/// Returns the picture of a further explanation, without controls.
+/// Renders the diagram of an additional explanation, without controls.
 pub(super) fn pictures(story: &Explanation) -> Markup {
     html! { div.story { (drawings(story)) } }
 }
 
-/// Returns the picture for wide and for narrow screens, of which the page shows one.
+/// Renders the diagram in both layouts. The page shows the one that fits the screen.
 fn drawings(story: &Explanation) -> Markup {
     let drawn = |layout| PreEscaped(draw(story, layout));
     html! {

@@ -1,4 +1,4 @@
-//! The first page of a run: the verdict and its reason, the metrics, and links to everything else.
+//! Renders a run's index page, which has the verdict and its reason, the metrics, and links to all other files.
 
 mod adversary;
 mod unsuccessful;
@@ -25,7 +25,7 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 .meaning { display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); gap: 0 2.5rem; }
 .meaning h2 { font-size: 1rem; margin: .4rem 0 0; } .meaning p { margin: .1rem 0 .6rem; }";
 
-/// The maximum number of pictures beside that of the explanation.
+/// The maximum number of diagrams in addition to the main explanation.
 const MAX_FURTHER: usize = 5;
 
 /// The files that may be in the directory, with their descriptions.
@@ -51,7 +51,7 @@ const FILES: [(&str, &str); 16] = [
     ("elle", "the anomalies of transactions, explained"),
 ];
 
-/// Returns the page of a run, beside which these files were written.
+/// Renders a run's index page. `files` lists the files in the run's directory.
 pub(super) fn page(
     sources: &Sources<'_>,
     usual_plots: &[String],
@@ -110,7 +110,7 @@ pub(super) fn page(
 
 fn why(summary: &RunSummary<'_>, results: Option<&Results>, links: &Links<'_>) -> Markup {
     let failure = summary.failure.map(|failure| format!("{failure:#}"));
-    // The page begins with the sentence of the explanation, and says what its anomaly means beside it.
+    // The top of the page already states and defines the explained anomaly, so omit it here.
     let reason = failure.or_else(|| results.and_then(Results::reasons));
     let named = results
         .and_then(Results::explained)
@@ -153,7 +153,7 @@ fn log_excerpt(results: &Results, links: &Links<'_>) -> Markup {
     }
 }
 
-/// Says what an anomaly violates, and the usual mistake behind it.
+/// Renders the definition of an anomaly and the mistake that usually causes it.
 fn meaning(workload: &str, anomaly: &str) -> Markup {
     html! {
         @if let Some((id, term)) = anomalies::of_name(workload, anomaly) {
@@ -169,7 +169,7 @@ fn meaning(workload: &str, anomaly: &str) -> Markup {
     }
 }
 
-/// Shows the cycles and logs of other anomalies than that of the explanation.
+/// Renders the cycles and logs of the anomalies that the main explanation does not cover.
 fn further(results: &Results, history: &History) -> Markup {
     let further = Explanation::further(results, history);
     html! {
@@ -182,7 +182,7 @@ fn further(results: &Results, history: &History) -> Markup {
     }
 }
 
-/// Draws all plots, the workload's own first.
+/// Draws all plots, starting with the workload-specific ones.
 fn plots(sources: &Sources<'_>, usual: &[String], results: Option<&Results>) -> Markup {
     let history = sources.summary.history;
     let faults = &sources.faults;

@@ -1,7 +1,7 @@
 //! `messages.svg`: a Lamport diagram of the first messages of a run.
 //!
-//! Tutorials for Maelstrom send their readers to this file. Each endpoint has a vertical line, and each event (a send
-//! or a receive) has a row, so the diagram shows the order of events but not the time between them.
+//! Maelstrom tutorials refer their readers to this file. Each endpoint has a vertical line, and each event (a send or a
+//! receive) has a row, so the diagram shows the order of events but not the time between them.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,8 @@ use eddy_bench::trace::{EndpointRole, role};
 use super::{MessageRow, MessageTable};
 use crate::net::Fate;
 
-/// The number of messages that are drawn. Browsers open this many at once, and the player has all of them.
+/// The maximum number of messages to draw. Browsers open a diagram of this size quickly, and the player shows all
+/// messages.
 const MESSAGES_MAX: usize = 1000;
 
 const ROW_HEIGHT: f64 = 20.0;
@@ -21,13 +22,13 @@ const ROW_HEIGHT: f64 = 20.0;
 /// The names of the endpoints are repeated after this many rows, so that they are always on the screen.
 const ROWS_PER_BLOCK: usize = 30;
 
-/// The distance from the top to the first row of names.
+/// The distance from the top edge to the first row of names.
 const TOP: f64 = 84.0;
 
-/// The space beside the outer lines. The left one holds the times.
+/// The left and right margins. The left margin contains the timestamps.
 const MARGIN: f64 = 110.0;
 
-/// The width that the lines share, unless that would put them closer together than [`COLUMN_WIDTH_MIN`].
+/// The width of the diagram. It grows if the columns would be narrower than [`COLUMN_WIDTH_MIN`].
 const WIDTH: f64 = 1200.0;
 
 const COLUMN_WIDTH_MIN: f64 = 60.0;
@@ -45,7 +46,7 @@ const STYLE: &str = "\
     .server{color:#111}.client{color:#1a6fc4}.error{color:#d6006e}.lost{color:#888}\
     .lost .arrow{stroke-dasharray:4 3}";
 
-/// Returns the diagram. As in Maelstrom, it leaves out `init` and its reply.
+/// Draws the diagram. Like Maelstrom, it omits `init` and `init_ok`.
 pub(super) fn diagram(table: &MessageTable) -> String {
     let is_shown = |row: &&MessageRow| !matches!(&*table.kinds[row.kind], "init" | "init_ok");
     let mut all = table.rows.iter().filter(is_shown);
@@ -91,7 +92,7 @@ pub(super) fn diagram(table: &MessageTable) -> String {
 struct Layout {
     /// The endpoints from left to right: clients, nodes, services.
     endpoints: Vec<usize>,
-    /// The rows in which each message was sent and received. Both are the same for one that was not received.
+    /// The send row and the receive row of each message. They are equal if the message was not received.
     rows_of_messages: Vec<[usize; 2]>,
     rows: usize,
 }
@@ -102,7 +103,7 @@ impl Layout {
         let mut endpoints = table.order();
         endpoints.retain(|endpoint| used.contains(endpoint));
         endpoints.sort_by_key(|&endpoint| !is_client(table, endpoint));
-        // At equal times, the order of sending decides, so that a reply follows the receipt of its request.
+        // Break ties by send order, so that a reply comes after the receipt of its request.
         let mut events = BTreeSet::new();
         for (place, message) in messages.iter().enumerate() {
             events.insert((message.sent_us, 2 * place));

@@ -1,4 +1,4 @@
-//! Plots of latencies: of each operation, and quantiles over windows of time.
+//! Plots the latency of each operation, and latency quantiles over time windows.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use eddy_bench::trace::{FaultInterval, Timing, timings};
 use super::plot::{Plot, Scale, Series};
 use crate::history::{History, Kind, quantile};
 
-/// The quantiles that are drawn, with their colours.
+/// The quantiles to draw, with their colors.
 const QUANTILES: [(f64, &str); 4] = [
     (0.5, "#4C9F70"),
     (0.95, "#3B82D0"),
@@ -16,32 +16,32 @@ const QUANTILES: [(f64, &str); 4] = [
     (1.0, "#9A63C9"),
 ];
 
-/// The window of quantiles in upstream's plots, and here in long runs.
+/// The quantile window that Maelstrom uses. Eddy uses the same window for long runs.
 const MAX_WINDOW_SECONDS: f64 = 30.0;
 
-/// The minimum number of windows in a run: the second value if each window then has enough
-/// operations, and otherwise the first.
+/// The bounds on the minimum number of windows per run. The minimum approaches the upper bound as the run has enough
+/// operations to fill more windows.
 const MIN_WINDOWS: (f64, f64) = (5.0, 20.0);
 /// The maximum number of windows.
 const MAX_WINDOWS: f64 = 2000.0;
 
-/// The number of operations that is enough for a window.
+/// The number of operations needed to fill a window.
 const MIN_OPERATIONS_PER_WINDOW: f64 = 10.0;
 
-/// The outcomes with their colours, in drawing order, so that the rarer ones are on top. A failure has a neutral colour,
-/// since it is often expected.
+/// The outcomes and their colors in drawing order, with the rarer outcomes on top. Failures have a neutral color
+/// because they are often expected.
 const OUTCOMES: [(Kind, &str); 3] = [
     (Kind::Ok, "#3D8FDD"),
     (Kind::Info, "#E08A1E"),
     (Kind::Fail, "#8B949E"),
 ];
 
-/// The operations that ended, by function.
+/// The timings of completed operations, grouped by function.
 pub(super) struct Timings<'a> {
     by_f: BTreeMap<&'a str, Vec<Timing>>,
     /// The time of the last entry of the history.
     pub end: Duration,
-    /// The axis of the latencies.
+    /// The scale of the latency axis.
     scale: Scale,
 }
 
@@ -53,7 +53,7 @@ impl<'a> Timings<'a> {
         Timings { by_f, end, scale }
     }
 
-    /// Returns the operations of each function that ended in the same way, with a series that has no points yet.
+    /// Groups the operations by function and outcome. Each group comes with an empty, styled series.
     pub fn by_outcome(&self) -> impl Iterator<Item = (Series, Vec<&Timing>)> {
         let series = OUTCOMES.into_iter().flat_map(|(outcome, colour)| {
             let functions = self.by_f.iter().enumerate();
@@ -113,7 +113,7 @@ pub(super) fn quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
     plot.finish()
 }
 
-/// Returns the middle of each window in which operations began, and their latencies, sorted.
+/// Returns the midpoint and the sorted latencies of each window in which an operation began.
 fn windows(ended: &[Timing], window: f64) -> Vec<(f64, Vec<f64>)> {
     let number = |ended: &Timing| (ended.begun / window) as u64;
     let windows = ended.chunk_by(|a, b| number(a) == number(b)).map(|all| {
@@ -124,8 +124,8 @@ fn windows(ended: &[Timing], window: f64) -> Vec<(f64, Vec<f64>)> {
     windows.collect()
 }
 
-/// Returns the length of windows in seconds: as upstream's, but shorter where a run would have only
-/// a few of them, and longer where it would have thousands.
+/// Returns the window length in seconds. It equals Maelstrom's unless that would give a run too few or too many
+/// windows.
 pub(super) fn window_seconds(timings: &Timings<'_>, seconds_max: f64) -> f64 {
     let operations: usize = timings.by_f.values().map(Vec::len).sum();
     window_length(timings.end.as_secs_f64(), operations, seconds_max)

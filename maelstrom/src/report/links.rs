@@ -1,4 +1,4 @@
-//! Links in explanations: from operations, nodes and times to the pages that show them.
+//! Turns the operations, nodes and times in an explanation into links to the pages that show them.
 
 use std::collections::BTreeMap;
 
@@ -8,16 +8,16 @@ use crate::check::references::{Part, parts};
 use crate::history::History;
 use crate::report::MessageTable;
 
-/// The time shown before and after a moment that a text names, in seconds.
+/// The number of seconds shown before and after a linked time.
 const MARGIN_SECONDS: f64 = 0.05;
 
-/// The operations, nodes and pages that the texts of a run may refer to.
+/// The link targets of a run: its operations, nodes and pages.
 pub(super) struct Links<'a> {
     history: &'a History,
     table: Option<&'a MessageTable>,
-    /// The node that each process talked to, as far as it is known.
+    /// The node that each process sent requests to, if known.
     pub node_of_process: BTreeMap<u64, &'a str>,
-    /// The name of the client of each process, as far as it is known.
+    /// The client name of each process, if known.
     pub client_of_process: BTreeMap<u64, &'a str>,
 }
 
@@ -33,7 +33,7 @@ impl<'a> Links<'a> {
         }
     }
 
-    /// Returns whether there is a page of messages.
+    /// Returns whether the run has a `messages.html`.
     pub fn has_messages(&self) -> bool {
         self.table.is_some()
     }
@@ -43,14 +43,14 @@ impl<'a> Links<'a> {
         endpoints.any(|name| name == word)
     }
 
-    /// Returns the address of an operation in the timeline; `None` if there is no such operation.
+    /// Returns the URL of an operation in the timeline, or `None` if there is no such operation.
     pub fn place(&self, index: usize) -> Option<String> {
         let operation = self.history.get(index).filter(|op| op.is_client())?;
         let invocation = self.history.invocation(operation).unwrap_or(operation);
         Some(format!("timeline.html#i{}", invocation.index))
     }
 
-    /// Returns a text with links.
+    /// Renders `text` with its operations, nodes and times as links.
     pub fn in_text(&self, text: &str) -> Markup {
         html! { @for part in parts(text) { (self.part(part)) } }
     }

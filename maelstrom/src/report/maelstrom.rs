@@ -1,4 +1,4 @@
-//! The pages of a run that Maelstrom performed, which writes no page with a verdict.
+//! Writes Eddy's report for a Maelstrom run, because Maelstrom itself writes no page with a verdict.
 
 use std::fs;
 
@@ -10,22 +10,23 @@ use crate::check::{self, Results, Verdict};
 use crate::history::History;
 use crate::workload::Workload;
 
-/// The pictures that Maelstrom and Eddy both draw. Maelstrom's are kept under a name that begins with `maelstrom-`.
+/// The file names that both Maelstrom and Eddy write. Maelstrom's files are renamed with the prefix `maelstrom-`.
 const SHARED_NAMES: [&str; 2] = ["timeline.html", "messages.svg"];
 
-/// The pages that were written for a run of Maelstrom.
+/// The outcome of writing the report for a Maelstrom run.
 pub struct MaelstromPages {
-    /// Eddy's check of the history, with its explanation; `None` if the run aborted.
+    /// The results of Eddy's check of the history, or `None` if the run aborted.
     pub results: Option<Results>,
     /// A warning for each page that could not be written.
     pub problems: Vec<String>,
 }
 
-/// Checks the history of a run of Maelstrom again, and writes the pages into the run's directory.
+/// Rechecks the history of a Maelstrom run, and writes the report into the run's directory.
 ///
 /// # Errors
 ///
-/// Maelstrom's own pictures cannot be set aside. No page is written then.
+/// Returns an error if Maelstrom's own files cannot be renamed or the run's record cannot be read. No page is written
+/// in that case.
 pub fn write_for_maelstrom(
     run: &RunDirectory,
     workload: &dyn Workload,

@@ -1,7 +1,7 @@
-//! The player: one page that holds every message of a run and shows the cluster at any moment of it.
+//! Renders the player, a page that contains every message of a run and shows the cluster at any point in time.
 //!
-//! The page contains its data as compressed columns. Its modules in `assets/player` draw the cluster,
-//! the bar of time, and the messages over time; it needs only a browser.
+//! The page embeds its data as compressed columns, so it needs only a browser. The JavaScript modules in
+//! `assets/player` draw the cluster, the time bar and the messages.
 
 use eddy_bench::recording::{Recording, Sources};
 use eddy_bench::trace::{Log, StateLog};
@@ -12,7 +12,7 @@ use super::page;
 
 const STYLE: &str = include_str!("assets/player/player.css");
 
-/// The elements of the page, which its modules fill.
+/// The page's HTML skeleton, which the JavaScript modules fill in.
 const ELEMENTS: &str = include_str!("assets/player/player.html");
 
 const MODULES: [Module; 26] = files! {
@@ -21,8 +21,8 @@ const MODULES: [Module; 26] = files! {
         "span.js" "steering.js" "surface.js" "timebar.js" "units.js" "unpack.js";
 };
 
-/// Returns a page with the player, which `entry` starts. `data` is what the page knows, and `own` are modules beside those of
-/// the player.
+/// Renders a page that contains the player. `entry` is the module that starts it, `data` is the embedded data, and
+/// `own` lists the page's additional modules.
 pub(crate) fn player_page(
     title: &str,
     nav: &Markup,
@@ -39,7 +39,7 @@ pub(crate) fn player_page(
     page::render(title, &style, nav, &content)
 }
 
-/// Returns the page of a run's messages.
+/// Renders a run's `messages.html`.
 pub(super) fn page(shown: &Sources<'_, '_>, states: &StateLog, log: &Log) -> String {
     let [columns, bodies] = Recording::new(shown)
         .with_states(states)

@@ -1,8 +1,7 @@
-//! The scripts of pages as modules.
+//! Embeds JavaScript modules in pages.
 //!
-//! A page must work as a single file, where browsers load no modules from other files. So a page holds
-//! the modules that it needs as an import map, and the sources import each other by relative paths as
-//! they would on any site.
+//! A page must work as a single local file, from which browsers refuse to load other modules. Each page therefore
+//! embeds its modules in an import map. The source files still import each other by ordinary relative paths.
 
 use std::collections::BTreeMap;
 
@@ -11,24 +10,24 @@ use serde_json::Value as Json;
 
 use eddy_bench::recording::base64;
 
-/// A module: the name of its file, and its source. Names are unique on a page.
+/// A module's file name and source code. File names must be unique within a page.
 pub(crate) type Module = (&'static str, &'static str);
 
-/// The modules that every page can import: the cluster as a picture, and what its nodes know.
+/// The modules that every page can import. They draw the cluster and track the values that each node has seen.
 const SHARED: [Module; 20] = files! {
     "assets/cluster": "board.js" "cluster.js" "dom.js" "election.js" "grid.js" "layout.js" "names.js" "order.js" "pointer.js" "recording.js"
         "routes.js" "sides.js" "spots.js" "states.js" "takeover.js" "traffic.js";
     "assets/knowledge": "answers.js" "knowledge.js" "tokens.js" "values.js";
 };
 
-/// The style sheet of the cluster as a picture.
+/// The style sheet of the cluster diagram.
 pub(crate) const CLUSTER_STYLE: &str = include_str!("assets/cluster/cluster.css");
 
-/// What every page with modules contains, and no page of the versions before them.
+/// A string that appears in every page that uses modules, but not in pages from earlier versions of Eddy.
 pub(super) const MARK: &str = "<script type=\"importmap\">";
 
-/// Returns the elements that run a module with everything that it imports. A page has them once, at
-/// its end. `own` are modules beside the shared ones.
+/// Renders the script elements that run `entry` with all of its imports. They belong at the end of a page, at most
+/// once. `own` lists the modules that are available in addition to the shared modules.
 pub(crate) fn run(entry: &str, own: &[Module]) -> Markup {
     let known: BTreeMap<&str, &str> = SHARED.iter().chain(own).copied().collect();
     let mut needed = vec![entry];
@@ -44,7 +43,7 @@ pub(crate) fn run(entry: &str, own: &[Module]) -> Markup {
                 needed.push(name);
             }
         }
-        // The name under which errors and debuggers show the module.
+        // `sourceURL` names the module in error messages and debuggers.
         let text = format!("{mapped}\n//# sourceURL=eddy/{name}\n");
         let comma = if imports.is_empty() { "" } else { "," };
         let code = base64(text.as_bytes());
@@ -57,15 +56,15 @@ pub(crate) fn run(entry: &str, own: &[Module]) -> Markup {
     }
 }
 
-/// Returns the element with which a page holds data for its modules.
+/// Renders a script element that embeds JSON data for the page's modules.
 pub(crate) fn data(id: &str, data: &Json) -> Markup {
-    // Angle brackets would end the element.
+    // An unescaped `<` could close the element.
     let data = data.to_string().replace('<', "\\u003c");
     html! { script id=(id) type="application/json" { (PreEscaped(data)) } }
 }
 
-/// Replaces relative paths of imports by the names of the import map, which modules without an address
-/// can import. Returns also the names of the imported files.
+/// Rewrites relative imports to import map names, because a module in a data URL cannot resolve relative paths. Also
+/// returns the names of the imported files.
 fn with_mapped_imports(source: &str) -> (String, Vec<&str>) {
     let mut parts = source.split(" from '.");
     let mut text = parts.next().unwrap_or_default().to_owned();

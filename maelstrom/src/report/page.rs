@@ -5,7 +5,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 /// The style sheet of all pages.
 pub(super) const STYLE: &str = include_str!("assets/page.css");
 
-/// Returns the text of a page. `style` is added to the style sheet, and `nav` has the links to other pages.
+/// Renders a complete page. `style` is appended to the shared style sheet, and `nav` contains the links to other pages.
 pub(crate) fn render(title: &str, style: &str, nav: &Markup, content: &Markup) -> String {
     html! {
         (DOCTYPE)
@@ -27,7 +27,7 @@ pub(crate) fn render(title: &str, style: &str, nav: &Markup, content: &Markup) -
     .into_string()
 }
 
-/// The pages of a run, by the names of their files.
+/// The file name and link text of each page of a run.
 const RUN_PAGES: [(&str, &str); 4] = [
     ("index.html", "run"),
     ("messages.html", "player"),
@@ -35,7 +35,7 @@ const RUN_PAGES: [(&str, &str); 4] = [
     ("anomalies.html", "anomalies"),
 ];
 
-/// Returns the links from one page of a run to the others. The page of messages may be missing.
+/// Renders the navigation links between the pages of a run. The player is linked only if `has_messages` is set.
 pub(super) fn nav(current: &str, has_messages: bool) -> Markup {
     let is_there = |(file, _): &(&str, &str)| has_messages || *file != "messages.html";
     html! {
@@ -53,7 +53,7 @@ pub(super) fn home() -> Markup {
     html! { nav { a href="/" { "all runs" } } }
 }
 
-/// Percent-encodes the characters that have a meaning in links.
+/// Percent-encodes the characters that are special in URLs.
 pub(super) fn encoded(name: &str) -> String {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/+".contains(&byte);
     let encode = |byte: u8| match plain(byte) {
@@ -66,7 +66,7 @@ pub(super) fn encoded(name: &str) -> String {
 /// The badge of a valid run with a warning that proves a bug.
 pub(super) const VALID_WITH_BUG: &str = "valid, but has a bug";
 
-/// Returns how a run ended, in its colour.
+/// Renders a run's outcome as a colored badge.
 pub(super) fn badge(end: &str) -> Markup {
     let class = match end {
         "valid" | "invalid" | "unknown" | "running" => end,

@@ -1,8 +1,8 @@
-//! A plot: axes, grid, legend, and the intervals in which faults were in force.
+//! Draws plots with axes, a grid, a legend and shaded fault intervals.
 //!
-//! Points of a series become one path. Points that would cover each other are drawn once, so the
-//! size of a plot is bounded by its area, however long the run was. A plot has its scales as
-//! attributes, from which the page computes the value under the pointer.
+//! Each series becomes one SVG path. Overlapping points are drawn once, so a plot's file size is bounded by its area
+//! regardless of the length of the run. The scales are stored as attributes, from which the page computes the value
+//! under the pointer.
 
 mod scale;
 
@@ -23,17 +23,17 @@ const RIGHT: f64 = 812.0;
 const TOP: f64 = 46.0;
 const BOTTOM: f64 = 388.0;
 
-/// The size of a cell of the grid in which points of a series are drawn once, in pixels.
+/// The cell size of the grid that detects overlapping points, in pixels. A series draws one point per cell.
 const GRID: f64 = 2.0;
 
-/// The shape of a marked moment: path data relative to the upper edge.
+/// The path data of an event marker, relative to the top edge.
 const MOMENT: &str = "v13m-3.5-4l3.5 4l3.5-4";
 
 const LEGEND_X: f64 = RIGHT + 22.0;
 const LEGEND_PITCH: f64 = 19.0;
 
-/// The shapes of points: their style, and path data relative to the centre. The first is the dot, a line of no
-/// length with a round end.
+/// The point shapes, each as a CSS class and path data relative to the center. The first shape is a dot, drawn as a
+/// zero-length line with a round cap.
 const MARKS: [(&str, &str); 6] = [
     ("dots", "h0"),
     ("marks", "m-2.5-2.5h5v5h-5z"),
@@ -43,27 +43,27 @@ const MARKS: [(&str, &str); 6] = [
     ("marks", "m-3.5 0h7m-3.5-3.5v7"),
 ];
 
-/// The colours of series that differ in colour alone.
+/// The palette for series that are distinguished only by color.
 pub(super) const COLOURS: [&str; 8] = [
     "#3B82D0", "#E08A1E", "#4C9F70", "#9A63C9", "#C2638A", "#1FA3A3", "#8A7A3B", "#7C8794",
 ];
 
-/// Points that are drawn in one colour and shape.
+/// Points that are drawn in one color and shape.
 #[derive(Clone, Default)]
 pub(super) struct Series {
     /// The name in the legend.
     pub name: String,
-    /// The colour.
+    /// The CSS color.
     pub colour: &'static str,
-    /// The number of the shape. There are six, which repeat.
+    /// The index of the point shape. It wraps around after six shapes.
     pub mark: usize,
     /// The points, in the units of the axes.
     pub points: Vec<(f64, f64)>,
-    /// The operation of each point; empty if the points are not operations.
+    /// The history index of each point's operation. Empty if the points are not operations.
     pub operations: Vec<usize>,
 }
 
-/// An axis: its label, with the unit, and its range.
+/// An axis label, including the unit, and the axis scale.
 pub(super) type Axis<'a> = (&'a str, Scale);
 
 /// A plot under construction.
@@ -76,7 +76,7 @@ pub(super) struct Plot {
 }
 
 impl Plot {
-    /// Creates a plot over the time of a run that lasted until `end`, with its faults.
+    /// Creates a plot whose x-axis is the time from 0 to `end`, and shades the fault intervals.
     pub fn over_time(
         title: &str,
         label: &str,
@@ -90,7 +90,7 @@ impl Plot {
         plot
     }
 
-    /// Creates a plot with any axes. `room` pixels above the axes are kept free.
+    /// Creates a plot with arbitrary axes, and reserves `room` pixels above them.
     pub fn of_values(title: &str, x_axis: Axis<'_>, y_axis: Axis<'_>, room: f64) -> Plot {
         let ((x_label, x), (y_label, y)) = (x_axis, y_axis);
         let top = TOP + room;
@@ -131,7 +131,7 @@ impl Plot {
         self.legend(series);
     }
 
-    /// Draws points and joins those that follow each other within `gap_max` seconds.
+    /// Draws points, and connects consecutive points that are at most `gap_max` seconds apart.
     pub fn course(&mut self, series: &Series, gap_max: f64) {
         let mut path = String::new();
         let mut last = None;
@@ -145,7 +145,7 @@ impl Plot {
         self.points(series);
     }
 
-    /// Draws a line without gaps, and marks at those of its points that are not 0.
+    /// Draws a continuous line, and marks its nonzero points.
     pub fn counts(&mut self, series: &Series) {
         self.draw(series, "course", &self.line(&series.points, false), "");
         let marked = series.points.iter().copied().filter(|(_, y)| *y > 0.0);
@@ -155,7 +155,7 @@ impl Plot {
         });
     }
 
-    /// Draws a line without marks; `stepped` if a value holds until the next point.
+    /// Draws a line without marks. If `stepped` is set, each value holds until the next point.
     pub fn curve(&mut self, series: &Series, stepped: bool) {
         let path = self.line(&series.points, stepped);
         let class = ["course", "course dashed"][series.mark.min(1)];
@@ -175,7 +175,7 @@ impl Plot {
         area.with("fill", series.colour).with("d", path).empty();
     }
 
-    /// Draws a box plot in a row of the room above the axes.
+    /// Draws a box plot in the given row of the space reserved above the axes.
     pub fn box_plot(&mut self, colour: &str, row: usize, quantiles: [f64; 5]) {
         let y = TOP + 12.0 + 20.0 * row as f64;
         let [least, lower, middle, upper, greatest] =
@@ -201,8 +201,8 @@ impl Plot {
             .holding(|svg| svg.hover(&text));
     }
 
-    /// Marks a moment with a tick at the upper edge and a text. A line through the plot would hide the
-    /// curves where there are many.
+    /// Marks an event with a tick and a tooltip at the top edge. Full-height lines would hide the curves if there were
+    /// many events.
     pub fn moment(&mut self, at: Duration, label: &str, operation: Option<usize>) {
         let (x, _) = self.place((at.as_secs_f64(), 0.0));
         let top = self.top;
@@ -221,7 +221,7 @@ impl Plot {
         }
     }
 
-    /// Says in the legend what the marked moments are.
+    /// Adds a legend entry for the event markers.
     pub fn moments_legend(&mut self, text: &str) {
         let path = self.svg.element("path").with("class", "moment");
         let (x, y) = (px(LEGEND_X), px(self.legend_y - 6.0));
@@ -295,7 +295,7 @@ impl Plot {
         self.legend_y += LEGEND_PITCH;
     }
 
-    /// Draws the faults. Every kind has its own strip, so that none hides another.
+    /// Shades the fault intervals. Each kind of fault has its own strip, so that faults do not hide each other.
     fn shade(&mut self, faults: &[FaultInterval]) {
         let mut kinds: Vec<&str> = faults.iter().map(|fault| &*fault.name).collect();
         kinds.dedup();
@@ -343,13 +343,13 @@ impl Plot {
     }
 }
 
-/// Returns the colour of a kind of fault. A user's own faults share one.
+/// Returns the color for a kind of fault. All user-defined faults share one color.
 pub(super) fn colour(fault: &str) -> &'static str {
     let known = trace::COLOURS.iter().find(|(kind, _)| *kind == fault);
     known.map_or("#D2D2D2", |(_, colour)| colour)
 }
 
-/// Begins a picture of this height. `data` are attributes for scripts.
+/// Starts an SVG image of the given height. `data` contains attributes for the page's scripts.
 pub(super) fn paper(title: &str, height: f64, data: &[(&'static str, String)]) -> Svg {
     let class = [("class", "plot".to_owned())];
     let names = [("role", "img".to_owned()), ("aria-label", title.to_owned())];

@@ -7,7 +7,7 @@ use eddy_bench::trace::{FaultInterval, Timing};
 use super::latency::{Timings, window_seconds};
 use super::plot::{Plot, Scale, Series};
 
-/// The window of rates in upstream's plots, and here in long runs.
+/// The rate window that Maelstrom uses. Eddy uses the same window for long runs.
 const MAX_WINDOW_SECONDS: f64 = 10.0;
 
 /// Draws the completions per second in each window.
@@ -30,8 +30,7 @@ pub(super) fn rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
     plot.finish()
 }
 
-/// Returns the middle of each window and the completions per second in it, including windows
-/// without any.
+/// Returns the midpoint and the completions per second of each window, including empty windows.
 fn rates(ended: &[&Timing], window: f64, end: Duration) -> Vec<(f64, f64)> {
     let last = (end.as_secs_f64() / window) as usize;
     let mut counts = vec![0u64; last + 1];

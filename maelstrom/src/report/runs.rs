@@ -7,8 +7,8 @@ use eddy_bench::store::{MAELSTROM_STORE, is_copied_link};
 
 use super::RunDirectory;
 
-/// Returns the directories of all runs in a store, Maelstrom's included, the newest first. A run has none in it,
-/// although the results of single keys look like runs.
+/// Returns the directories of all Eddy and Maelstrom runs in a store, newest first. Returns nothing if `store` is
+/// itself a run, even though its per-key results look like runs.
 pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     if is_run(store) {
         return Vec::new();
@@ -19,7 +19,7 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
         .flat_map(|workload| directories(&workload))
         .filter(|run| is_run(run))
         .collect();
-    // Sort by name, which is the time of the run.
+    // A directory's name is the run's start time.
     runs.sort_by(|a, b| b.file_name().cmp(&a.file_name()));
     // In a copied store, `latest` is a second copy of some run, and its name would sort as the newest.
     if !runs.iter().all(|run| is_copied_link(run)) {
@@ -28,13 +28,13 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     runs
 }
 
-/// Returns whether a directory is that of a run.
+/// Returns whether a directory contains a run.
 pub(super) fn is_run(path: &Path) -> bool {
     let marks = ["test.json", "eddy.log", "jepsen.log"];
     RunDirectory::open(path).has_history() || marks.iter().any(|name| path.join(name).is_file())
 }
 
-/// Returns the directories in a directory, without links.
+/// Returns the subdirectories of a directory, excluding symbolic links.
 fn directories(path: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(path).into_iter().flatten().flatten();
     let directories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));

@@ -1,8 +1,8 @@
 //! The timeline: the operations of each process, in one column per process.
 //!
-//! Time runs downwards, with a row for each invocation and each completion. So operations that
-//! overlap in time overlap on the page, and none is too short to see. The page holds the data of
-//! every operation, and creates elements only for those in view.
+//! Time runs downward, with a row for each invocation and each completion. Concurrent operations therefore overlap on
+//! the page, and no operation is too short to see. The page embeds the data of every operation, but creates elements
+//! only for the visible operations.
 
 use eddy_bench::recording::{Timeline, operation_columns, shown_fault};
 use eddy_bench::trace::FaultInterval;
@@ -15,13 +15,13 @@ use crate::history::History;
 
 const STYLE: &str = include_str!("assets/timeline/timeline.css");
 
-/// Its own modules, and those of the player that read data and write numbers.
+/// The timeline's modules, plus the player's modules for unpacking data and formatting numbers.
 const MODULES: [Module; 4] = files! {
     "assets/timeline": "rows.js" "timeline.js";
     "assets/player": "units.js" "unpack.js";
 };
 
-/// Returns the page of a history, on which these operations show something wrong.
+/// Renders the timeline of a history. `anomalies` lists the indexes of the operations to highlight.
 pub(super) fn page(
     workload: &str,
     history: &History,

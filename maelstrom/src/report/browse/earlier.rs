@@ -1,6 +1,6 @@
-//! The pages of runs that earlier versions stored, drawn again from the records of the run.
+//! Regenerates the pages that earlier versions of Eddy stored, using the run's recorded data.
 //!
-//! Only pages that need no checker are drawn again: judging a long history may take minutes.
+//! Only pages that need no checker are regenerated, because checking a long history can take minutes.
 
 use std::path::Path;
 
@@ -12,8 +12,7 @@ use crate::report::links::Links;
 use crate::report::{MESSAGES_FILE, RunDirectory, contradictions, messages, timeline};
 use crate::report::{modules, node_logs, read_table};
 
-/// Returns the text that this version shows in place of a stored page; `None` if the page is of this
-/// version, or is not one that can be drawn again.
+/// Returns the regenerated HTML for a stored page, or `None` if the page is up to date or cannot be regenerated.
 pub(super) fn redrawn(page: &Path, stored: &[u8]) -> Option<Result<String>> {
     let name = page.file_name()?.to_str()?;
     let run = RunDirectory::open(page.parent()?);

@@ -1,4 +1,4 @@
-//! The list of runs.
+//! Renders the list of runs.
 
 use eddy_bench::text::rounded;
 use maud::{Markup, html};
@@ -15,7 +15,7 @@ pub(super) const STYLE: &str = include_str!("../assets/list/list.css");
 /// The script that filters and sorts the list, and opens the comparison of two runs.
 const MODULES: [Module; 1] = files! { "../assets/list": "list.js"; };
 
-/// Returns the list of these runs.
+/// Renders a table of `runs` with its controls.
 pub(super) fn content(runs: &[ListedRun]) -> Markup {
     if runs.is_empty() {
         return html! { p { "There are no runs yet." } };
@@ -45,7 +45,7 @@ pub(super) fn content(runs: &[ListedRun]) -> Markup {
 fn row(run: &ListedRun) -> Markup {
     let stored = &run.stored;
     let cell = |metric: Metric| stored.metric(&metric).map(|value| number(&metric, value));
-    // Without the history, the only latencies are the stable ones.
+    // The list does not load histories, so only the stable latencies are available.
     let stable = cell(Metric::Median).zip(cell(Metric::Max));
     let ok_percent = stored.metric(&Metric::Ok).map(|ok| rounded(100.0 * ok, 2));
     let seed = stored.record.as_ref().and_then(RunRecord::known_seed);

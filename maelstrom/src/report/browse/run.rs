@@ -1,4 +1,4 @@
-//! The runs of a store, as the list shows them.
+//! Reads and caches the runs of a store for the list of runs.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,17 +14,17 @@ use crate::report::RunDirectory;
 use crate::report::runs::{find_runs, is_run};
 use crate::results::StoredRun;
 
-/// A stored run with its address.
+/// A stored run and its path.
 #[derive(Clone, Debug)]
 pub(super) struct ListedRun {
-    /// Its directory in the store, `WORKLOAD/TIME`, which may be below [`MAELSTROM_STORE`].
+    /// The run's directory in the store, `WORKLOAD/TIME`, which may be below [`MAELSTROM_STORE`].
     pub path: String,
-    /// What was run, and how it ended.
+    /// The run's options and outcome.
     pub stored: StoredRun,
 }
 
 impl ListedRun {
-    /// Reads the run in a directory of the store; `None` if there is none.
+    /// Reads the run in a directory of the store. Returns `None` if the directory is not a run.
     pub fn read(root: &Path, place: &Path) -> Option<ListedRun> {
         let path = place.strip_prefix(root).ok()?;
         let in_its_store = path.strip_prefix(MAELSTROM_STORE).unwrap_or(path);
@@ -37,7 +37,7 @@ impl ListedRun {
         })
     }
 
-    /// Returns whose run it is, if that was said.
+    /// Returns the run's `--label`, if it has one.
     pub fn label(&self) -> Option<&str> {
         self.stored.record.as_ref()?.label.as_deref()
     }
@@ -49,7 +49,7 @@ impl ListedRun {
         text.split_once(": ").map_or(text, |(_, rest)| rest)
     }
 
-    /// Returns the name of the directory, which is the time at which the run began.
+    /// Returns the directory name, which is the run's start time.
     pub fn time(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()
     }

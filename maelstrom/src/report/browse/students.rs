@@ -1,8 +1,8 @@
-//! Who has solved what: each student's best attempt at each official test, as a page and as CSV.
+//! Reports each student's best attempt at each official test, as a page and as CSV.
 //!
-//! A student is the label of a run, as `eddy test --label` sets it, or else its program. An attempt is all runs of one
-//! build of a program, so a lucky run does not make up for one that failed. A run with other options than those of an
-//! official test solves no challenge, and is listed separately.
+//! A student is identified by the run's label (`eddy test --label`), or by the program if there is no label. An attempt
+//! consists of all runs of one build, so a lucky run does not make up for a failed run. A run whose options match no
+//! official test solves no challenge and is listed separately.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,7 @@ use crate::table::Table;
 pub(super) const STYLE: &str =
     "td { vertical-align: top; } .cause { max-width: 18rem; font-size: .9rem; }";
 
-/// How runs end, the best first. "inconclusive" and "not solved" are valid runs that do not solve their challenge.
+/// The possible outcomes, best first. "inconclusive" and "not solved" are valid runs that do not solve their challenge.
 const ENDS: [&str; 8] = [
     "valid",
     "inconclusive",
@@ -35,9 +35,9 @@ const ENDS: [&str; 8] = [
 /// The test that a run counts for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Test<'a> {
-    /// An official test, with its place in the course and its name.
+    /// An official test, with its index in the course and its name.
     Official(usize, &'a str),
-    /// Any other options, in words.
+    /// An unofficial test, with a description of its options.
     Other(&'a str),
 }
 
@@ -52,11 +52,11 @@ impl Test<'_> {
 
 /// The outcome of a student's attempt at one test.
 struct Best<'a> {
-    /// The run that shows it.
+    /// The run that demonstrates the outcome.
     run: &'a ListedRun,
     status: &'static str,
     cause: Option<String>,
-    /// The number of the student's runs of the test.
+    /// How many times the student ran the test.
     count: usize,
 }
 
@@ -75,7 +75,7 @@ impl<'a> Best<'a> {
         }
     }
 
-    /// Assesses the runs of one build, the newest first.
+    /// Assesses the runs of one build. `runs` must be sorted newest first.
     fn of_attempt(runs: &[&'a ListedRun], suite: &Suite) -> Best<'a> {
         let (finished, results): (Vec<&ListedRun>, Vec<_>) = runs
             .iter()
@@ -114,7 +114,7 @@ impl<'a> Best<'a> {
 /// The best attempt of each student at each test.
 type Attempts<'a> = BTreeMap<(&'a str, Test<'a>), Best<'a>>;
 
-/// Finds the best attempts among runs, which are listed the newest first. Of equally good ones the newest counts.
+/// Finds the best attempts among `runs`, which must be sorted newest first. The newest attempt wins a tie.
 fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attempts<'a> {
     let mut builds: Vec<((&str, Test<'_>), Vec<&ListedRun>)> = Vec::new();
     for run in runs {
@@ -161,8 +161,8 @@ fn tests_of<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Test<'a>> 
     vec![Test::Other(options.unwrap_or(&run.stored.workload))]
 }
 
-/// Returns whether two runs are known to be of the same build with the same arguments. A run that the student
-/// interrupted says nothing about its build.
+/// Returns whether two runs are known to use the same build and arguments. An interrupted run never matches, because it
+/// is not evidence about its build.
 fn is_same_build(a: &ListedRun, b: &ListedRun) -> bool {
     let build = |run: &ListedRun| {
         let record = run
@@ -175,7 +175,7 @@ fn is_same_build(a: &ListedRun, b: &ListedRun) -> bool {
     build(a).is_some() && build(a) == build(b)
 }
 
-/// Returns the page: a table with a row for each student and a column for each official test, then the other runs.
+/// Renders a table with a row per student and a column per official test, followed by the unofficial runs.
 pub(super) fn content(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
     let (official, others): (Attempts<'_>, Attempts<'_>) = best_attempts(runs, tests)
         .into_iter()
@@ -223,7 +223,7 @@ pub(super) fn content(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
     }
 }
 
-/// Returns the table as CSV, a line for each student and test.
+/// Returns the table as CSV, with one line per student and test.
 pub(super) fn csv(runs: &[ListedRun], tests: &[OfficialTest]) -> String {
     let mut table = Table::new([
         "student",

@@ -1,4 +1,4 @@
-//! Tests of the site of a small store.
+//! Tests the website against a small store.
 
 use super::*;
 
@@ -137,7 +137,7 @@ fn paths_outside_the_store_are_refused() {
     }
 }
 
-/// Copies a run that an earlier version stored, beside pages of that time.
+/// Creates a store with a run from an earlier version and placeholders for that version's pages.
 fn earlier_store() -> (tempfile::TempDir, String) {
     let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/broadcast");
     let run = fs::read_dir(&stored).unwrap().next().unwrap().unwrap();
@@ -168,7 +168,7 @@ fn run_of_an_earlier_version_has_the_player_and_the_timeline_of_this_one() {
         let (_, text) = get(&browser, &format!("/{run}/{page}"));
         assert!(text.contains(&format!("import 'eddy/{module}';")), "{page}");
     }
-    // Without its messages the run keeps the page of that time.
+    // Without the message log, the stored page is served unchanged.
     fs::remove_file(directory.path().join(&run).join("messages.jsonl")).unwrap();
     let (_, text) = get(&browser, &format!("/{run}/messages.html"));
     assert_eq!(text, "a page of that time");

@@ -4,7 +4,7 @@ use crate::seed::Seed;
 use crate::workload::{GSet, Settings};
 use eddy_judge::notation::history;
 
-/// Creates the directory of a run of g-set with this history, with or without results.
+/// Creates the directory of a g-set run with the given history, with or without results.
 fn run(place: &std::path::Path, text: &str, rate: f64, is_judged: bool) -> RunDirectory {
     let nodes = vec!["n0".to_owned()];
     let settings = Settings {

@@ -1,4 +1,4 @@
-//! The moves of the adversary, on the first page of a run.
+//! Renders the adversary's moves on a run's index page.
 
 use eddy_bench::explanation::Explanation;
 use eddy_bench::text::counted;
@@ -7,10 +7,11 @@ use maud::{Markup, html};
 
 use crate::history::History;
 
-/// The number of moves that are shown without a click. They cover about five rounds.
+/// The number of moves that are visible by default. They cover about five rounds.
 const SHOWN: usize = 20;
 
-/// Shows the last moves up to the end of the explanation, and all moves on request. Without an adversary it is empty.
+/// Renders the moves that led up to the anomaly, followed by a collapsed list of all moves. Renders nothing if the run
+/// had no adversary.
 pub(super) fn moves(history: &History, explanation: Option<&Explanation>) -> Markup {
     let all = adversary_moves(history);
     let events = explanation.into_iter().flat_map(|it| &it.events);

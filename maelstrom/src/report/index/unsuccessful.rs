@@ -1,8 +1,7 @@
-//! The operations that did not end ok, by outcome.
+//! Renders the table of operations that did not succeed.
 //!
-//! A thousand failed compare-and-sets are ordinary, and the one timeout among them matters. So
-//! operations are grouped by function, outcome and kind of error, and each group lists its first
-//! members.
+//! A thousand failed compare-and-sets are normal, but a single timeout among them matters. Operations are therefore
+//! grouped by function, outcome and kind of error, and each group lists only its first few operations.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +11,14 @@ use maud::{Markup, html};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The maximum number of members of a group that are listed.
+/// The maximum number of operations listed per group.
 const MAX_LISTED_MEMBERS: usize = 5;
 /// The maximum number of groups.
 const MAX_GROUPS: usize = 40;
 /// The maximum length of an error, in characters.
 const MAX_ERROR_CHARS: usize = 200;
 
-/// Function, outcome, and kind of error.
+/// The key of a group: function, outcome and kind of error.
 type What = (String, Option<Kind>, String);
 
 #[derive(Default)]
@@ -42,15 +41,15 @@ fn groups(history: &History) -> Vec<(What, Group<'_>)> {
         group.error = group.error.or(error);
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
-    // Sort the rarest first, since it is the least expected.
+    // The rarest group comes first, because it is the most surprising.
     groups.sort_by_key(|(_, group)| group.members.len());
     groups
 }
 
-/// Returns the kind of an error without its details: the name in `[name text]`.
+/// Returns the kind of an error without its details, such as `name` for `[name text]`.
 fn kind_of(error: Option<&Value>) -> String {
     let name = match error {
-        // Exceptions begin with their kind.
+        // An exception's message starts with its kind.
         Some(Value::Str(text)) => return text.split(':').next().unwrap_or_default().to_owned(),
         Some(Value::Vector(parts) | Value::List(parts)) => parts.first(),
         other => other,
@@ -58,7 +57,7 @@ fn kind_of(error: Option<&Value>) -> String {
     name.map_or_else(String::new, ToString::to_string)
 }
 
-/// Returns the groups as a table, or nothing if every operation ended ok.
+/// Renders the groups as a table, or nothing if every operation succeeded.
 pub(super) fn table(history: &History) -> Markup {
     let groups = groups(history);
     html! {

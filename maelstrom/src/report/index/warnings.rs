@@ -1,4 +1,4 @@
-//! The warnings of a run on its page. Those that prove a bug come first, because the verdict may not show them.
+//! Renders a run's warnings. Warnings that prove a bug come first, because the verdict may not reflect them.
 
 use eddy_bench::runner::Warning;
 use maud::{Markup, html};

@@ -1,4 +1,4 @@
-//! Axes: the position of a value, and the values that are written beside an axis.
+//! Maps values to positions on an axis, and chooses the axis ticks.
 
 use std::fmt;
 
@@ -8,14 +8,14 @@ const TICKS: f64 = 8.0;
 /// The range of an axis.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(in crate::report) enum Scale {
-    /// From 0, or a number below it, to another.
+    /// A linear range whose lower bound is zero or negative.
     Linear(f64, f64),
-    /// From one power of ten to another.
+    /// A logarithmic range, given as the exponents of two powers of ten.
     Log(i32, i32),
 }
 
 impl fmt::Display for Scale {
-    /// Writes the range as the scripts of the pages read it.
+    /// Formats the range in the syntax that the page's scripts parse.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Scale::Linear(from, to) => write!(f, "linear,{from},{to}"),
@@ -24,12 +24,12 @@ impl fmt::Display for Scale {
     }
 }
 
-/// A value that an axis marks.
+/// A tick on an axis.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::report) struct Tick {
     /// The value.
     pub value: f64,
-    /// Its text; `None` for a line without a label.
+    /// The label, or `None` for an unlabeled grid line.
     pub label: Option<String>,
 }
 
@@ -45,8 +45,7 @@ impl Scale {
         Scale::linear((greatest.max(1e-3) / step).floor() * step + step)
     }
 
-    /// Creates a scale that contains 0 and these values: the least, which may be negative, and the
-    /// greatest.
+    /// Creates a scale that contains 0, `least` and `greatest`. `least` may be negative.
     pub fn linear_around(least: f64, greatest: f64) -> Scale {
         let to = Scale::linear_above(greatest.max(-least / 4.0)).value(1.0);
         if least >= 0.0 {
@@ -64,8 +63,8 @@ impl Scale {
         }
     }
 
-    /// Creates a scale of the powers of ten around these values, at least two decades. Values that
-    /// are not positive are drawn at its lower end.
+    /// Creates a logarithmic scale that covers the values and spans at least two decades. Zero and negative values are
+    /// drawn at its lower end.
     pub fn log(values: impl Iterator<Item = f64>) -> Scale {
         let positive = values.filter(|value| *value > 0.0 && value.is_finite());
         let (least, greatest) = positive.fold((f64::INFINITY, 0.0f64), |(least, greatest), v| {
@@ -90,7 +89,7 @@ impl Scale {
         place.clamp(0.0, 1.0)
     }
 
-    /// Returns the values that are written beside the axis.
+    /// Returns the ticks of the axis.
     pub fn ticks(self) -> Vec<Tick> {
         match self {
             Scale::Linear(from, to) => {
@@ -115,7 +114,8 @@ fn labelled(value: f64, step: f64) -> Tick {
     }
 }
 
-/// Returns a power of ten, and the lines between it and the next, unless it is the last.
+/// Returns the labeled tick for a power of ten, followed by the minor ticks up to the next power. The last power has no
+/// minor ticks.
 fn decade(power: i32, last: i32) -> impl Iterator<Item = Tick> {
     let value = 10f64.powi(power);
     let between = if power < last { 2..10 } else { 2..2 };
@@ -126,7 +126,7 @@ fn decade(power: i32, last: i32) -> impl Iterator<Item = Tick> {
     [labelled(value, value)].into_iter().chain(between)
 }
 
-/// Returns the least number not below `step` that is 1, 2 or 5 times a power of ten.
+/// Rounds `step` up to 1, 2 or 5 times a power of ten.
 fn round_step(step: f64) -> f64 {
     let power = 10f64.powf(step.log10().floor());
     let steps = [1.0, 2.0, 5.0, 10.0].map(|factor| factor * power);
