@@ -1,4 +1,4 @@
-//! Finds the commit that `eddy --version` names.
+//! Determines the commit hash that `eddy --version` prints.
 
 use std::path::Path;
 use std::process::Command;
@@ -11,14 +11,14 @@ fn main() {
     );
 }
 
-/// Returns the abbreviated commit, in brackets. `None` outside of a checkout, and in debug builds,
-/// which would be stale after every commit.
+/// Returns the abbreviated commit hash in parentheses. Returns `None` outside a checkout, and in debug builds, which
+/// would otherwise be rebuilt after every commit.
 fn commit() -> Option<String> {
     if std::env::var("PROFILE").as_deref() != Ok("release") {
         return None;
     }
     let commit = git(&["rev-parse", "--short=10", "HEAD"])?;
-    // The log of HEAD changes with every commit and checkout.
+    // The reflog of HEAD changes with every commit and checkout.
     let log = git(&["rev-parse", "--git-path", "logs/HEAD"])?;
     if Path::new(&log).exists() {
         println!("cargo::rerun-if-changed={log}");
@@ -26,7 +26,7 @@ fn commit() -> Option<String> {
     Some(format!(" ({commit})"))
 }
 
-/// Returns the output of git; `None` if there is no git, no checkout, or no output.
+/// Runs git and returns its output. Returns `None` if git is missing, fails or prints nothing.
 fn git(arguments: &[&str]) -> Option<String> {
     let output = Command::new("git").args(arguments).output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?;

@@ -1,4 +1,4 @@
-//! `eddy compare`: stored runs side by side.
+//! `eddy compare`: shows stored runs side by side.
 
 use std::path::{Path, PathBuf};
 
@@ -58,7 +58,7 @@ pub(super) fn run(options: &CompareOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns the newest run of a store after the previous run of the same workload.
+/// Returns the two most recent runs of the workload that ran last, oldest first.
 fn newest_pair(store: &Path) -> Result<Vec<PathBuf>> {
     let runs = find_runs(store);
     let Some((newest, older)) = runs.split_first() else {

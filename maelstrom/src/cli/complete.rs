@@ -1,4 +1,4 @@
-//! `eddy completions` and `eddy man`: what packages install beside the program.
+//! `eddy completions` and `eddy man`: generate the shell completions and the manual page for packagers.
 
 use std::io::Write;
 
@@ -33,7 +33,7 @@ pub(super) fn man(mut command: Command) -> Result<u8> {
     }
     let mut page = String::from_utf8(page)?;
     for subcommand in command.get_subcommands() {
-        // Subcommands have sections here, and no pages of their own.
+        // Subcommands are sections of this page, so remove the references to separate pages.
         let name = subcommand.get_name();
         let reference = format!("\neddy\\-{name}(1)\n");
         page = page.replace(&reference, &format!("\neddy {name}\n"));
@@ -42,7 +42,7 @@ pub(super) fn man(mut command: Command) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns a manual page with every character beyond ASCII as an escape, which troff reads in any locale.
+/// Escapes the non-ASCII characters of a manual page, so that troff can read it in any locale.
 fn escaped(page: &str) -> String {
     let escape = |c: char| match c.is_ascii() {
         true => c.to_string(),

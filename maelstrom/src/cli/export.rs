@@ -1,4 +1,4 @@
-//! `eddy export`: the records of a stored run in formats that are too large to store with every run.
+//! `eddy export`: prints a stored run's history or states in formats that are too large to store with every run.
 
 use std::path::PathBuf;
 

@@ -37,7 +37,7 @@ pub(super) struct HarnessOptions {
 }
 
 impl HarnessOptions {
-    /// Returns the request to run on these harnesses, or on the default one.
+    /// Builds a request to run on the given harnesses, or on the default harness if `benches` is empty.
     pub fn request(&self, benches: impl IntoIterator<Item = Bench>) -> Request {
         Request {
             benches: benches.into_iter().collect(),
@@ -46,16 +46,16 @@ impl HarnessOptions {
         }
     }
 
-    /// Returns whether an option is given that matters only if a program runs.
+    /// Returns whether any option is set that has an effect only when a program runs.
     pub fn affects_runs(&self) -> bool {
         self.jobs.is_some() || self.topology.is_some() || self.init_timeout.is_some()
     }
 
-    /// Returns the tasks with these options in place of their suites'.
+    /// Applies these options to the tasks, overriding the options of their suites.
     ///
     /// # Errors
     ///
-    /// A topology is given, but no task has one.
+    /// Returns an error if `--topology` is set but no task runs the broadcast workload.
     pub fn apply(&self, tasks: Vec<Task>) -> Result<Vec<Task>> {
         let has_topology = |task: &Task| task.config.workload() == "broadcast";
         ensure!(

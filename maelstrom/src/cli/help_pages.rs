@@ -1,5 +1,5 @@
-//! `eddy workloads`, `eddy services` and `eddy anomalies`: the requests to nodes, the services that
-//! nodes may use, and the meaning of what checkers find.
+//! `eddy workloads`, `eddy services` and `eddy anomalies`: print the reference pages for workload protocols, services
+//! and anomalies.
 
 use anyhow::Result;
 
@@ -14,7 +14,7 @@ use eddy_bench::names::unknown;
 /// The page about the services.
 const SERVICES: &str = include_str!("../../docs/services.md");
 
-/// The workloads of the official challenges, in their order.
+/// The workloads of the official challenges, in challenge order.
 const CHALLENGES: [&str; 6] = [
     "echo",
     "unique-ids",
@@ -61,7 +61,8 @@ pub(super) fn workloads(name: Option<&str>, workloads: &Workloads) -> Result<u8>
     Ok(0)
 }
 
-/// Returns where a solution of an official challenge is explained, and the challenge after it.
+/// Returns pointers to the workload's lesson and to the next challenge, or `None` if the workload is not an official
+/// challenge.
 fn next_steps(workload: &str) -> Option<String> {
     let place = CHALLENGES.iter().position(|name| *name == workload)?;
     let lesson = format!(
@@ -84,8 +85,8 @@ pub(super) fn services(name: Option<&str>) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns the part of the page about one service: its line of the table, the sections that name it, and
-/// the sections below them that are not about another service.
+/// Extracts one service's documentation from the services page. This is the service's table row, the sections whose
+/// titles mention it, and their subsections about it.
 fn section_of(name: &str) -> String {
     let mut text = format!("# {name}\n");
     let mut shown = false;

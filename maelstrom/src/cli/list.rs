@@ -1,4 +1,4 @@
-//! `eddy list`: the runs of a store.
+//! `eddy list`: lists the runs in a store.
 
 use std::path::PathBuf;
 

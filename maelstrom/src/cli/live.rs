@@ -1,4 +1,4 @@
-//! `eddy live`: a cluster to watch, break and ask while it runs.
+//! `eddy live`: runs a cluster that the user can watch, disrupt and query.
 
 mod challenge;
 mod simulated;
@@ -37,7 +37,7 @@ GET /state and GET /events.
 With --bin or --from, Ctrl-C checks the run and stores it. Your commands are in its schedule.jsonl, which
 `eddy test --schedule` replays.";
 
-/// The option that names what transactions are judged by.
+/// The name of the option that selects the consistency models for transactions.
 const MODELS: &str = "consistency-models";
 
 #[derive(Args)]
@@ -106,7 +106,7 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
             "verdict": finished.results.verdict().name(),
             "explanation": finished.results.explanation(),
             "directory": finished.directory,
-            // Eddy ends now, and a page cannot open files.
+            // Send the player's HTML, because Eddy is about to exit and the page cannot open local files.
             "player": std::fs::read_to_string(finished.directory.join("messages.html")).ok(),
         }),
         Err(failure) => json!({ "verdict": "unknown", "explanation": format!("{failure:#}") }),
@@ -116,7 +116,8 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
     Ok(finished.results.verdict().exit_code())
 }
 
-/// Returns the test of a stored run, and its past until `at` with the command that resumes it there.
+/// Returns the configuration of a stored run, its recorded events up to `at`, and the command that resumes the run at
+/// that time.
 fn resumed(
     given: TestConfig,
     from: &Path,
@@ -152,7 +153,8 @@ fn resumed(
     Ok((config, Some((prefix, command))))
 }
 
-/// Returns where a run is, seen from here. `store/latest` is another run soon.
+/// Resolves a run's path, relative to the working directory if possible. Links are resolved because `store/latest` will
+/// soon point to another run.
 fn place_of(run: &Path) -> Result<PathBuf> {
     let place = run.canonicalize()?;
     let here = std::env::current_dir()?.canonicalize()?;
@@ -162,8 +164,8 @@ fn place_of(run: &Path) -> Result<PathBuf> {
         .unwrap_or(place))
 }
 
-/// Judges transactions on registers by the model that the last of their challenges asks for, unless another one is named.
-/// The default of the workload is upstream's, which no program that stays available reaches.
+/// Defaults txn-rw-register to read committed, which its last challenge requires. The workload's own default comes from
+/// Maelstrom, and no totally available program can satisfy it.
 fn with_fair_model(mut options: TestConfig) -> TestConfig {
     if options.workload() == "txn-rw-register" {
         let models = options.workload_options.entry(MODELS.to_owned());
@@ -203,7 +205,7 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         .mut_arg("schedule", |schedule| {
             schedule.help("With --simulate, start with the timed commands in this file")
         })
-        // A stored run names its program, and a challenge is one.
+        // `--bin` is optional with a stored run, which records its program, and with a built-in solution.
         .mut_arg("bin", |bin| {
             bin.required(false).required_unless_present_any(["from", "words", "node_args"])
         })
@@ -213,7 +215,7 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         .mut_arg("workload", |workload| workload.help("The workload"))
 }
 
-/// Refuses the options that search for failures in simulated runs.
+/// Rejects the `eddy test` options that search for failures across many runs.
 fn refuse_batches(options: &TestConfig, reporting: &Reporting) -> Result<(), &'static str> {
     if options.seeds.is_some() || options.swarm || options.shrunk.is_some() {
         return Err("--seeds, --swarm and --shrunk are options of eddy test, not of eddy live");
@@ -233,7 +235,7 @@ fn refuse_batches(options: &TestConfig, reporting: &Reporting) -> Result<(), &'s
     Ok(())
 }
 
-/// Refuses what a live cluster cannot do.
+/// Rejects a test that a live cluster cannot run.
 fn accept(spec: TestSpec) -> Result<TestSpec, String> {
     let (threads, nodes) = (spec.settings.concurrency, spec.settings.nodes.len());
     if spec.config.schedule.is_some() && !spec.config.is_simulated() {
@@ -251,7 +253,7 @@ fn accept(spec: TestSpec) -> Result<TestSpec, String> {
     }
 }
 
-/// Returns the body of a request that changes nothing, if the workload has one.
+/// Returns the body of an example request, preferably one without side effects.
 fn example(spec: &TestSpec) -> Body {
     let requests = spec.workload.requests();
     let plain = requests.iter().find(|spec| spec.fields.is_empty());

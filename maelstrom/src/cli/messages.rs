@@ -1,4 +1,4 @@
-//! `eddy messages`: the messages of a past run and the log lines of its nodes, filtered.
+//! `eddy messages`: prints and filters the messages and node log lines of a stored run.
 
 use std::collections::BTreeSet;
 use std::iter;
@@ -84,7 +84,7 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             Some(read_table(path)?),
         )
     } else {
-        // Only Maelstrom's journal needs the history, which a run that aborted early lacks.
+        // The history is needed only to read Maelstrom's journal. A run that aborted early has no history.
         let run = RunDirectory::open(path);
         let history = run.is_maelstroms().then(|| run.history().ok()).flatten();
         (path, read_messages(path, &history.unwrap_or_default())?)
@@ -120,9 +120,10 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns the index of an operation's invocation, by which messages refer to it. Explanations cite its completion.
+/// Returns the index of an operation's invocation. Messages refer to the invocation, but explanations cite the
+/// completion.
 fn invocation(directory: &Path, index: usize) -> usize {
-    // A log of messages may have no history beside it.
+    // The history may be missing if the user passed only a message log.
     let history = RunDirectory::open(directory).history().unwrap_or_default();
     let invocation = history
         .get(index)
@@ -131,7 +132,7 @@ fn invocation(directory: &Path, index: usize) -> usize {
 }
 
 impl MessagesOptions {
-    /// Returns the chosen messages, with the log lines and states among them in order of time.
+    /// Returns the selected messages, log lines and states, merged in time order.
     fn entries<'a>(
         &'a self,
         table: &'a MessageTable,
@@ -170,8 +171,8 @@ impl MessagesOptions {
         })
     }
 
-    /// Returns a sentence for each node, type and fate among the options that no message has, which suggests a typo, or
-    /// else one if the options select no message at all.
+    /// Returns a warning for each `--node`, `--type` or `--fate` value that matches no message, which suggests a typo.
+    /// If there are no such values, returns one warning if the combined filters match nothing.
     fn unmatched(&self, table: &MessageTable) -> Vec<String> {
         let fates: BTreeSet<&str> = table.rows.iter().flat_map(fates).collect();
         let filters = [
@@ -206,7 +207,7 @@ impl MessagesOptions {
         sentences
     }
 
-    /// Returns the chosen log lines.
+    /// Returns the log lines that match the filters.
     fn read_log(&self, directory: &Path) -> Result<Vec<LogLine>> {
         // A log line has no type, fate or operation, and scripts that read JSON expect only messages.
         let wants_messages_only =
@@ -228,7 +229,7 @@ impl MessagesOptions {
         Ok(log.lines)
     }
 
-    /// Returns the state reports, if they are wanted.
+    /// Returns the state reports if `--states` is set.
     fn read_states(&self, directory: &Path) -> Result<StateLog> {
         if self.states {
             RunDirectory::open(directory).states()
@@ -237,7 +238,7 @@ impl MessagesOptions {
         }
     }
 
-    /// Returns whether the options choose what this node wrote at this time.
+    /// Returns whether a log line or state from `node` at time `at_us` matches the filters.
     fn is_chosen(&self, node: &String, at_us: i64) -> bool {
         (self.node.is_empty() || self.node.contains(node)) && self.is_in_time(at_us)
     }
@@ -256,7 +257,7 @@ impl MessagesOptions {
             && table.body(row).contains(text)
     }
 
-    /// Returns whether something happened in the chosen time.
+    /// Returns whether a time is in the range given by `--from` and `--to`.
     fn is_in_time(&self, at_us: i64) -> bool {
         let at = seconds(at_us);
         self.from.is_none_or(|from| at >= from) && self.to.is_none_or(|to| at < to)

@@ -1,4 +1,4 @@
-//! The command line: one module for each command.
+//! Parses the command line and dispatches to the commands. Each command has its own module.
 
 mod analyze;
 mod check;
@@ -157,7 +157,7 @@ pub(crate) fn run(arguments: impl IntoIterator<Item = OsString>, bench: &Workben
     }
 }
 
-/// Gives the commands that Maelstrom also has its output, unless they are asked for JSON.
+/// Switches `test` and `analyze` to Maelstrom's output format, unless `--json` is set.
 fn print_as_maelstrom(command: &mut Command) {
     match command {
         Command::Test(command) if !command.args.reporting.json => {
@@ -169,10 +169,10 @@ fn print_as_maelstrom(command: &mut Command) {
     as_maelstrom::enable();
 }
 
-/// Prints the help that was asked for, or what is wrong with the arguments.
+/// Prints the requested help or the usage error.
 fn print_help_or_error(error: &clap::Error) -> ExitCode {
     if error.use_stderr() {
-        // Without styles, because the text quotes an argument, which must be escaped.
+        // Print without styles, because the message quotes an argument that must be escaped.
         say(error.to_string().trim_end());
         return ExitCode::from(EXIT_USAGE);
     }
@@ -218,7 +218,7 @@ fn execute(cli: Cli, bench: &Workbench) -> ExitCode {
     }
 }
 
-/// Returns the command line as this workbench has it: with its workloads and their options.
+/// Builds the command-line definition, including the registered workloads and their options.
 fn command(bench: &Workbench) -> clap::Command {
     let workloads: Vec<&str> = bench
         .workloads
@@ -252,7 +252,8 @@ fn command(bench: &Workbench) -> clap::Command {
     })
 }
 
-/// Returns the layout of `eddy --help`. clap can list commands only under one heading.
+/// Returns the template for `eddy --help`. A custom template is needed because clap lists all commands under one
+/// heading.
 fn help_template(cli: &clap::Command) -> String {
     let mut lines = Vec::new();
     for (heading, names) in GROUPS {
@@ -271,7 +272,7 @@ fn help_template(cli: &clap::Command) -> String {
     )
 }
 
-/// Adds the names that an option takes to its help.
+/// Appends an option's accepted values to its help text.
 fn with_names(option: clap::Arg, names: &str) -> clap::Arg {
     let help = option.get_help().map(ToString::to_string);
     option.help(format!("{}: {names}", help.unwrap_or_default()))

@@ -1,4 +1,4 @@
-//! `eddy new`: a starter node in a language of choice.
+//! `eddy new`: creates a starter node in the chosen language.
 
 mod rust;
 
@@ -39,23 +39,23 @@ enum Language {
     Cpp,
 }
 
-/// Builds a program that runs Java, wherever it is started.
+/// Compiles the Java starter, and writes a wrapper script that runs it from any working directory.
 const JAVA_BUILD: &str = "javac Node.java && printf '#!/bin/sh\\nexec java -cp \"${0%%/*}\" Node\\n' > node && chmod +x node";
 
 /// A starter node.
 struct Starter {
-    /// The files, each with its path in the directory and its text; the node is the first one.
+    /// The relative path and contents of each file. The node's source file comes first.
     files: Vec<(&'static str, String)>,
     /// The command that builds the node in its directory; `None` for interpreted languages.
     build: Option<&'static str>,
     /// The path of the program for `--bin`, relative to the directory.
     run: String,
-    /// Commands for later, each with what it is good for.
+    /// Additional commands to suggest, each with a description.
     later: &'static [(&'static str, &'static str)],
 }
 
 impl Language {
-    /// Returns the starter for a directory, or why there is none.
+    /// Returns the starter for this language, or a message if the options are invalid.
     fn starter(self, options: &NewOptions) -> Result<Starter, String> {
         let (files, build): (&[(&str, &str)], _) = match self {
             Language::Rust => {
@@ -115,7 +115,7 @@ pub(super) fn run(options: &NewOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns the way from a starter to the first challenges, as commands.
+/// Returns the commands that build the starter and test it on the first challenges.
 fn next_steps(directory: &Path, starter: &Starter) -> String {
     let mut text = format!("\nNext:\n  cd {}\n", directory.display());
     if let Some(command) = starter.build {

@@ -1,4 +1,4 @@
-//! `eddy rank`: the user's programs beside every step of our lesson and Fly.io's limits.
+//! `eddy rank`: compares the user's programs with every step of our lesson and with Fly.io's limits.
 
 use std::path::{Path, PathBuf};
 
@@ -126,7 +126,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
             .collect(),
         suites,
     };
-    // The table comes first, so that a chart that cannot be written does not cost the results.
+    // Print the table first, so that the results are not lost if the chart cannot be written.
     print(&if options.json {
         format!("{:#}", ranking.to_json())
     } else {
@@ -140,7 +140,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     Ok(if is_incomplete { EXIT_CRASH } else { 0 })
 }
 
-/// Returns the challenges of the test on which the steps of a lesson are compared.
+/// Returns the challenges that share the test on which a lesson's steps are ranked.
 fn suites(name: &str) -> Result<Vec<Suite>> {
     let mut ranked = Suite::named("all")?;
     ranked.retain(|suite| Reference::for_suite(suite).len() > 1);
@@ -159,7 +159,7 @@ fn suites(name: &str) -> Result<Vec<Suite>> {
     Ok(ranked)
 }
 
-/// Returns how many of the shipped seeds the programs are compared on.
+/// Returns how many of the shipped seeds to use for the comparison.
 fn shipped_seeds(options: &RankOptions, shipped: &Reference) -> Result<u64> {
     let available = shipped.runs.len() as u64;
     match &options.harness.seeds {
@@ -171,7 +171,7 @@ fn shipped_seeds(options: &RankOptions, shipped: &Reference) -> Result<u64> {
     }
 }
 
-/// Returns the tasks of the user's programs, followed by those of our steps if they are to be measured.
+/// Returns the tasks for the user's programs, followed by the tasks for our steps if `--measure` is set.
 fn tasks(
     options: &RankOptions,
     suite: &Suite,

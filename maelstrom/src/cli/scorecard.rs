@@ -1,4 +1,4 @@
-//! `eddy scorecard`: challenges 1 to 6c on a directory of programs.
+//! `eddy scorecard`: runs challenges 1 to 6c on a directory of programs.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! `eddy serve`: past runs in a browser.
+//! `eddy serve`: serves stored runs to a browser.
 
 use std::path::PathBuf;
 
@@ -31,7 +31,7 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     if !store.is_dir() {
         return Err(usage(no_store(store)));
     }
-    // Process 1 of a container ends only by a handler, which stays.
+    // PID 1 of a container ignores signals that have no handler. The handler stays installed after the drop.
     drop(Interrupts::watch()?);
     let browser = Browser::open(store)?;
     let server = Server::listen(host, *port)?;
@@ -45,7 +45,7 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// The pages of a store, for requests that name this server.
+/// A site that serves the store only to requests whose `Host` header names this server.
 struct Guarded {
     hosts: Hosts,
     browser: Browser,

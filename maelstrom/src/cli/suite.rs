@@ -1,4 +1,5 @@
-//! `eddy suite`: tests with targets, among them the challenges with their official options.
+//! `eddy suite`: runs tests and checks their metrics against targets. The built-in suites include the official
+//! challenges.
 
 use std::path::{Path, PathBuf};
 
@@ -113,18 +114,18 @@ impl Benches {
     }
 }
 
-/// What the command line adds to every suite.
+/// The arguments after `--`, which are added to every suite.
 #[derive(Debug, Default, PartialEq)]
 struct Additions {
-    /// Options of the test harness.
+    /// Options for the test harness.
     options: Vec<String>,
-    /// Arguments of the node.
+    /// Arguments for the node.
     args: Vec<String>,
 }
 
 impl Additions {
-    /// Splits words at the first `--`. An option that selects a step is the node's on either side, so that
-    /// `make test-NAME ARGS="--strategy star"` works.
+    /// Splits the words at the first `--`. An option that selects a step goes to the node regardless of its position,
+    /// so that `make test-NAME ARGS="--strategy star"` works.
     fn parse(words: &[String]) -> Additions {
         let mut additions = Additions::default();
         let mut words = words.iter().cloned();
@@ -183,7 +184,8 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     })
 }
 
-/// Performs the runs and prints the table. Maelstrom takes minutes, so there each row appears when its suite ends.
+/// Runs the suites and prints the table. Maelstrom runs take minutes, so with Maelstrom each row is printed as soon as
+/// its suite finishes.
 fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
     if harness.jobs.iter().all(|job| job.bench != Bench::Maelstrom) {
         let results = harness.run()?;
@@ -199,7 +201,7 @@ fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
         rows.add(position, result).lines().for_each(print);
     };
     let results = harness.run_each(&mut show)?;
-    // After an interruption, some suites have not ended.
+    // After an interruption, also print the rows of the unfinished suites.
     for (position, result) in results.iter().enumerate() {
         show(position, result);
     }
@@ -207,7 +209,7 @@ fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
     Ok(results)
 }
 
-/// Returns the suites that the options name, each with its program and with what the command line adds.
+/// Returns a task for each selected suite, with its program and the additions from the command line.
 fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
     let mut additions = Additions::parse(&options.extra);
     if let Some(step) = &options.strategy {
@@ -215,7 +217,8 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
         additions.args.extend(step);
     }
     let mut suites = named_suites(options)?;
-    // The arguments and goals of built-in suites belong to our final solution. Those of a file belong to its author.
+    // The arguments and goals of built-in suites apply only to our final solution. Suites from a file are used as
+    // written.
     if options.file.is_none() {
         let is_other =
             options.bin.is_some() || additions.args.iter().any(|word| selects_step(word));
@@ -264,7 +267,7 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
 fn named_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
     let name = options.name.as_deref();
     let mut suites = match &options.file {
-        // Without a name nothing is found, and the error lists what there is.
+        // An empty name matches nothing, and the resulting error lists the available suites.
         None => Suite::named(name.unwrap_or_default())?,
         Some(file) => {
             let named = || format!("the suites of {}", file.display());

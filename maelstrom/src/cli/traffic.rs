@@ -1,4 +1,4 @@
-//! `eddy traffic`: where the messages of a stored run go.
+//! `eddy traffic`: breaks down the messages of a stored run.
 
 use std::path::PathBuf;
 
@@ -68,7 +68,8 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns what kept the nodes from running to the end of the test. The traffic says nothing about their design then.
+/// Returns the problem that stopped the nodes before the end of the test, if any. The traffic of such a run does not
+/// reflect the nodes' design.
 fn problem(directory: &RunDirectory) -> Option<String> {
     if let RunState::BrokeOff(reason) = directory.state() {
         let first_line = reason.lines().next().unwrap_or_default();

@@ -1,5 +1,5 @@
-//! Every command that tests a program runs the same seeds and gives the same answer, apart from the differences that
-//! are listed here and in `docs/eddy.md`.
+//! Checks that all commands that test a program run the same seeds and reach the same assessment. The deliberate
+//! differences are noted here and in `docs/eddy.md`.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -39,13 +39,13 @@ const COUNTER: (&str, &str) = (
     "-w g-counter --node-count 3 --rate 100 --time-limit 20 --nemesis partition",
 );
 
-/// A directory with the program `node`.
+/// A temporary directory that contains the program `node`.
 struct Place {
     directory: TempDir,
     shard: &'static str,
 }
 
-/// What a command printed.
+/// The exit code and output of a command.
 struct Answer {
     code: i32,
     stdout: String,
@@ -64,7 +64,7 @@ impl Place {
         }
     }
 
-    /// Returns a place whose store cannot be written, even by root.
+    /// Creates a directory in which even root cannot write to the store.
     fn without_store() -> Place {
         let place = Place::new();
         place.write("store", "");
@@ -103,7 +103,7 @@ impl Answer {
 }
 
 struct Case {
-    /// The challenge, and its options for `-w`.
+    /// The challenge, and the equivalent options for `test -w`.
     test: (&'static str, &'static str),
     flaw: &'static str,
     shard: &'static str,
@@ -205,7 +205,8 @@ fn commands_agree_on_seeds_assessment_and_exit_code() {
         }
         assert_eq!(place.read("shards.jsonl").lines().count(), 4, "{name}");
 
-        // Only challenges with several solutions have a ranking. Deliberate: it is no test, so it exits with 0.
+        // Only challenges with several solutions have a ranking. `rank` deliberately exits with 0, because it is not a
+        // test.
         if case.test == COUNTER {
             let rank = place.eddy(&format!(
                 "rank {challenge} --bin node {seeds} --json -- {flaw}"

@@ -1,4 +1,4 @@
-//! `eddy test 3c`, and that every command gives the same answer on every machine.
+//! Tests challenge commands such as `eddy test 3c`, and checks that all commands agree on every machine.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -233,7 +233,7 @@ fn interrupted_scorecard_keeps_the_finished_rows() {
         return;
     }
     let place = workplace();
-    // With one run at a time, challenge 1 is over when the node of 3a starts and interrupts Eddy.
+    // With `--jobs 1`, challenge 1 has finished by the time the 3a node starts and interrupts Eddy.
     let interrupting = "#!/bin/sh\nkill -INT $(cat \"$1\")\nexec cat > /dev/null\n";
     fs::write(place.path().join("maelstrom-broadcast"), interrupting).unwrap();
     let pid_file = place.path().join("pid");
@@ -274,7 +274,7 @@ fn node_that_crashes_only_in_simulation_is_inconclusive() {
         ));
         card["challenges"][0]["status"].clone()
     };
-    // The virtual date is not today's.
+    // The date in a simulation differs from the real date.
     let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
     assert_eq!(
         with(&format!("assert abs(time.time() - {now}) < 600")),
@@ -309,7 +309,7 @@ fn seed_that_passes_after_a_change_is_tried_with_other_random_numbers() {
             String::from_utf8(output.stderr).unwrap(),
         )
     };
-    // One of these fails with seed 1. The other has the same bug, but passes with it.
+    // One of these variants fails with seed 1. The other has the same bug but passes with that seed.
     let mut bugs = ["[ $coin = 0 ] && exit 3", "[ $coin != 0 ] && exit 3"];
     build(bugs[0]);
     if replay().0 {

@@ -1,4 +1,4 @@
-//! `eddy check` on files as people have them.
+//! Tests `eddy check` on history files in various formats.
 
 use std::fmt::Write as _;
 use std::process::Stdio;
@@ -144,7 +144,8 @@ fn history_comes_from_standard_input() {
     Finished::from(output).expect(1, &["-: invalid"]);
 }
 
-/// Sixty texts are appended at once, and the order of the first ones is impossible: a search would take years.
+/// Sixty strings are appended concurrently, and the read returns an impossible value. An exhaustive search would take
+/// years.
 #[test]
 fn time_limit_holds_and_tells_what_was_decided() {
     let mut text = String::new();

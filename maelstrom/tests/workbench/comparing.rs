@@ -1,4 +1,4 @@
-//! `eddy scorecard`, `eddy rank`, `eddy traffic` and simulated suites, as a user runs them.
+//! End-to-end tests of `eddy scorecard`, `eddy rank`, `eddy traffic` and simulated suites.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -69,10 +69,10 @@ for line in sys.stdin:
     print(text(message["src"], reply) + text("n0", {"type": "gossip"}) * 2000, end="", flush=True)
 "#;
 
-/// A node that makes a system call which is not simulated.
+/// A node that makes a system call that the simulator does not support.
 const UNSUPPORTED: &str = "#!/usr/bin/env python3\nimport os\nos.chroot('missing')\n";
 
-/// A program in place of Maelstrom, whose runs of 3d are valid and need 24 messages per operation.
+/// A stand-in for Maelstrom that reports a valid run of 3d with 24 messages per operation.
 const STAND_IN: &str = r#"#!/bin/sh
 run=store/broadcast/run$$
 mkdir -p $run
@@ -85,7 +85,7 @@ ln -s broadcast/run$$ store/latest
 
 pub(crate) fn workplace() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    // Broadcast runs start 25 nodes, so these skip wrapper scripts and site packages.
+    // Broadcast runs start 25 nodes, so start Python without wrapper scripts and site packages.
     let quick = |script| format!("#!{} -S{script}", python().unwrap_or("python3"));
     for (name, text) in [
         ("maelstrom-broadcast", &*quick(WITHOUT_RETRIES)),

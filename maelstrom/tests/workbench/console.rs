@@ -1,4 +1,4 @@
-//! Tests of the command line around a run: a full disk, and the commands for runs of the past.
+//! Tests the command line's behavior on a full disk, its help, and the commands that read stored runs.
 
 use std::process::{Command, Stdio};
 
@@ -54,7 +54,7 @@ fn earlier_runs_are_analyzed_compared_and_listed() {
     assert!(junit("b.xml").contains("<failure message=\"Invalid: "));
 
     results_are_whole(&eddy);
-    // The results of single keys are kept like this, and are no runs.
+    // Per-key results are stored like this, and must not be mistaken for runs.
     let of_key = a.join("independent/0");
     std::fs::create_dir_all(&of_key).expect("a directory can be made");
     std::fs::copy(a.join("history.edn"), of_key.join("history.edn")).expect("a history is copied");
@@ -86,7 +86,7 @@ fn earlier_runs_are_analyzed_compared_and_listed() {
     list.expect(0, &["INVALID", "and 1 older runs"]);
 }
 
-/// Checks `results.json` of the run that answered with an unknown field.
+/// Checks the `results.json` of the run whose node replied with an unknown field.
 fn results_are_whole(eddy: &Eddy) {
     let results = eddy.results();
     assert_eq!(results["verdict"], "invalid");

@@ -1,7 +1,8 @@
 //! Checks that every `eddy` and `make` command in the README, the lessons and the first pages of the manual is accepted.
 //!
-//! Eddy runs against nodes that exit at once, so a test ends as soon as its options have been validated. Make only
-//! prints its recipes, and the `eddy` commands among them run in the same way. The book's tests run `make lesson-NAME`.
+//! Eddy runs against nodes that exit immediately, so a test ends as soon as its options have been validated. Make only
+//! prints its recipes, and any `eddy` commands in them are checked in the same way. The book's tests cover `make
+//! lesson-NAME`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -23,7 +24,8 @@ const PAGES: [&str; 4] = [
 /// Eddy's exit code for bad arguments.
 const USAGE_ERROR: i32 = 254;
 
-/// The commands that need no stored runs and end by themselves. The arguments of the others are only parsed.
+/// The commands that are actually run, because they need no stored runs and terminate on their own. Other commands only
+/// have their arguments parsed.
 const RUN: [&str; 7] = [
     "anomalies",
     "new",
@@ -38,7 +40,7 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
 }
 
-/// Returns the names of the challenges, which are also those of their programs.
+/// Returns the names of the challenges, which are also the names of their binaries.
 fn challenges() -> Vec<String> {
     fs::read_dir(root().join("challenges"))
         .unwrap()
@@ -102,7 +104,7 @@ impl Sandbox {
             );
             sandbox.write_script(&format!("target/release/{solution}"), &script);
         }
-        // Eddy looks for the solutions beside its own file, which therefore cannot be a symbolic link.
+        // Eddy looks for the solutions next to its resolved path, so a symbolic link would not work.
         let eddy = sandbox.0.path().join("target/release/eddy");
         fs::hard_link(env!("CARGO_BIN_EXE_eddy"), eddy).unwrap();
         Some(sandbox)
@@ -122,7 +124,7 @@ impl Sandbox {
             .env("SANDBOX", self.0.path())
             .env("BUILT", built_programs())
             .env_remove("MAELSTROM")
-            // An outer make passes its variables on.
+            // Do not inherit the variables of an outer make.
             .env_remove("MAKEFLAGS")
             .output()
             .unwrap()

@@ -1,13 +1,13 @@
-//! Runs that end before their time: Ctrl-C, SIGTERM once and twice, SIGKILL. A run always leaves a verdict on
-//! what was seen, and every place that shows it says the same.
+//! Tests runs that are ended early by SIGINT, SIGTERM or SIGKILL. Such a run must still get a verdict on its partial
+//! history, and every output must show the same verdict.
 
 use std::path::Path;
 
 use crate::console::json;
 use crate::processes::{Eddy, Finished, Running, wait_for};
 
-/// A run that lasts until a signal ends it. No node passes on what it receives, so that values are missing on
-/// the other nodes all the time, as if they were on their way.
+/// A run that lasts until a signal ends it. The nodes never forward values, so some values are always missing on the
+/// other node, as if they were still in flight.
 const ENDLESS: &str = "test -w broadcast --bin NODE --node-count 2 --time-limit 600 --rate 200 \
                        --junit report.xml";
 
@@ -24,7 +24,8 @@ fn lines(path: &Path) -> usize {
     text.iter().filter(|&&byte| byte == b'\n').count()
 }
 
-/// Checks that the console, the files, the page, the list and the report name the same verdict and cause.
+/// Checks that the console, the result files, the index page, `eddy list` and the JUnit report show the same verdict
+/// and cause.
 fn assert_same_everywhere(eddy: &Eddy, run: &Finished, verdict: &str, cause: &str) {
     let loud = verdict.to_uppercase();
     run.expect(255, &[&format!("\n{loud}\n"), cause, "page:   store/"]);
@@ -77,7 +78,7 @@ fn many_signals_from_the_end_of_the_run_on_are_one_request() {
         let log = std::fs::read_to_string(&log).unwrap_or_default();
         log.contains("Waiting for recovery").then_some(())
     });
-    // `timeout` signals the program and its group, and the analysis begins in between.
+    // `timeout` signals the program and then its process group, and the analysis can start between the two signals.
     for _ in 0..5 {
         running.signal("-TERM");
     }

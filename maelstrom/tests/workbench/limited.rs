@@ -1,4 +1,4 @@
-//! Programs that tests start, and that may hang: each has a limit.
+//! Runs external programs with a timeout, so that a program that hangs cannot block the tests.
 
 use std::fs::File;
 use std::io::{Read, Seek};
@@ -8,14 +8,14 @@ use std::time::{Duration, Instant};
 
 pub(super) use eddy_bench::skip::skipped;
 
-/// What a program wrote, and how it ended.
+/// The exit status and output of a program.
 pub(super) struct Ended {
     pub(super) status: ExitStatus,
     pub(super) stdout: String,
     pub(super) stderr: String,
 }
 
-/// Runs a program to its end. Panics if that takes longer than `limit`, after it killed the program.
+/// Runs a program to completion. If that takes longer than `limit`, kills the program and panics.
 pub(super) fn run(command: &mut Command, limit: Duration) -> Ended {
     let mut files = [(); 2].map(|()| tempfile::tempfile().expect("a temporary file can be made"));
     let [out, err] = files
@@ -55,7 +55,7 @@ fn text(file: &mut File) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Returns the path of a program with one of these names.
+/// Searches the `PATH` for a program with one of these names.
 pub(super) fn find(names: &[&str]) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     let places: Vec<PathBuf> = std::env::split_paths(&path).collect();

@@ -1,4 +1,4 @@
-//! Inputs beyond the limits, full disks, and control characters.
+//! Tests how Eddy handles oversized inputs, full disks and control characters.
 
 use std::fs;
 use std::process::Command;
@@ -8,7 +8,7 @@ use eddy_judge::{edn, history};
 
 use crate::processes::{Eddy, Finished};
 
-/// Answers `init`, as the beginning of a shell script.
+/// The start of a shell script node, which answers `init`.
 const INIT: &str = r#"read -r line
 echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
 "#;

@@ -1,4 +1,4 @@
-//! A live cluster, over HTTP and in a browser. Every wait has a limit.
+//! Tests a live cluster over HTTP and in a browser. Every wait has a timeout.
 
 mod browser;
 mod cluster;
@@ -103,7 +103,7 @@ fn cluster_is_asked_broken_and_ended_over_http() {
         "requests by hand are part of the run"
     );
 
-    // What was done by hand is a test now.
+    // The manual commands can now be replayed as a test.
     let run = eddy.run(
         "test -w echo --bin NODE --node-count 3 --rate 20 --schedule store/latest/schedule.jsonl",
     );
@@ -133,7 +133,7 @@ fn cluster_goes_on_without_traffic_and_names_what_it_does_not_count() {
     assert!(text.contains("the checkers do not count it"), "{text}");
 }
 
-/// A browser keeps six connections to a server.
+/// Browsers open at most six connections per server, so the tabs must not exhaust them.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn ninth_tab_of_a_browser_shows_the_cluster_and_its_buttons_work() {
@@ -226,7 +226,7 @@ fn new_processes_go_through_the_past_and_differences_are_named() {
     });
 }
 
-/// Returns the program of a challenge, which cargo builds with the whole workspace.
+/// Returns the path of a challenge's binary, which Cargo builds with the whole workspace.
 fn challenge(name: &str) -> Option<PathBuf> {
     let found = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
     if !found.is_file() {
@@ -235,7 +235,7 @@ fn challenge(name: &str) -> Option<PathBuf> {
     Some(found).filter(|found| found.is_file())
 }
 
-/// Starts a cluster of a challenge and opens its page; `None` if there is no browser or no program.
+/// Starts a cluster of a challenge and a browser. Returns `None` if the browser or the binary is missing.
 fn played(eddy: &Eddy, name: &str, options: &str) -> Option<(Cluster, Browser)> {
     let program = challenge(name)?;
     let browser = Browser::open()?;
@@ -243,14 +243,15 @@ fn played(eddy: &Eddy, name: &str, options: &str) -> Option<(Cluster, Browser)> 
     Some((Cluster::start(eddy, &options), browser))
 }
 
-/// Which node leads, if one does.
+/// Returns the current leader, if there is one.
 fn leader(state: &Json) -> Option<String> {
     let title = state["table"]["title"].as_str()?;
     let (leader, _) = title.split_once(" leads in term")?;
     Some(leader.to_owned())
 }
 
-/// What a student does: finds a vote, the moment at which an entry is safe, and the successor of a killed leader.
+/// Acts like a student who looks for a vote, the moment when an entry is committed, and the successor of a killed
+/// leader.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft() {
@@ -267,7 +268,7 @@ fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft()
         "there is a run",
         "document.documentElement.dataset.ready === 'true'",
     );
-    // The list follows the text after a moment. Until then its first row is another message.
+    // The list updates shortly after the filter text changes. Until then, its first row is a different message.
     let find = |page: &mut Browser, text: &str, word: &str| {
         page.run(&format!(
             "{{ const text = document.getElementById('text'); text.value = {text:?}; text.dispatchEvent(new Event('input')); }}"
@@ -287,7 +288,7 @@ fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft()
         "a node stands for election",
         "document.querySelector('[data-says] .stands') !== null",
     );
-    // A leader sends its first entry before it is safe.
+    // A leader sends its first entry before the entry is committed.
     find(&mut page, "\"entries\":[{\"index\":1,", "append");
     page.until(
         "the entry of the leader is hollow",
@@ -383,7 +384,7 @@ fn last_piece_is_sold_twice_across_a_partition_and_the_browser_shows_oversold() 
     cluster.until("the cluster is cut", |state| {
         state["faults"][0]["name"] == "partition"
     });
-    // Each half finds a leader, and each of them has one piece.
+    // Each side of the partition elects a leader, and each leader sees one item in stock.
     for (node, id) in [("n0", "a"), ("n3", "b")] {
         let order = json!({ "type": "order", "order": id, "lines": [["p0", 1]] });
         cluster.until_answered(node, &order, "order_ok");

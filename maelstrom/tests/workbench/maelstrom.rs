@@ -1,4 +1,4 @@
-//! Runs on Maelstrom. A stand-in stores what Maelstrom 0.2.4 stored in real runs.
+//! Tests runs on Maelstrom, using a stand-in that writes files recorded from real runs of Maelstrom 0.2.4.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use super::limited::find;
 
-/// Stores the directory `recorded` as a new run. Its name sorts after those of the earlier runs.
+/// A script that copies the directory `recorded` into the store as a new run. The new run's name sorts last.
 const STAND_IN: &str = r#"#!/bin/sh
 echo run >> ../../started
 run=store/broadcast/20260101T00000$(($(wc -l < ../../started))).000Z
@@ -18,7 +18,7 @@ cp -R ../../recorded $run
 echo "Wrote $run/results.edn"
 "#;
 
-/// A directory with a node, a stand-in for Maelstrom, and all programs on the `PATH`.
+/// A directory with a node, a stand-in for Maelstrom, and a `bin` directory that serves as the entire `PATH`.
 struct Workplace(TempDir);
 
 impl Workplace {
@@ -42,7 +42,7 @@ impl Workplace {
         place
     }
 
-    /// Creates a workplace whose Maelstrom stores only this excerpt of a real file, under this name.
+    /// Creates a workplace whose Maelstrom stores no results, but an excerpt of a real log under the given name.
     fn with_excerpt(excerpt: &str, name: &str) -> Workplace {
         let place = Workplace::new();
         fs::remove_file(place.path("recorded/results.edn")).unwrap();
@@ -60,7 +60,7 @@ impl Workplace {
         fs::set_permissions(self.path(name), fs::Permissions::from_mode(0o755)).unwrap();
     }
 
-    /// Returns the exit code and the output of a program, with single spaces between its words.
+    /// Runs a program, and returns its exit code and its output with whitespace collapsed.
     fn run(&self, program: &Path, arguments: &str) -> (i32, String) {
         let output = Command::new(program)
             .args(arguments.split_whitespace())

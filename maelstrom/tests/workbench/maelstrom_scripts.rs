@@ -1,4 +1,4 @@
-//! What scripts written for Maelstrom read: standard output, `store/latest` and the files in it.
+//! Tests the outputs that scripts written for Maelstrom rely on: standard output, `store/latest` and its files.
 
 use std::fs;
 use std::io::{BufRead, BufReader};

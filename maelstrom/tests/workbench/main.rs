@@ -1,4 +1,4 @@
-//! The workbench as its users see it: commands, runs, simulations, reports.
+//! End-to-end tests of Eddy's commands, runs, simulations and reports.
 
 #![expect(clippy::disallowed_methods, reason = "processes run in real time")]
 

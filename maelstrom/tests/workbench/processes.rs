@@ -1,4 +1,4 @@
-//! Eddy as a program, on real node processes.
+//! Tests the `eddy` binary against real node processes, and provides helpers for the other test modules.
 
 use std::fs::File;
 use std::fs::Permissions;
@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-/// The node of `examples/misbehave.rs`, which cargo builds beside the tests.
+/// Returns the path of the node in `examples/misbehave.rs`, which Cargo builds along with the tests.
 pub(super) fn node() -> PathBuf {
     let test = std::env::current_exe().expect("a test knows itself");
     let target = test
@@ -85,10 +85,10 @@ impl Finished {
     }
 }
 
-/// The longest wait for anything that a test starts. Only a defect takes as long, even on a busy machine.
+/// The timeout for every wait. Even on a busy machine, only a bug makes a wait take this long.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// Looks again and again until there is something.
+/// Polls until the closure returns a value. Panics after a timeout.
 #[track_caller]
 pub(super) fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + PATIENCE;
@@ -142,7 +142,7 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // It has ended, unless the test failed.
+        // The process has already exited unless the test failed.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -360,7 +360,7 @@ fn signal_running_eddy(signal: &str) -> Option<i32> {
     finished.code
 }
 
-/// Returns whether a process runs. One that has ended may still be listed, as a zombie.
+/// Returns whether a process is running. A zombie process does not count.
 pub(super) fn is_running(pid: &str) -> bool {
     let output = Command::new("ps").args(["-o", "stat=", "-p", pid]).output();
     let state = output.expect("ps runs").stdout;
@@ -385,7 +385,7 @@ fn standard_error_that_closes_costs_no_verdict() {
     }
 }
 
-/// `--bin /usr/bin/python3 -- node.py`, and `--bin .venv/bin/python`.
+/// Covers `--bin /usr/bin/python3 -- node.py` and `--bin .venv/bin/python`.
 #[test]
 fn arguments_name_files_beside_the_user_and_links_stay_links() {
     let eddy = Eddy::new();

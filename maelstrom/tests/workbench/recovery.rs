@@ -1,4 +1,4 @@
-//! What the commands say about programs that recover, are slow, or are stuck.
+//! Tests how the commands report programs that recover, are slow, or are stuck.
 
 use std::fs;
 
@@ -6,8 +6,8 @@ use serde_json::Value as Json;
 
 use crate::comparing::{can_simulate, eddy, workplace};
 
-/// A broadcast node that sends its whole set to all peers. Its arguments are the seconds between two rounds, and the
-/// nodes that refuse every read.
+/// A broadcast node that periodically sends its whole set to all peers. Its arguments are the gossip interval in
+/// seconds, followed by the nodes that refuse every read.
 const GOSSIP: &str = r#"
 import json, os, select, sys, time
 interval, refusing = float(sys.argv[1]), sys.argv[2:]
@@ -43,7 +43,7 @@ while True:
                 send(peer, {"type": "gossip", "values": sorted(values)})
 "#;
 
-/// Runs `eddy test` on a small cluster of those nodes, and returns its output on one line.
+/// Runs `eddy test` on a small cluster of gossip nodes, and returns the output with whitespace collapsed.
 fn test(options: &str, arguments: &str, code: i32) -> String {
     let place = workplace();
     fs::write(place.path().join("gossip.py"), GOSSIP).unwrap();

@@ -1,4 +1,5 @@
-//! The reference results that ship with Eddy are those that our programs produce. `make reference` regenerates them.
+//! Checks that our programs produce the reference results that ship with Eddy. `make reference` regenerates the
+//! results.
 
 use std::path::Path;
 use std::process::Command;
@@ -66,7 +67,7 @@ fn solution(mut steps: Vec<Program>) -> Vec<Program> {
     steps.split_off(steps.len() - 1)
 }
 
-/// Returns every step for the tests that `eddy rank` knows, and the solution for the other tests with several nodes.
+/// Returns every step for the tests that `eddy rank` supports, and only the solution for the other multi-node tests.
 fn programs() -> Vec<Program> {
     use broadcast::{Broadcast, Windows};
     let profile = |name: &str, windows: Windows| {

@@ -1,4 +1,4 @@
-//! The pages of a run are well-formed, complete, and safe whatever text the nodes send.
+//! Checks that the pages of a run are well-formed and complete, and that they escape any text that nodes send.
 
 pub(crate) mod browser;
 mod links;

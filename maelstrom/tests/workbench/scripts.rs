@@ -1,4 +1,5 @@
-//! The scripts of pages: their own tests, their types, and lints. All of them need Node.
+//! Runs the unit tests, type checks and lints of the pages' JavaScript, which need Node.js. Also tests the repository's
+//! shell scripts and workflows.
 
 use std::fs::Permissions;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -96,7 +97,8 @@ fn upstream_is_checked_where_only_shasum_is_installed() {
 
 #[test]
 fn book_finds_its_directory_free_of_what_cargo_builds() {
-    // Builds where Cargo does, and runs if the site can be written.
+    // A fake `cargo`. `build` creates Cargo's output directories, and `run` succeeds only if the site's directory is
+    // empty.
     let cargo = r#"#!/bin/sh
         to=${CARGO_TARGET_DIR:-target}
         case $1 in

@@ -1,4 +1,4 @@
-//! `eddy serve` as a process.
+//! Tests `eddy serve` as a child process.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -11,14 +11,14 @@ use super::limited::skipped;
 use super::live::Browser;
 use super::processes::{Eddy, wait_for};
 
-/// A server of past runs. It is killed when this is dropped.
+/// A running `eddy serve`. Dropping it kills the process.
 struct Server {
     child: Child,
     host: String,
 }
 
 impl Server {
-    /// Starts a server by a command of the shell, in which `$0 serve` stands for it.
+    /// Starts a server with a shell command, in which `$0` is the path of Eddy.
     fn start(eddy: &Eddy, script: &str) -> Server {
         std::fs::create_dir_all(eddy.path("store")).expect("a directory can be made");
         let mut command = Command::new("/bin/sh");

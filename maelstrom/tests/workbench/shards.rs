@@ -1,4 +1,4 @@
-//! Seeds that are split over several programs are those that one program would run.
+//! Checks that the shards of a job together run the same seeds as a single process.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -46,7 +46,7 @@ fn small_job() {
     });
 }
 
-/// Starts the job, or a part of it.
+/// Starts the whole job or one shard of it.
 fn start(shard: Option<&str>, results: &Path, failing: Option<&str>) -> Child {
     let mut job = Command::new(std::env::current_exe().expect("a test has a program"));
     job.args(["--exact", "shards::small_job"])
@@ -63,7 +63,7 @@ fn start(shard: Option<&str>, results: &Path, failing: Option<&str>) -> Child {
     job.spawn().expect("the test's program can be started")
 }
 
-/// Runs three parts in parallel processes. Returns the files of their results.
+/// Runs three shards in parallel processes, and returns the paths of their result files.
 fn three_shards(directory: &Path, failing: Option<&str>) -> Vec<PathBuf> {
     let parts = ["1/3", "2/3", "3/3"];
     let files: Vec<PathBuf> = (1..=3)
@@ -87,7 +87,7 @@ fn merge(files: &[PathBuf]) -> Output {
         .expect("bash and awk are there")
 }
 
-/// Returns the first line of a merge without the time that it took.
+/// Returns the first line of the merge output, without the elapsed time.
 fn totals(merged: &Output) -> String {
     let text = String::from_utf8_lossy(&merged.stdout);
     let first = text.lines().next().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! `eddy test --simulate` on programs in virtual time.
+//! Tests `eddy test --simulate`, which runs programs in virtual time.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -1,5 +1,5 @@
-//! The starter nodes in each language whose toolchain is installed, with one more handler: it sends the requests of
-//! lin-kv on to the service.
+//! Tests the starter node of each language whose toolchain is installed. The test adds a handler that forwards lin-kv
+//! requests to the `lin-kv` service.
 
 use std::fs;
 use std::path::Path;
@@ -7,19 +7,19 @@ use std::process::{Command, Stdio};
 
 use eddy_bench::host::SupervisedHost;
 
-/// A starter.
+/// How to build, extend and run the starter of one language.
 struct Language {
     /// The name for `eddy new`.
     name: &'static str,
     /// The programs that have to be installed.
     tools: &'static [&'static str],
-    /// The file with the node.
+    /// The node's source file.
     file: &'static str,
     /// The command that builds the node in its directory.
     build: &'static str,
-    /// The program.
+    /// The executable to pass to `--bin`.
     program: &'static str,
-    /// The beginning of the handler of `echo`, and the handler that comes before it.
+    /// The code that starts the `echo` handler, and the forwarding handler to insert before it.
     forward: [&'static str; 2],
 }
 
@@ -102,9 +102,9 @@ fn assert_runs(command: &mut Command) -> String {
     text
 }
 
-/// Runs a workload of a second against the node.
+/// Runs a workload against the node for one second, and asserts that the run is valid.
 fn assert_passes(language: &Language, directory: &Path, workload: &str) {
-    // At a low rate no compare-and-set may succeed, which is not valid.
+    // Use a high rate, because the run is not valid unless at least one compare-and-set succeeds.
     let text = assert_runs(
         Command::new(env!("CARGO_BIN_EXE_eddy"))
             .args(["test", "-w", workload, "--node-count", "1", "--rate", "200"])

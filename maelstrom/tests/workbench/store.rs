@@ -1,4 +1,4 @@
-//! The files of a run, runs of earlier releases, and what a run leaves behind.
+//! Tests the output files of a run, compatibility with runs of earlier releases, and cleanup after a run.
 
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use crate::limited::{find, skipped};
 use crate::processes::{Eddy, Running, is_running, wait_for};
 
-/// Writes a shell script that runs `prologue` and then becomes a correct node.
+/// Writes a shell script that runs `prologue` and then executes a correct node.
 fn write_node(eddy: &Eddy, prologue: &str) {
     let node = crate::processes::node();
     let script = format!("#!/bin/sh\n{prologue}\nexec '{}'\n", node.display());
@@ -167,8 +167,8 @@ fn store_above_1_gb_is_mentioned_once_and_kept() {
     assert!(eddy.path("store/old/run/history.edn").is_file());
 }
 
-/// Starts a run whose node has a child in a session of its own, ends the run with a signal, and waits for the end of the
-/// child. `launch` is a shell command that runs `$detach` in the background.
+/// Starts a run whose node has a child in its own session, ends the run with a signal, and waits for the child to exit.
+/// `launch` is a shell command that runs `$detach` in the background.
 fn assert_detached_child_ends(launch: &str, signal: &str) {
     // Unlike the program `setsid`, Perl is also part of macOS.
     if find(&["perl"]).is_none() {

@@ -1,4 +1,4 @@
-//! Suites, on Eddy and on a stand-in for upstream Maelstrom.
+//! Tests `eddy suite`, mostly against a stand-in for Maelstrom.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 
 use tempfile::TempDir;
 
-/// A program in place of Maelstrom: it writes results and a history, and exits with 0.
+/// A stand-in for Maelstrom that writes results and a history, and exits with 0.
 const STAND_IN: &str = r#"#!/bin/sh
 set -e
 echo "$@" > arguments
@@ -207,7 +207,7 @@ fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
         text.contains("0.5, below our goal of 1") && text.contains("NOT MET"),
         "{text}"
     );
-    // Challenge 1 has no limit, and our goal is not for other programs.
+    // Challenge 1 has no limit, and our goal does not apply to other programs.
     let (code, text) = eddy(place.path(), "suite 1 --bench maelstrom --bin ./echo");
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains("goals do not apply"), "{text}");

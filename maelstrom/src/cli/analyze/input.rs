@@ -1,4 +1,4 @@
-//! What `eddy analyze` judges: a run of the store, or a file.
+//! Resolves the input of `eddy analyze`, which is either a stored run or a history file.
 
 use std::path::{Path, PathBuf};
 
@@ -12,7 +12,7 @@ use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
 use crate::results::first_statement;
 use crate::workload::{AnyWorkload, Settings};
 
-/// The files of a run that are not histories, and are easily taken for one.
+/// The files of a run that are easily mistaken for a parsable history.
 const NOT_HISTORIES: [&str; 5] = [
     "history.txt",
     "results.edn",
@@ -21,24 +21,24 @@ const NOT_HISTORIES: [&str; 5] = [
     "eddy.log",
 ];
 
-/// What is judged, and how.
+/// The history to check, with its workload and settings.
 pub(super) struct Input {
     pub path: PathBuf,
-    /// The run, if the path leads to the directory of one.
+    /// The run, if `path` is a run directory.
     pub run: Option<RunDirectory>,
     pub record: Option<RunRecord>,
     pub workload: AnyWorkload,
     pub settings: Settings,
-    /// Whether the history is only the beginning of a run.
+    /// Whether the history covers only the beginning of a run.
     pub is_cut_off: bool,
-    /// The number of operations that the run counted, if it has results.
+    /// The operation count in the run's stored results, if it has any.
     pub operation_count: Option<u64>,
-    /// What the user should know about a run that did not come to its end.
+    /// A warning to print if the run did not finish.
     pub warning: Option<String>,
 }
 
 impl Input {
-    /// Finds out what the options lead to and which workload it belongs to.
+    /// Resolves the options to a history and its workload.
     pub fn find(options: &AnalyzeOptions, bench: &Workbench) -> Result<Input, String> {
         let path = path(options)?;
         let run = path.is_dir().then(|| RunDirectory::open(&path));
@@ -51,7 +51,7 @@ impl Input {
                 directory_of(&path).display()
             ));
         }
-        // The history of a run lies beside its record.
+        // A history file may be in a run directory, next to the run's record.
         let beside = || RunDirectory::open(directory_of(&path));
         let beside = name.starts_with("history.").then(beside);
         let source = run.as_ref().or(beside.as_ref());
@@ -94,7 +94,7 @@ impl Input {
         })
     }
 
-    /// Returns the warnings that the run stored, and those of other kinds that its history shows.
+    /// Returns the run's stored warnings, plus any other kinds of warning that an audit of the history finds.
     pub fn warnings(&self, history: &History) -> Vec<Warning> {
         let stored = self
             .run
@@ -105,7 +105,7 @@ impl Input {
         [stored, found].concat()
     }
 
-    /// Returns what is judged, in one line.
+    /// Returns a one-line description of the input.
     pub fn description(&self) -> String {
         let shown = self.path.display();
         match &self.record {
@@ -118,7 +118,7 @@ impl Input {
     }
 }
 
-/// Returns the path of what is judged.
+/// Returns the path of the run or history file that the options select.
 fn path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
     let store = options.store.as_path();
     let index = options.test.as_deref().unwrap_or("-1");
@@ -137,7 +137,7 @@ fn path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
             found.cloned().ok_or_else(missing)?
         }
     };
-    // A large run has no `history.jsonl`, but a script may name it.
+    // A large run has no `history.jsonl`, but scripts may still pass that path.
     let edn = path.with_file_name("history.edn");
     if path.ends_with("history.jsonl") && !path.exists() && edn.is_file() {
         return Ok(edn);
@@ -161,14 +161,14 @@ fn path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
     }
 }
 
-/// Returns the workload whose name the directory of all its runs has.
+/// Infers the workload from a path such as `store/WORKLOAD/TIME`.
 fn workload_of_directory(path: &Path, bench: &Workbench) -> Option<AnyWorkload> {
     let path = path.canonicalize().ok()?;
     let mut names = path.ancestors().take(3).filter_map(Path::file_name);
     names.find_map(|name| bench.workloads.find(name.to_str()?).ok())
 }
 
-/// Returns the workload that the options name, or the run's record.
+/// Returns the workload from the options, the run's record or the directory name, in that order.
 fn workload(
     options: &AnalyzeOptions,
     path: &Path,
@@ -188,7 +188,7 @@ fn workload(
     if let Some(name) = given.or(recorded) {
         return bench.workloads.find(name);
     }
-    // Upstream names a directory after the workload, too: store/echo/20261125T183000.000Z.
+    // Maelstrom also names a directory after the workload: store/echo/20261125T183000.000Z.
     workload_of_directory(path, bench).ok_or_else(|| {
         let workloads = bench.workloads.iter();
         let names: Vec<&str> = workloads.map(|workload| workload.name()).collect();
@@ -199,7 +199,7 @@ fn workload(
     })
 }
 
-/// Returns what the user should know about a run that did not come to its end.
+/// Returns a warning if the run did not finish.
 fn warning_of(run: &RunDirectory) -> Option<String> {
     match run.state() {
         RunState::Finished => None,

@@ -1,4 +1,4 @@
-//! `eddy analyze`: the checkers alone, on a run of the past or on any saved history.
+//! `eddy analyze`: runs the checkers on a stored run or a history file.
 
 mod input;
 
@@ -62,7 +62,7 @@ pub(super) struct AnalyzeOptions {
     #[arg(long)]
     pub(super) json: bool,
 
-    /// The options of workloads that were given, by name.
+    /// The workload options from the command line, by name.
     #[arg(skip)]
     pub(super) workload_options: BTreeMap<String, String>,
 }
@@ -149,7 +149,8 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
     Ok(results.verdict().exit_code())
 }
 
-/// Copies the run's messages, states and log lines beside the reports, which show them. Returns why that failed, if it did.
+/// Copies the run's messages, states and log lines to the report directory, because the report displays them. Returns a
+/// warning for each file that could not be copied.
 fn copy_records(run: Option<&RunDirectory>, reports: &RunDirectory) -> Vec<String> {
     let files = run.into_iter().flat_map(|run| {
         [MESSAGES_FILE, STATES_FILE, LOGS_FILE].map(|name| (run.file(name), reports.file(name)))

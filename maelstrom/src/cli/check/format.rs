@@ -1,4 +1,4 @@
-//! The options of `eddy check` that say how to read a file.
+//! The `eddy check` options that describe the input format.
 
 use std::path::Path;
 
@@ -56,7 +56,7 @@ pub(super) struct FormatOptions {
     strict: bool,
 }
 
-/// The heading of the options that say how to read a file.
+/// The help heading for the input format options.
 pub(super) const FORMAT: &str = "Input format";
 
 /// What a compare-and-set returns.
@@ -70,7 +70,7 @@ enum CasAnswer {
     Version,
 }
 
-/// What gives the order of the entries.
+/// The source of the entries' order.
 #[derive(Clone, Copy, ValueEnum)]
 enum EntryOrder {
     /// Their order in the file
@@ -81,7 +81,7 @@ enum EntryOrder {
     Time,
 }
 
-/// Where a history names the object of an operation.
+/// The location of an operation's key in the history.
 #[derive(Clone, Copy, ValueEnum)]
 enum WhereKeys {
     /// In a field of its own
@@ -101,10 +101,10 @@ enum Increments {
     Argument,
 }
 
-/// A meaning, and the name or the answer that has it.
+/// A parsed `MEANING=WORD` argument.
 type Meaning = (String, String);
 
-/// Gives a name or an answer a meaning in a dialect.
+/// A [`Dialect`] method that assigns a meaning to a word.
 type Setter = fn(&mut Dialect, &str, &str) -> Result<()>;
 
 fn parse_field(text: &str) -> Result<Meaning> {

@@ -73,7 +73,7 @@ impl CheckOptions {
     }
 }
 
-/// A value in EDN or JSON; any other word is a string.
+/// Parses an EDN or JSON value. Any other text is treated as a string.
 fn parse_value(text: &str) -> Result<Value, String> {
     Ok(match edn::parse(text) {
         Ok(Value::Symbol(word)) if &*word == "null" => Value::Nil,
@@ -102,7 +102,7 @@ fn parse_model(name: &str) -> Result<&'static NamedModel, String> {
     })
 }
 
-/// Accepts a name in any letter case, and with `_` or spaces for `-`.
+/// Parses the name of a consistency model, ignoring case and treating `_` and spaces as `-`.
 fn parse_consistency(name: &str) -> Result<String, String> {
     let wanted = name.trim().trim_start_matches(':').replace(['_', ' '], "-");
     let names = models::consistency_names();
@@ -113,7 +113,7 @@ fn parse_consistency(name: &str) -> Result<String, String> {
     Err(format!("did you mean {}?", near.unwrap_or_default()))
 }
 
-/// The list of models, for the help.
+/// Returns the end of the help text, with the models, examples and exit codes.
 pub(in crate::cli) fn help() -> String {
     let mut text = "Models:\n".to_owned();
     for model in &MODELS {

@@ -1,4 +1,4 @@
-//! The results of `eddy check` as text and as JSON.
+//! Formats the results of `eddy check` as text and as JSON.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 
 use super::worker::Judged;
 
-/// The outcome for people: the file and its verdict on the first line, and why on the next ones.
+/// Formats the outcome for one file. The first line has the file name and verdict, and the explanation follows.
 pub(super) fn text(file: &Path, model: &NamedModel, judged: &Judged) -> String {
     let verdict = judged.verdict.map_or("not judged", Verdict::name);
     let mut text = format!("{}: {verdict}", file.display());

@@ -17,16 +17,16 @@ use serde_json::{Value as Json, json};
 
 use super::CheckOptions;
 
-/// The stack of the thread that judges: values in a history may be nested hundreds deep.
+/// The stack size of the checker thread. Values in a history may be nested hundreds of levels deep.
 const STACK_BYTES: usize = 64 << 20;
 
-/// What the thread that judges reports.
+/// A progress report from the checker thread.
 enum Report {
-    /// The verdict on a key of the current history.
+    /// The verdict for one key of the current history.
     Key(String, Verdict),
-    /// The current history shows no anomaly, and a long search for its order begins.
+    /// No anomaly was found in the current history, and a long search for a valid order is starting.
     Searching,
-    /// The current history is judged.
+    /// The check of the current history has finished.
     Done(Judged),
 }
 
@@ -35,9 +35,9 @@ enum Report {
 pub(super) struct Judged {
     pub verdict: Option<Verdict>,
     pub operations: usize,
-    /// Why the verdict is not valid, or why there is none.
+    /// Why the history is not valid, or why it has no verdict.
     pub explanation: Option<String>,
-    /// What was taken for granted, and how to say otherwise.
+    /// The checker's assumptions, and the options that override them.
     pub remarks: Vec<String>,
     pub findings: Json,
     pub results: Json,
@@ -46,7 +46,7 @@ pub(super) struct Judged {
 impl CheckOptions {
     fn run(&self, reports: &Sender<(usize, Report)>) {
         for (number, file) in self.files.iter().enumerate() {
-            // Nobody listens once the time is over.
+            // Sending fails after the timeout, when the receiver is gone.
             let report = |report| drop(reports.send((number, report)));
             let on_key = |key: &Value, verdict| report(Report::Key(key.to_string(), verdict));
             let on_search = || report(Report::Searching);
@@ -67,7 +67,7 @@ impl CheckOptions {
         options.on_key = Some(on_key);
         options.on_search = Some(on_search);
         let analysis = self.model.check_transcript(transcript, &options);
-        // A single register has no key that a user would know.
+        // The key of a single register is internal, so hide it from the user.
         let explanation = analysis
             .explanation()
             .map(|text| text.replace("key :register", "the register"));
@@ -86,7 +86,7 @@ impl CheckOptions {
     }
 }
 
-/// The thread that checks the files one after the other.
+/// A handle to the thread that checks the files in order.
 pub(super) struct Worker {
     reports: Receiver<(usize, Report)>,
     start: Instant,
@@ -109,8 +109,8 @@ impl Worker {
         })
     }
 
-    /// Waits for the file of this number to be checked. When the time is over, the verdict is that of the keys that were
-    /// decided until then.
+    /// Waits for the outcome of the file at index `number`. After the timeout, returns a verdict based on the keys
+    /// decided so far.
     pub fn outcome(&self, number: usize) -> Judged {
         let Worker {
             reports,

@@ -1,4 +1,4 @@
-//! `eddy demo`: a broken node, why it is broken, and the same node without the mistake.
+//! `eddy demo`: tests a broken node, explains its bug, and then tests the fixed node.
 
 mod nodes;
 
@@ -15,7 +15,7 @@ use crate::seed::Seed;
 use crate::spec::{Output, TestSpec, Verbosity};
 use eddy_bench::stderr::say;
 
-/// The options of both runs. Few seconds are enough: the mistake shows in nearly every value.
+/// The options of both runs. A few seconds are enough, because the bug affects nearly every value.
 const OPTIONS: &str =
     "-w broadcast --node-count 5 --topology line --time-limit 3 --rate 30 --latency 20";
 
@@ -76,7 +76,7 @@ pub(super) fn run(bench: &Workbench) -> Result<u8> {
     Ok(u8::from(!is_as_announced))
 }
 
-/// Runs one of the demonstration's nodes, and prints the results.
+/// Tests one of the demo nodes and prints the results.
 fn run_node(name: &str, bench: &Workbench) -> Result<Finished> {
     let spec = spec(name, bench)?;
     say(format_args!("Running {name}; this takes about 15 s …"));

@@ -1,11 +1,11 @@
-//! The nodes of the demonstration: a broadcast with a mistake, and the same without it.
+//! The broadcast node of `eddy demo`, in a broken and a fixed version.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-/// A request of a client or a neighbour.
+/// A request from a client or a neighbor.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {
@@ -26,11 +26,10 @@ enum Reply {
     ReadOk { messages: Vec<Value> },
 }
 
-/// A node that passes each value on to its neighbours.
+/// A node that sends each new value to its neighbors.
 #[derive(Default)]
 struct Broadcast {
-    /// Whether it also passes on the values that come from a neighbour: without that a value gets no
-    /// further than one hop.
+    /// Whether the node also forwards values from neighbors. Without forwarding, a value travels only one hop.
     forwards: bool,
     neighbours: RefCell<Vec<String>>,
     /// Every value received.
@@ -51,7 +50,7 @@ impl Broadcast {
         }
         self.values.borrow_mut().push(message.clone());
         let is_from_client = !cx.nodes().iter().any(|node| **node == *cx.sender());
-        // The mistake: `if is_from_client`.
+        // The bug: the broken node checks only `is_from_client`.
         if is_from_client || self.forwards {
             for neighbour in self.neighbours.borrow().iter() {
                 if *neighbour != *cx.sender() {
@@ -84,7 +83,7 @@ impl Node for Broadcast {
     }
 }
 
-/// Runs this process as a node of the demonstration.
+/// Runs this process as a demo node.
 pub(super) fn run(forwards: bool) -> std::process::ExitCode {
     glomers::run(move |_: &Context| Broadcast::new(forwards))
 }

@@ -1,7 +1,7 @@
-//! `eddy live NAME`: a challenge of this project as a cluster to play with, in simulated time.
+//! `eddy live NAME`: runs one of this project's solutions as an interactive cluster in virtual time.
 //!
-//! Eddy does not contain the challenges. The program `glomers-book` does; it stands beside `eddy`, and answers a question
-//! about a run on each line.
+//! The solutions are not linked into Eddy. They are in the program `glomers-book`, which is installed next to `eddy`.
+//! It reads one simulation request per line and writes one response per line.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -16,17 +16,17 @@ use crate::spec::TestConfig;
 
 const PROGRAM: &str = "glomers-book";
 
-/// The usual latency, in milliseconds: long enough to see messages beside what takes a second.
+/// The default latency in milliseconds. It is long enough for messages to be visible next to events that take a second.
 const LATENCY_MS: u64 = 50;
 
-/// The challenge that shows an algorithm which is none itself.
+/// Aliases that map an algorithm's name to the challenge that demonstrates it.
 const ALGORITHMS: [(&str, &str); 1] = [("raft", "lin-kv")];
 
-/// Shows the challenge that the first argument names, from the step that the second one names.
+/// Shows the challenge named by the first argument. The optional second argument selects the initial lesson step.
 ///
 /// # Errors
 ///
-/// There is no such challenge, or the program that contains the challenges is not beside this one.
+/// Returns an error if there is no such challenge, or if `glomers-book` is not installed next to Eddy.
 pub(super) fn run(options: &TestConfig, port: u16, bench: &Workbench) -> Result<u8> {
     let asked = options.node_args.first().map_or("", String::as_str);
     let known = ALGORITHMS.iter().find(|(algorithm, _)| *algorithm == asked);
@@ -67,7 +67,7 @@ pub(super) fn run(options: &TestConfig, port: u16, bench: &Workbench) -> Result<
     Ok(0)
 }
 
-/// Returns the path of the program, which is in the folder of this one.
+/// Returns the path of `glomers-book`, which must be in the same directory as Eddy.
 fn program() -> Result<PathBuf> {
     let this = std::env::current_exe()?;
     let program = this.with_file_name(PROGRAM);
@@ -81,7 +81,7 @@ fn program() -> Result<PathBuf> {
     }
 }
 
-/// The running program.
+/// A running `glomers-book` process.
 struct Book {
     child: Child,
     answers: BufReader<ChildStdout>,
@@ -100,7 +100,7 @@ impl Book {
     }
 
     fn answer(&mut self, question: &str) -> Result<String> {
-        // A question is one line.
+        // Serialize the request again, so that it fits on one line.
         let question: Json = serde_json::from_str(question)?;
         let questions = self.child.stdin.as_mut().context("a pipe for questions")?;
         writeln!(questions, "{question}").context("the simulation has ended")?;
@@ -113,7 +113,7 @@ impl Book {
 
 impl Drop for Book {
     fn drop(&mut self) {
-        // It may have ended.
+        // The process may already have exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

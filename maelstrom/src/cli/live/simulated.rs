@@ -1,4 +1,4 @@
-//! `eddy live --simulate`: any program as a cluster in virtual time.
+//! `eddy live --simulate`: runs any program as an interactive cluster in virtual time.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::simulation::Reduction;
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestSpec};
 use eddy_bench::host::{Interrupts, SupervisedHost};
 
-/// Shows the cluster until Ctrl-C, then stores the last run that the page asked for. Returns that run's exit code.
+/// Shows the cluster until Ctrl-C, then stores the last run that the page requested. Returns that run's exit code.
 pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u8> {
     SupervisedHost::check_available()?;
     let interrupts = Interrupts::watch()?;
@@ -23,7 +23,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
             .iter()
             .map(|command| command.to_line() + "\n")
             .collect(),
-        // JavaScript numbers cannot hold every seed. Without one, the page asks for the test's seed.
+        // JavaScript numbers cannot represent every seed. If the seed is omitted, the test's own seed is used.
         seed: Some(seed.0).filter(|seed| *seed < 1 << f64::MANTISSA_DIGITS),
         seconds: options
             .time_limit
@@ -33,14 +33,14 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
     let (last, _) = play_with(&spec.workload, &spec.settings, port, first, |variant| {
         test_of(spec, variant).simulate(seed_of(variant))
     })?;
-    // The interrupt that closed the page must not end the run that is stored.
+    // The Ctrl-C that closed the page must not also interrupt the final run.
     interrupts.meet();
     let finished = perform(&test_of(spec, &last), seed_of(&last), reporting.verbosity())?;
     finished.print(reporting.output());
     Ok(finished.results.verdict().exit_code())
 }
 
-/// Returns the test with the commands and the time limit that the page asks for.
+/// Returns the test with the commands and the time limit that the page requested.
 fn test_of(spec: &TestSpec, variant: &Variant) -> TestSpec {
     let mut test = spec.clone();
     test.commands = Some(variant.commands.clone());

@@ -1,19 +1,19 @@
-//! The starter in Rust: a crate with a node, a simulated test and a suite.
+//! Generates the Rust starter, a crate with a node, a simulated test and a suite.
 
 use std::path::{Path, PathBuf};
 
 use super::Starter;
 
-/// Where the crates of a node come from.
+/// The source of the `glomers` and `eddy-bench` dependencies.
 pub(super) enum Source {
-    /// The address of a repository.
+    /// The URL of a Git repository.
     Git(String),
-    /// A clone of it.
+    /// The path of a local clone.
     Clone(PathBuf),
 }
 
 impl Source {
-    /// Finds the source: the one that was given, or else the repository that eddy comes from.
+    /// Returns the source given with `--glomers`, or by default the repository that Eddy was built from.
     pub fn find(given: Option<&str>) -> Result<Source, String> {
         match given {
             Some(address) if address.contains("://") => Ok(Source::Git(address.to_owned())),
@@ -30,7 +30,7 @@ impl Source {
 
     fn of_eddy() -> Option<Source> {
         let repository = env!("CARGO_PKG_REPOSITORY");
-        // Addresses in `invalid` lead nowhere (RFC 2606).
+        // The `.invalid` domain is a placeholder that never resolves (RFC 2606).
         if !repository.is_empty() && !repository.contains(".invalid/") {
             return Some(Source::Git(repository.to_owned()));
         }
@@ -43,7 +43,7 @@ impl Source {
         Some(Source::Clone(directory))
     }
 
-    /// Returns the source of a crate for `[dependencies]`. In a clone it is in the folder `path`.
+    /// Returns the `git` or `path` key of a Cargo dependency. `path` is the crate's directory within a clone.
     fn dependency(&self, path: &str) -> String {
         let (key, place) = match self {
             Source::Git(address) => ("git", address.clone()),
@@ -53,8 +53,8 @@ impl Source {
         format!("{key} = {}", toml::Value::String(place))
     }
 
-    /// Returns how to open the documentation of the crate that tests use, which Cargo does not document from a crate
-    /// that depends on it only in tests.
+    /// Returns instructions for opening the documentation of `eddy-bench`. A plain `cargo doc` does not build it,
+    /// because it is only a dev-dependency.
     fn documentation(&self) -> String {
         let command = "cargo doc --open -p eddy-bench --no-deps";
         match self {
@@ -66,7 +66,7 @@ impl Source {
     }
 }
 
-/// Returns the files of a crate that is called as its directory.
+/// Returns the starter for a crate that is named after its directory.
 pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
     let name = crate_name(directory);
     let fill = |text: &str| {
@@ -79,7 +79,7 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
         "../../../starters/rust": "src/lib.rs" "src/main.rs" "tests/simulated.rs" "suites.toml" "manifest.toml";
     };
     let file = |(path, text)| match path {
-        // Its name in the repository hides it from Cargo.
+        // The template has a different name, so that Cargo ignores it in this repository.
         "manifest.toml" => ("Cargo.toml", fill(text)),
         path => (path, fill(text)),
     };
@@ -97,8 +97,8 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
     }
 }
 
-/// Returns the name of a directory as that of a crate, which has letters, digits, hyphens and underscores
-/// and begins with a letter.
+/// Converts a directory name to a valid crate name, which starts with a letter and contains only letters, digits,
+/// hyphens and underscores.
 fn crate_name(directory: &Path) -> String {
     let name = directory.file_name().unwrap_or_default().to_string_lossy();
     let allowed = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';

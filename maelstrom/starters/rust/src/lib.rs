@@ -1,17 +1,17 @@
 //! A Maelstrom node that solves echo. Add the other challenges to it.
 //!
-//! `cargo doc --open -p glomers --no-deps` opens the documentation of what a node can do.
+//! `cargo doc --open -p glomers --no-deps` opens the documentation of the node API.
 
 use glomers::prelude::*;
 
-/// The messages that the node accepts, from clients and from other nodes. It can also send them on.
+/// The requests that the node accepts from clients and other nodes. The node can also send them to its peers.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Echo { echo: Value },
 }
 
-/// What the node answers.
+/// The node's replies.
 #[derive(Debug, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
@@ -22,7 +22,7 @@ pub enum Reply {
 pub struct MyNode;
 
 impl MyNode {
-    /// Creates the node when the cluster starts. `cx` knows its id and its peers.
+    /// Creates the node when the cluster starts. `cx` provides the node's ID and its peers.
     pub fn new(_cx: &Context) -> MyNode {
         MyNode
     }
@@ -32,8 +32,8 @@ impl Node for MyNode {
     type Request = Request;
     type Reply = Reply;
 
-    /// Handles a request and returns the reply. To other nodes, `cx.deliver(peer, request)` retries a message
-    /// until it is acknowledged, and `cx.call(peer, &request).await` waits for the reply.
+    /// Handles a request and returns the reply. To contact another node, use `cx.deliver(peer, request)`, which retries
+    /// until the message is acknowledged, or `cx.call(peer, &request).await`, which waits for the reply.
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         match request {
             Request::Echo { echo } => {
@@ -43,6 +43,6 @@ impl Node for MyNode {
         }
     }
 
-    /// Runs beside the handlers, for gossip and timers: `loop { cx.sleep(Duration::from_millis(500)).await; … }`
+    /// Runs alongside the handlers, for gossip and timers: `loop { cx.sleep(Duration::from_millis(500)).await; … }`
     async fn background(&self, _cx: &Context) {}
 }

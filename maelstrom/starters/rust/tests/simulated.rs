@@ -1,6 +1,6 @@
-//! The node in a simulated cluster, in virtual time. `EDDY_SEEDS=1000 cargo test --release` tries more seeds.
+//! Tests the node in a simulated cluster, in virtual time. `EDDY_SEEDS=1000 cargo test --release` tries more seeds.
 //!
-//! The documentation of such tests: @DOCUMENTATION@
+//! For the documentation of the test API, run @DOCUMENTATION@
 
 use eddy_bench::Test;
 use eddy_bench::nemesis::{Fault, Partition};

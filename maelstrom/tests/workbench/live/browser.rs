@@ -1,4 +1,4 @@
-//! A browser that is driven through a pipe, with the protocol of its developer tools.
+//! Drives a browser over a pipe with the Chrome DevTools Protocol.
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, Write};
@@ -27,7 +27,7 @@ pub struct Browser {
 }
 
 impl Browser {
-    /// Starts a browser; `None`, with a message, if none is installed.
+    /// Starts a browser. If none is installed, reports the test as skipped and returns `None`.
     pub fn open() -> Option<Browser> {
         let program = browser()?;
         let profile = tempfile::tempdir().expect("a temporary directory can be made");
@@ -101,7 +101,7 @@ impl Browser {
         );
     }
 
-    /// Opens another tab beside the page.
+    /// Opens an additional tab. Commands still go to the original page.
     pub fn open_tab(&mut self, address: &str) {
         let session = std::mem::take(&mut self.session);
         self.call("Target.createTarget", json!({ "url": address }));
@@ -116,7 +116,7 @@ impl Browser {
         result["result"]["value"].clone()
     }
 
-    /// Runs a script until its value is true.
+    /// Runs a script repeatedly until it returns true.
     pub fn until(&mut self, what: &str, script: &str) {
         repeat(what, || match self.run(script) {
             Json::Bool(true) => Ok(()),
@@ -127,7 +127,7 @@ impl Browser {
         });
     }
 
-    /// Clicks on the element with this selector and this text, once it is there.
+    /// Waits for an element with the given selector and text, and clicks it.
     pub fn click(&mut self, selector: &str, text: &str) {
         let found = format!(
             "[...document.querySelectorAll({selector:?})].find((found) => found.textContent === {text:?})"
@@ -136,14 +136,14 @@ impl Browser {
         self.run(&format!("{found}.click()"));
     }
 
-    /// Returns the errors of scripts so far.
+    /// Returns the JavaScript errors since the last call.
     pub fn errors(&mut self) -> Vec<String> {
         self.run("0");
         std::mem::take(&mut self.errors)
     }
 }
 
-/// Starts the program with the ends of the pipes as its files 3 and 4.
+/// Starts the browser with the two pipes as file descriptors 3 and 4.
 fn start(program: &PathBuf, profile: &TempDir, to: &PathBuf, from: &PathBuf) -> Child {
     let mut command = Command::new("/bin/sh");
     command
@@ -179,7 +179,7 @@ fn start(program: &PathBuf, profile: &TempDir, to: &PathBuf, from: &PathBuf) -> 
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // The profile is removed after the browser has ended.
+        // The browser must exit before its profile is removed.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -1,4 +1,4 @@
-//! `eddy live` as a process, and its addresses.
+//! Runs `eddy live` as a child process, and sends HTTP requests to it.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -12,13 +12,13 @@ use serde_json::Value as Json;
 
 use super::super::processes::Eddy;
 
-/// The longest wait for anything: a busy machine is slow, and a wait that is longer has failed.
+/// The timeout for every wait. It is generous because a busy machine is slow.
 pub const LIMIT: Duration = Duration::from_secs(90);
 
-/// A running cluster. It is interrupted when this is dropped.
+/// A running cluster. Dropping it kills the `eddy live` process.
 pub struct Cluster {
     child: Child,
-    /// The printed address, without the slash at its end.
+    /// The URL that Eddy printed, without the trailing slash.
     pub base: String,
     lines: Receiver<String>,
 }
@@ -55,7 +55,7 @@ impl Cluster {
         cluster
     }
 
-    /// Sends a body to an address, and returns the status and the answer.
+    /// Posts JSON to a path, and returns the status code and the response body.
     pub fn post(&self, path: &str, body: &Json) -> (u16, Json) {
         let (status, text) = ask_raw(&self.base, "POST", path, &body.to_string(), "");
         let answer = serde_json::from_str(&text);
@@ -65,7 +65,7 @@ impl Cluster {
         )
     }
 
-    /// Asks for the state until it is as described, and returns it.
+    /// Polls the cluster's state until it satisfies the predicate, and returns that state.
     pub fn until(&self, what: &str, is_so: impl Fn(&Json) -> bool) -> Json {
         repeat(what, || {
             let (_, text) = ask_raw(&self.base, "GET", "state", "", "");
@@ -77,7 +77,7 @@ impl Cluster {
         })
     }
 
-    /// Sends a node a request until its reply has this type.
+    /// Retries a request to a node until the reply has the given type.
     pub fn until_answered(&self, node: &str, request: &Json, reply_type: &str) {
         repeat(&format!("{node} answers {request}"), || {
             let (_, reply) = self.post(&format!("nodes/{node}"), request);
@@ -89,7 +89,7 @@ impl Cluster {
     }
 
     pub fn interrupt(&self) {
-        // A process that has ended needs none.
+        // This fails only if the process has already exited.
         let _ = kill_process(Pid::from_child(&self.child), Signal::INT);
     }
 
@@ -106,13 +106,13 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // Its nodes end with it.
+        // The nodes exit when Eddy does.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// Tries something until it succeeds, for as long as the limit allows.
+/// Retries `attempt` until it succeeds. Panics after [`LIMIT`].
 pub fn repeat<T>(what: &str, mut attempt: impl FnMut() -> Result<T, String>) -> T {
     let now = Instant::now;
     let end = now() + LIMIT;
@@ -125,7 +125,7 @@ pub fn repeat<T>(what: &str, mut attempt: impl FnMut() -> Result<T, String>) -> 
     }
 }
 
-/// Sends a request over a connection of its own. Returns the status and the body.
+/// Sends an HTTP request on a new connection. Returns the status code and the body.
 pub fn ask_raw(base: &str, method: &str, path: &str, body: &str, headers: &str) -> (u16, String) {
     let (host, token) = base["http://".len()..].split_once('/').expect("a token");
     let mut connection = TcpStream::connect(host).expect("the cluster listens");

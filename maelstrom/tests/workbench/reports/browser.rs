@@ -1,4 +1,4 @@
-//! The pages in a real browser, where one is installed: on the path, or named by `EDDY_BROWSER`.
+//! Tests the report pages in a real browser, if one is on the `PATH` or set in `EDDY_BROWSER`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,13 +8,13 @@ use super::links;
 use super::rig::{Reports, gossip};
 use crate::limited::{self, find, skipped};
 
-/// The names of browsers that can run without a screen.
+/// The names of browsers that have a headless mode.
 const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "chrome"];
 
-/// The longest time that a page may take, on a busy machine.
+/// The timeout for loading a page, which allows for a busy machine.
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// A run that a77f602 stored: `n0`, `n1` and `n2` in a line, and partitions that lose values.
+/// A run stored by commit a77f602, in which `n0`, `n1` and `n2` form a line and partitions cause lost values.
 const STORED: &str = "tests/stored/broadcast";
 
 pub(crate) fn browser() -> Option<PathBuf> {
@@ -26,8 +26,7 @@ pub(crate) fn browser() -> Option<PathBuf> {
     found
 }
 
-/// Returns the document of a page after its scripts have run. Panics if the browser's console has
-/// anything to say.
+/// Returns the DOM of a page after its scripts have run. Panics if the page logs anything to the browser console.
 fn open(browser: &Path, address: &str) -> String {
     let profile = tempfile::tempdir().unwrap();
     let mut command = Command::new(browser);
@@ -50,7 +49,7 @@ fn open(browser: &Path, address: &str) -> String {
         ])
         .arg(format!("--user-data-dir={}", profile.path().display()));
     if rustix::process::geteuid().is_root() {
-        // Chromium has no sandbox for root.
+        // Chromium's sandbox does not work for root.
         command.arg("--no-sandbox");
     }
     let ended = limited::run(command.arg(address), LIMIT);
@@ -114,7 +113,7 @@ fn run_of_an_earlier_version_opens_at_its_anomaly() {
             "{node} is missing"
         );
     }
-    // Both sides of the contradiction are in the picture, beside their clients.
+    // The diagram shows both sides of the contradiction next to their clients.
     for side in [": read shows ", ": read without "] {
         assert!(player.contains(side), "{side}");
     }

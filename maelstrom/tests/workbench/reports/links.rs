@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use super::rig::Reports;
 
-/// Returns the addresses that a page links to.
+/// Returns the URLs that a page links to.
 pub fn of(page: &str) -> BTreeSet<String> {
     let parts = page.split(" href=\"").skip(1);
     let addresses = parts.filter_map(|part| part.split_once('"'));
     addresses.map(|(address, _)| address.to_owned()).collect()
 }
 
-/// Returns the operations that the timeline holds, by the index of their invocation.
+/// Returns the invocation indexes of the operations in the timeline.
 pub fn operations(reports: &Reports) -> BTreeSet<u64> {
     let data = reports.data("timeline.html");
     let mut index = 0;
@@ -24,7 +24,7 @@ pub fn operations(reports: &Reports) -> BTreeSet<u64> {
         .collect()
 }
 
-/// Panics unless an address of a page leads to something that exists.
+/// Panics if the target of a link does not exist.
 pub fn check(reports: &Reports, operations: &BTreeSet<u64>, address: &str) {
     let (file, place) = address.split_once('#').unwrap_or((address, ""));
     // The list of runs is outside of the run's directory, and results are written after the

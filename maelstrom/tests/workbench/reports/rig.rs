@@ -1,4 +1,4 @@
-//! A run of nodes that send hostile text, and its reports.
+//! Test fixtures that simulate nodes that send hostile text, and write the reports of the run.
 
 use std::cell::Cell;
 use std::fs;
@@ -100,7 +100,7 @@ impl Reports {
         self.directory.path()
     }
 
-    /// Returns the data that a page holds.
+    /// Returns the JSON data embedded in a page.
     pub fn data(&self, name: &str) -> serde_json::Value {
         let text = unpack(&self.read(name), "data");
         serde_json::from_str(&text).unwrap_or_else(|error| panic!("{name}: {error}"))
@@ -128,7 +128,7 @@ pub fn parse(svg: &str) -> Document<'_> {
     Document::parse(svg).unwrap_or_else(|error| panic!("{error}:\n{svg:.2000}"))
 }
 
-/// Returns the text that an element of a page holds compressed and encoded.
+/// Decodes and decompresses the data in the script element with the given ID.
 pub fn unpack(page: &str, id: &str) -> String {
     let start = format!("<script id=\"{id}\" type=\"application/octet-stream\">");
     let (_, rest) = page.split_once(&start).expect("the page has such data");
