@@ -67,7 +67,7 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
         at,
     } = options;
     let (config, reporting) = args.into_parts();
-    refuse_batches(&config, &reporting).map_err(usage)?;
+    reject_batch_options(&config, &reporting).map_err(usage)?;
     if from.is_none() && config.bin.is_none() {
         return challenge::run(&config, port, bench).map_err(usage);
     }
@@ -75,7 +75,7 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
         Some((from, at)) => resumed(config, &from, at).map_err(usage)?,
         None => (config, None),
     };
-    let options = with_fair_model(config);
+    let options = with_default_model(config);
     let spec = options.resolve(bench).and_then(accept).map_err(usage)?;
     if spec.config.is_simulated() {
         return simulated::run(&spec, &reporting, port);
@@ -146,7 +146,7 @@ fn resumed(
         workload_options: record.options,
         ..given
     };
-    let from = place_of(from)?;
+    let from = resolve_run_path(from)?;
     let (from, at) = (from.display(), at.as_secs_f64());
     let bin = config.program().display();
     let command = format!("eddy live --from {from} --at {at} --bin {bin}");
@@ -155,7 +155,7 @@ fn resumed(
 
 /// Resolves a run's path, relative to the working directory if possible. Links are resolved because `store/latest` will
 /// soon point to another run.
-fn place_of(run: &Path) -> Result<PathBuf> {
+fn resolve_run_path(run: &Path) -> Result<PathBuf> {
     let place = run.canonicalize()?;
     let here = std::env::current_dir()?.canonicalize()?;
     Ok(place
@@ -166,7 +166,7 @@ fn place_of(run: &Path) -> Result<PathBuf> {
 
 /// Defaults txn-rw-register to read committed, which its last challenge requires. The workload's own default comes from
 /// Maelstrom, and no totally available program can satisfy it.
-fn with_fair_model(mut options: TestConfig) -> TestConfig {
+fn with_default_model(mut options: TestConfig) -> TestConfig {
     if options.workload() == "txn-rw-register" {
         let models = options.workload_options.entry(MODELS.to_owned());
         models.or_insert_with(|| {
@@ -216,7 +216,7 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
 }
 
 /// Rejects the `eddy test` options that search for failures across many runs.
-fn refuse_batches(options: &TestConfig, reporting: &Reporting) -> Result<(), &'static str> {
+fn reject_batch_options(options: &TestConfig, reporting: &Reporting) -> Result<(), &'static str> {
     if options.seeds.is_some() || options.swarm || options.shrunk.is_some() {
         return Err("--seeds, --swarm and --shrunk are options of eddy test, not of eddy live");
     }

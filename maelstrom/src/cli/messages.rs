@@ -147,7 +147,7 @@ impl MessagesOptions {
         let mut log = log.iter().peekable();
         let mut states = states
             .states()
-            .filter(|state| self.is_chosen(&state.node, state.at_us))
+            .filter(|state| self.matches_node_and_time(&state.node, state.at_us))
             .peekable();
         let mut remaining = self.limit.unwrap_or(usize::MAX);
         iter::from_fn(move || {
@@ -224,8 +224,9 @@ impl MessagesOptions {
             );
         }
         let text = self.text.as_deref().unwrap_or_default();
-        log.lines
-            .retain(|line| self.is_chosen(&line.node, line.at_us) && line.text.contains(text));
+        log.lines.retain(|line| {
+            self.matches_node_and_time(&line.node, line.at_us) && line.text.contains(text)
+        });
         Ok(log.lines)
     }
 
@@ -239,8 +240,8 @@ impl MessagesOptions {
     }
 
     /// Returns whether a log line or state from `node` at time `at_us` matches the filters.
-    fn is_chosen(&self, node: &String, at_us: i64) -> bool {
-        (self.node.is_empty() || self.node.contains(node)) && self.is_in_time(at_us)
+    fn matches_node_and_time(&self, node: &String, at_us: i64) -> bool {
+        (self.node.is_empty() || self.node.contains(node)) && self.is_in_time_range(at_us)
     }
 
     fn accepts(&self, table: &MessageTable, row: &MessageRow) -> bool {
@@ -253,12 +254,12 @@ impl MessagesOptions {
             && any(&self.kind, &[&table.kinds[row.kind]])
             && any(&self.fate, &fates(row))
             && (self.operation.is_none() || self.operation == row.operation)
-            && self.is_in_time(row.sent_us)
+            && self.is_in_time_range(row.sent_us)
             && table.body(row).contains(text)
     }
 
     /// Returns whether a time is in the range given by `--from` and `--to`.
-    fn is_in_time(&self, at_us: i64) -> bool {
+    fn is_in_time_range(&self, at_us: i64) -> bool {
         let at = seconds(at_us);
         self.from.is_none_or(|from| at >= from) && self.to.is_none_or(|to| at < to)
     }
@@ -310,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn name_that_no_message_has_is_reported_with_the_known_ones() {
+    fn unmatched_filter_is_reported_with_the_known_values() {
         let arguments = "messages --node n1 --type gosip --fate partitioned";
         let options = CommandLine::parse_from(arguments.split(' ')).options;
         let table = MessageTable::read(LOG.as_bytes()).unwrap();

@@ -115,29 +115,29 @@ impl Programs {
 
     /// Returns the unconfirmed files that may be the program for a challenge, most likely first. If the challenge
     /// already has a node, a file is included only if it fits at least as well and uses the protocol.
-    pub(super) fn suspects(&self, suite: &Suite) -> Vec<&Candidate> {
+    pub(super) fn possible_nodes(&self, suite: &Suite) -> Vec<&Candidate> {
         let challenge = Challenge::of(suite);
         let fit = |candidate: &Candidate| self.fit(candidate, challenge);
         let best = self.of_kind(Kind::Node).filter_map(fit).min();
         let is_mentioned = |file: &Candidate| file.mentioned.contains(&challenge.number);
-        let is_suspect = |file: &&Candidate| match (fit(file), best) {
+        let is_possible_node = |file: &&Candidate| match (fit(file), best) {
             (Some(fit), Some(best)) => fit <= best && is_mentioned(file) && !file.is_foreign,
             (Some(_), None) => true,
             (None, Some(_)) => false,
             (None, None) => file.purpose == Purpose::Unknown && is_mentioned(file),
         };
-        let mut suspects: Vec<&Candidate> = self
+        let mut possible_nodes: Vec<&Candidate> = self
             .of_kind(Kind::Unconfirmed)
             .filter(|file| !self.is_listed(file))
-            .filter(is_suspect)
+            .filter(is_possible_node)
             .collect();
-        suspects.sort_by_key(|file| {
+        possible_nodes.sort_by_key(|file| {
             (
                 !is_mentioned(file),
                 fit(file).unwrap_or(Fit::Answered),
                 Reverse(file.modified),
             )
         });
-        suspects
+        possible_nodes
     }
 }

@@ -48,7 +48,7 @@ const REQUEST_WORDS: [&str; 6] = ["echo", "generate", "broadcast", "delta", "off
 const HARNESS_OPTIONS: [&str; 3] = ["--bin", "--node-count", "--time-limit"];
 
 /// Directories that usually contain maintenance scripts.
-const CHORE_DIRECTORIES: [&str; 6] = ["script", "scripts", "tools", "utils", "ci", "hack"];
+const SCRIPT_DIRECTORIES: [&str; 6] = ["script", "scripts", "tools", "utils", "ci", "hack"];
 
 /// Signs that a script starts other programs or removes directories. They identify driver scripts, which contain
 /// protocol strings because they send requests to a node.
@@ -100,7 +100,7 @@ pub(super) fn inspect(file: &Path, name: &Name) -> Option<Inspection> {
     };
     let kind = if contents.is_tool(name) {
         Kind::Tool
-    } else if contents.has_name_of_node(name) || contents.uses_library(name) {
+    } else if contents.has_node_name(name) || contents.uses_library(name) {
         Kind::Node
     } else {
         Kind::Unconfirmed
@@ -182,8 +182,8 @@ impl Contents {
     /// Returns whether the file's name identifies it as a node. A name such as `kafka` is enough only if the file also
     /// contains protocol strings. It is never enough for a shell script, which is more likely to send requests than to
     /// serve them.
-    fn has_name_of_node(&self, name: &Name) -> bool {
-        if name.is_below(&CHORE_DIRECTORIES) {
+    fn has_node_name(&self, name: &Name) -> bool {
+        if name.is_below(&SCRIPT_DIRECTORIES) {
             return false;
         }
         match (name.clarity(), self.format) {

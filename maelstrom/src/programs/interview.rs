@@ -117,8 +117,10 @@ impl Programs {
     /// Returns the unconfirmed files to ask about. If no challenge has a node or a likely file, returns all unconfirmed
     /// files.
     fn doubtful(&self, suites: &[Suite]) -> Vec<&Candidate> {
-        let mut doubtful: Vec<&Candidate> =
-            suites.iter().flat_map(|it| self.suspects(it)).collect();
+        let mut doubtful: Vec<&Candidate> = suites
+            .iter()
+            .flat_map(|it| self.possible_nodes(it))
+            .collect();
         if doubtful.is_empty() && suites.iter().all(|it| self.contenders(it).is_empty()) {
             doubtful.extend(self.unconfirmed());
         }

@@ -306,7 +306,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn path_names_its_challenge_more_or_less_clearly() {
+    fn path_determines_challenge_and_clarity() {
         for (path, challenge, clarity) in [
             ("maelstrom-g-counter", "4", Certain),
             ("broadcast_3b", "3b", Certain),

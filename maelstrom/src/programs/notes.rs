@@ -68,7 +68,7 @@ impl Programs {
             Kind::NotExecutable => "not executable; try chmod +x",
             Kind::Unconfirmed if candidate.is_foreign => {
                 self.unlisted(suites)
-                    .find(|suite| is_among(self.suspects(suite)))?;
+                    .find(|suite| is_among(self.possible_nodes(suite)))?;
                 "its source is not here"
             }
             Kind::Unconfirmed => "not clearly a node, so it was not started",
@@ -94,11 +94,11 @@ impl Programs {
     /// Returns a suggested entry with the most likely program for a challenge and its alternatives. Returns `None` if
     /// the choice is unambiguous.
     fn suggestion(&self, suite: &Suite) -> Option<String> {
-        let (contenders, suspects) = (self.contenders(suite), self.suspects(suite));
-        if contenders.len() <= 1 && suspects.is_empty() {
+        let (contenders, possible_nodes) = (self.contenders(suite), self.possible_nodes(suite));
+        if contenders.len() <= 1 && possible_nodes.is_empty() {
             return None;
         }
-        let options = [contenders, suspects].concat();
+        let options = [contenders, possible_nodes].concat();
         let (first, others) = options.split_first()?;
         // Users may save these lines without reading them. Comment out the entry if the script resembles a node only by
         // name, or if other files are equally likely.

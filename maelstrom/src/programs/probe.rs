@@ -34,18 +34,18 @@ pub(super) fn implemented_challenges(
 ) -> Result<Vec<u8>> {
     let (init_timeout, began) = (init_timeout.unwrap_or(INIT_TIMEOUT), Instant::now());
     Node::start(program, init_timeout)?;
-    let questions = questions();
+    let probes = probes();
     // Concurrent processes slow each other down, which matters for a JVM on a busy machine.
-    let slack = began.elapsed() * questions.len() as u32;
-    let ask = |question| {
+    let slack = began.elapsed() * probes.len() as u32;
+    let run_probe = |probe| {
         let node = Node::start(program, init_timeout.saturating_add(slack))?;
-        anyhow::Ok(answers(node, question, REPLY_TIMEOUT + slack))
+        anyhow::Ok(passes_probe(node, probe, REPLY_TIMEOUT + slack))
     };
     // Many programs exit on an unknown request, so each challenge gets its own process.
     let outcomes = thread::scope(|scope| {
-        questions
-            .map(|question| scope.spawn(move || ask(question)))
-            .map(|probe| probe.join().expect("a probe does not panic"))
+        probes
+            .map(|probe| scope.spawn(move || run_probe(probe)))
+            .map(|handle| handle.join().expect("a probe does not panic"))
     });
     let mut implemented = Vec::new();
     for (number, outcome) in (1..).zip(outcomes) {
@@ -57,37 +57,37 @@ pub(super) fn implemented_challenges(
 }
 
 /// The requests that show whether a program implements a challenge.
-struct Question {
+struct Probe {
     requests: Vec<Value>,
     /// The field that the reply to the last request must have.
     field: &'static str,
 }
 
-/// Returns the questions for challenges 1 to 6.
-fn questions() -> [Question; 6] {
-    let question = |field, requests| Question { requests, field };
+/// Returns the probes for challenges 1 to 6.
+fn probes() -> [Probe; 6] {
+    let probe = |field, requests| Probe { requests, field };
     let topology = json!({"type": "topology", "topology": {"n0": []}});
     let read = || json!({"type": "read"});
     [
-        question("echo", vec![json!({"type": "echo", "echo": "hello"})]),
-        question("id", vec![json!({"type": "generate"})]),
-        question(
+        probe("echo", vec![json!({"type": "echo", "echo": "hello"})]),
+        probe("id", vec![json!({"type": "generate"})]),
+        probe(
             "messages",
             vec![topology, json!({"type": "broadcast", "message": 1}), read()],
         ),
-        question("value", vec![json!({"type": "add", "delta": 1}), read()]),
-        question(
+        probe("value", vec![json!({"type": "add", "delta": 1}), read()]),
+        probe(
             "offset",
             vec![json!({"type": "send", "key": "1", "msg": 1})],
         ),
-        question("txn", vec![json!({"type": "txn", "txn": [["w", 1, 1]]})]),
+        probe("txn", vec![json!({"type": "txn", "txn": [["w", 1, 1]]})]),
     ]
 }
 
-/// Returns whether a node answers a question. `timeout` applies to each request.
-fn answers(mut node: Node, question: Question, timeout: Duration) -> bool {
+/// Returns whether a node answers a probe's requests. `timeout` applies to each request.
+fn passes_probe(mut node: Node, probe: Probe, timeout: Duration) -> bool {
     let mut reply = Value::Null;
-    for (msg_id, request) in (2..).zip(question.requests) {
+    for (msg_id, request) in (2..).zip(probe.requests) {
         let acknowledgement = format!("{}_ok", request["type"].as_str().unwrap_or_default());
         node.send(msg_id, request);
         match node.receive(timeout, |message| message["body"]["in_reply_to"] == msg_id) {
@@ -95,7 +95,7 @@ fn answers(mut node: Node, question: Question, timeout: Duration) -> bool {
             _ => return false,
         }
     }
-    reply["body"].get(question.field).is_some()
+    reply["body"].get(probe.field).is_some()
 }
 
 /// A running program. Dropping it kills the program and its children.

@@ -127,7 +127,7 @@ fn most_specific_name_wins() {
 }
 
 #[test]
-fn only_what_is_clearly_a_node_may_be_started() {
+fn only_unambiguous_files_are_classified_as_nodes() {
     use Kind::{Node, Tool, Unconfirmed};
     let python = |text: &str| format!("#!/usr/bin/env python3\n{text}\n");
     let starter = include_str!("../../starters/python/node.py");
@@ -286,7 +286,7 @@ fn eddy_does_not_choose_between_programs_that_fit_equally_well() {
 }
 
 #[test]
-fn program_without_a_part_is_not_taken_for_the_successor_of_another() {
+fn program_without_a_part_is_not_assumed_to_solve_a_later_part() {
     let open = select(&compiled(&["kafka*", "kafka-5b*"])).unwrap();
     assert_eq!(choices(&open), "5a=kafka 5b=kafka-5b");
     assert!(
@@ -299,7 +299,7 @@ fn program_without_a_part_is_not_taken_for_the_successor_of_another() {
 }
 
 #[test]
-fn program_of_go_install_needs_confirmation_unless_its_source_is_here() {
+fn installed_go_program_needs_confirmation_unless_its_source_is_in_the_repository() {
     let sources = directory(&[
         (
             "2uid/go.mod",

@@ -15,7 +15,7 @@ static GROUPS: LazyLock<Vec<Group>> =
     LazyLock::new(|| read(include_str!("../../docs/anomalies.md")));
 
 /// The prefix of the paragraph that describes the usual mistake.
-const MISTAKE: &str = "Usual mistake: ";
+const MISTAKE_PREFIX: &str = "Usual mistake: ";
 
 /// An anomaly that a checker can report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ fn read(file: &'static str) -> Vec<Group> {
     let groups = file.split("\n# ").skip(1).map(|group| {
         let mut sections = group.split("\n## ");
         let heading = sections.next().unwrap_or_default().trim();
-        let (title, workloads) = with_brackets(heading);
+        let (title, workloads) = split_heading(heading);
         Group {
             title,
             workloads,
@@ -55,7 +55,7 @@ fn read(file: &'static str) -> Vec<Group> {
 }
 
 /// Splits a heading such as `name [one, two]` into the name and the bracketed items.
-fn with_brackets(heading: &'static str) -> (&'static str, Vec<&'static str>) {
+fn split_heading(heading: &'static str) -> (&'static str, Vec<&'static str>) {
     match heading.trim_end_matches(']').split_once(" [") {
         Some((name, items)) => (name, items.split(", ").collect()),
         None => (heading, Vec::new()),
@@ -76,11 +76,11 @@ impl Anomaly {
     fn read(section: &'static str) -> Anomaly {
         let mut paragraphs = section.trim_end().split("\n\n");
         let mut next = || paragraphs.next().unwrap_or_default();
-        let (name, others) = with_brackets(next());
+        let (name, others) = split_heading(next());
         Anomaly {
             names: [name].into_iter().chain(others).collect(),
             meaning: next().replace('\n', " "),
-            mistake: next().trim_start_matches(MISTAKE).replace('\n', " "),
+            mistake: next().trim_start_matches(MISTAKE_PREFIX).replace('\n', " "),
             example: next().trim_start().replace("\n    ", "\n"),
         }
     }
@@ -93,9 +93,9 @@ impl Anomaly {
 
 /// Looks up one of a workload's anomalies by name. Returns its element ID and the anomaly.
 pub(super) fn of_name(workload: &str, name: &str) -> Option<(String, &'static Anomaly)> {
-    let is_about =
+    let applies =
         |group: &&Group| group.workloads.is_empty() || group.workloads.contains(&workload);
-    GROUPS.iter().filter(is_about).find_map(|group| {
+    GROUPS.iter().filter(applies).find_map(|group| {
         let mut anomalies = group.anomalies.iter();
         let anomaly = anomalies.find(|anomaly| anomaly.name() == name)?;
         Some((group.id(anomaly), anomaly))
@@ -144,7 +144,9 @@ pub fn text(name: Option<&str>) -> String {
             let (names, example) = (anomaly.names.join(", "), &anomaly.example);
             let (meaning, mistake) = (&anomaly.meaning, &anomaly.mistake);
             let example = example.replace('\n', "\n      ");
-            text += &format!("{names}\n  {meaning}\n  {MISTAKE}{mistake}\n\n      {example}\n\n");
+            text += &format!(
+                "{names}\n  {meaning}\n  {MISTAKE_PREFIX}{mistake}\n\n      {example}\n\n"
+            );
         }
     }
     text
@@ -172,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn anomaly_is_that_of_its_workload() {
+    fn anomaly_lookup_depends_on_the_workload() {
         let id = |workload, name| of_name(workload, name).map(|(id, _)| id);
         assert_eq!(id("kafka", "G1a").as_deref(), Some("kafka-G1a"));
         assert_eq!(id("g-set", "lost").as_deref(), Some("broadcast-lost"));

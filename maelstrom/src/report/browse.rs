@@ -171,8 +171,8 @@ fn file(place: &Path) -> Result<Response> {
     };
     let stored = fs::read(place).with_context(|| format!("{}", place.display()))?;
     // If a page from an earlier version cannot be regenerated, serve the stored page.
-    let redrawn = earlier::redrawn(place, &stored).and_then(Result::ok);
-    let body = redrawn.map_or(stored, String::into_bytes);
+    let regenerated = earlier::regenerated(place, &stored).and_then(Result::ok);
+    let body = regenerated.map_or(stored, String::into_bytes);
     Ok(Response::of(content_type, body))
 }
 

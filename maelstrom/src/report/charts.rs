@@ -6,7 +6,7 @@ use std::time::Duration;
 use eddy_bench::trace::FaultInterval;
 
 use super::distribution;
-use super::plot::{COLOURS, Plot, Scale, Series, colour, paper, ticks_below};
+use super::plot::{COLOURS, Plot, Scale, Series, colour, new_canvas, ticks_below};
 use crate::chart::{self, Chart, Span};
 use eddy_bench::svg::Svg;
 
@@ -16,7 +16,7 @@ const TOP: f64 = 46.0;
 const ROW: f64 = 24.0;
 
 /// The approximate width of a character of a label, in pixels.
-const CHARACTER: f64 = 6.4;
+const CHARACTER_WIDTH: f64 = 6.4;
 
 /// Draws a chart of a run that lasted until `end`. Returns `None` if there is nothing to draw.
 pub(super) fn draw(chart: &Chart, end: Duration, faults: &[FaultInterval]) -> Option<String> {
@@ -69,10 +69,10 @@ fn lines(
         plot.curve(&drawn, line.stepped);
     }
     for mark in marks {
-        plot.moment(mark.at, &mark.label, mark.operation);
+        plot.mark_event(mark.at, &mark.label, mark.operation);
     }
     if !marks.is_empty() {
-        plot.moments_legend(&common_words(marks));
+        plot.event_legend(&common_words(marks));
     }
     Some(plot.finish())
 }
@@ -104,7 +104,7 @@ fn rows(title: &str, spans: &[Span], end: Duration, faults: &[FaultInterval]) ->
     let scale = Scale::linear(last.max(end).as_secs_f64().max(0.001));
     let x = |at: Duration| LEFT + scale.place(at.as_secs_f64()) * (RIGHT - LEFT);
     let bottom = TOP + ROW * by_row.len() as f64;
-    let mut svg = paper(title, bottom + 48.0, &[]);
+    let mut svg = new_canvas(title, bottom + 48.0, &[]);
     svg.text("title", (LEFT, 26.0), title);
     for fault in faults {
         let (from, to) = (x(fault.from), x(fault.to).max(x(fault.from) + 1.0));
@@ -136,7 +136,7 @@ fn draw_span(svg: &mut Svg, span: &Span, [left, right]: [f64; 2], y: f64) {
             span.row, span.label
         ))
     });
-    if CHARACTER * span.label.chars().count() as f64 + 6.0 < width {
+    if CHARACTER_WIDTH * span.label.chars().count() as f64 + 6.0 < width {
         svg.text("in-span", (left + 4.0, y + 16.0), &span.label);
     }
 }

@@ -32,7 +32,7 @@ const MAX_FACT_CHARS: usize = 72;
 const MIN_CELL_CHARS: usize = 22;
 
 /// A note that explains why operations can be slow even though client links have no latency.
-const REQUESTS_WAIT: &str = "Requests wait behind earlier messages to the same node, as in Maelstrom. So messages \
+const QUEUEING_NOTE: &str = "Requests wait behind earlier messages to the same node, as in Maelstrom. So messages \
     between nodes, which have a latency, delay operations, even reads.";
 
 /// A comparison of two or more runs, which may use different programs and workloads.
@@ -130,7 +130,7 @@ impl Comparison {
             .collect::<Result<Vec<ComparedRun>>>()?;
         let records = runs.iter().filter_map(ComparedRun::record);
         let has_latency = records.map(|record| record.latency_ms).any(|ms| ms > 0.0);
-        let note = has_latency.then_some(REQUESTS_WAIT);
+        let note = has_latency.then_some(QUEUEING_NOTE);
         let sections = [
             ("runs", identity(&runs), None),
             ("options that differ", options(&runs), None),
@@ -382,10 +382,10 @@ fn metrics(runs: &[ComparedRun]) -> Vec<ComparedRow> {
         .collect();
     let rows = Metric::COMMON.iter().chain(own).filter_map(|metric| {
         let value = |run: &ComparedRun| run.stored.metric(metric);
-        compared(metric.name(), runs.iter().map(value))
+        numeric_row(metric.name(), runs.iter().map(value))
     });
     let operations = |run: &ComparedRun| Some(run.history.pairs().count() as f64);
-    let operations = compared("operations", runs.iter().map(operations));
+    let operations = numeric_row("operations", runs.iter().map(operations));
     operations.into_iter().chain(rows).collect()
 }
 
@@ -401,14 +401,14 @@ fn latencies(runs: &[ComparedRun]) -> Vec<ComparedRow> {
             let ms = latencies
                 .iter()
                 .map(|latencies| latencies.quantile_ms(quantile));
-            rows.extend(compared(&format!("{} {name}", f.unwrap_or("all")), ms));
+            rows.extend(numeric_row(&format!("{} {name}", f.unwrap_or("all")), ms));
         }
     }
     rows
 }
 
 /// Builds the row for a numeric property. Returns `None` if no run has a value.
-fn compared(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<ComparedRow> {
+fn numeric_row(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<ComparedRow> {
     let values: Vec<Option<f64>> = values.collect();
     if values.iter().all(Option::is_none) {
         return None;

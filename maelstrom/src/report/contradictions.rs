@@ -10,10 +10,13 @@ const MAX_CONTRADICTIONS: usize = 50;
 
 /// Returns a run's contradictions. The explained anomaly comes first, followed by the checker's findings.
 pub(super) fn all(results: &Results) -> Vec<Contradiction> {
-    let told = results.explained().map(Contradiction::of_explanation);
+    let explained_anomaly = results.explained().map(Contradiction::of_explanation);
     let found = results.contradictions().into_iter();
     let found = found.map(|found| Contradiction::new(found.anomaly, found.text, found.operations));
-    told.into_iter().chain(limited(found)).collect()
+    explained_anomaly
+        .into_iter()
+        .chain(limited(found))
+        .collect()
 }
 
 /// Returns the contradictions of a stored run, from its `results.json`.

@@ -26,7 +26,7 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 .meaning h2 { font-size: 1rem; margin: .4rem 0 0; } .meaning p { margin: .1rem 0 .6rem; }";
 
 /// The maximum number of diagrams in addition to the main explanation.
-const MAX_FURTHER: usize = 5;
+const MAX_EXTRA_DIAGRAMS: usize = 5;
 
 /// The files that may be in the directory, with their descriptions.
 const FILES: [(&str, &str); 16] = [
@@ -174,7 +174,7 @@ fn further(results: &Results, history: &History) -> Markup {
     let further = Explanation::further(results, history);
     html! {
         @if !further.is_empty() { h2 { "Further anomalies" } }
-        @for named in further.iter().take(MAX_FURTHER) {
+        @for named in further.iter().take(MAX_EXTRA_DIAGRAMS) {
             h3 { (named.anomaly) }
             (explanation::pictures(named))
             ol.events { @for event in &named.events { li { (event.text) } } }
@@ -260,11 +260,11 @@ fn number(value: &Value) -> String {
 }
 
 fn file_list(files: &[String]) -> Markup {
-    let is_there = |name: &str| files.iter().any(|file| file == name);
+    let is_present = |name: &str| files.iter().any(|file| file == name);
     html! {
         h2 { "Files" }
         table {
-            @for (name, what) in FILES.into_iter().filter(|(name, _)| is_there(name)) {
+            @for (name, what) in FILES.into_iter().filter(|(name, _)| is_present(name)) {
                 tr { td { a href=(name) { (name) } } td { (what) } }
             }
         }

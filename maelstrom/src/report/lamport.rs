@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn diagram_of_a_long_run_has_its_first_messages() {
+    fn diagram_of_a_long_run_shows_only_the_first_messages() {
         let line = |id| format!("[{id},{id},\"n0\",\"n1\",null,{{}}]\n");
         let log: String = (0..1500).map(line).collect();
         let svg = diagram(&MessageTable::read(log.as_bytes()).unwrap());

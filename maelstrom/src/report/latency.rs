@@ -107,7 +107,7 @@ pub(super) fn quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
                 points,
                 ..Series::default()
             };
-            plot.course(&series, 1.5 * window);
+            plot.connected_points(&series, 1.5 * window);
         }
     }
     plot.finish()
@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn windows_equal_upstreams_in_long_runs_and_are_shorter_in_short_ones() {
+    fn windows_match_maelstrom_in_long_runs_and_shrink_in_short_runs() {
         for (seconds, operations, length) in [
             (100_000.0, 9999, 50.0),
             (3600.0, 9999, 30.0),

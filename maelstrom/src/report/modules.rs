@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_holds_the_modules_that_its_entry_needs_once() {
+    fn page_embeds_each_imported_module_once() {
         let own = [
             (
                 "a.js",

@@ -27,7 +27,7 @@ const BOTTOM: f64 = 388.0;
 const GRID: f64 = 2.0;
 
 /// The path data of an event marker, relative to the top edge.
-const MOMENT: &str = "v13m-3.5-4l3.5 4l3.5-4";
+const EVENT_MARKER: &str = "v13m-3.5-4l3.5 4l3.5-4";
 
 const LEGEND_X: f64 = RIGHT + 22.0;
 const LEGEND_PITCH: f64 = 19.0;
@@ -102,7 +102,7 @@ impl Plot {
             ("data-labels", format!("{x_label}|{y_label}")),
         ];
         let mut plot = Plot {
-            svg: paper(title, HEIGHT, &data),
+            svg: new_canvas(title, HEIGHT, &data),
             x,
             y,
             top,
@@ -132,7 +132,7 @@ impl Plot {
     }
 
     /// Draws points, and connects consecutive points that are at most `gap_max` seconds apart.
-    pub fn course(&mut self, series: &Series, gap_max: f64) {
+    pub fn connected_points(&mut self, series: &Series, gap_max: f64) {
         let mut path = String::new();
         let mut last = None;
         for &point in &series.points {
@@ -203,12 +203,12 @@ impl Plot {
 
     /// Marks an event with a tick and a tooltip at the top edge. Full-height lines would hide the curves if there were
     /// many events.
-    pub fn moment(&mut self, at: Duration, label: &str, operation: Option<usize>) {
+    pub fn mark_event(&mut self, at: Duration, label: &str, operation: Option<usize>) {
         let (x, _) = self.place((at.as_secs_f64(), 0.0));
         let top = self.top;
         let draw = |svg: &mut Svg| {
             let path = svg.element("path").with("class", "moment");
-            path.with("d", format_args!("M{} {}{MOMENT}", px(x), px(top)))
+            path.with("d", format_args!("M{} {}{EVENT_MARKER}", px(x), px(top)))
                 .holding(|svg| svg.hover(&format!("{:.3} s: {label}", at.as_secs_f64())));
         };
         match operation {
@@ -222,10 +222,11 @@ impl Plot {
     }
 
     /// Adds a legend entry for the event markers.
-    pub fn moments_legend(&mut self, text: &str) {
+    pub fn event_legend(&mut self, text: &str) {
         let path = self.svg.element("path").with("class", "moment");
         let (x, y) = (px(LEGEND_X), px(self.legend_y - 6.0));
-        path.with("d", format_args!("M{x} {y}{MOMENT}")).empty();
+        path.with("d", format_args!("M{x} {y}{EVENT_MARKER}"))
+            .empty();
         self.legend_text(text);
     }
 
@@ -350,7 +351,7 @@ pub(super) fn colour(fault: &str) -> &'static str {
 }
 
 /// Starts an SVG image of the given height. `data` contains attributes for the page's scripts.
-pub(super) fn paper(title: &str, height: f64, data: &[(&'static str, String)]) -> Svg {
+pub(super) fn new_canvas(title: &str, height: f64, data: &[(&'static str, String)]) -> Svg {
     let class = [("class", "plot".to_owned())];
     let names = [("role", "img".to_owned()), ("aria-label", title.to_owned())];
     let mut svg = Svg::new(WIDTH, height, &[&class, data, &names].concat(), STYLE);

@@ -40,33 +40,33 @@ const COUNTER: (&str, &str) = (
 );
 
 /// A temporary directory that contains the program `node`.
-struct Place {
+struct TestDirectory {
     directory: TempDir,
     shard: &'static str,
 }
 
 /// The exit code and output of a command.
-struct Answer {
+struct CommandOutput {
     code: i32,
     stdout: String,
     stderr: String,
 }
 
-impl Place {
-    fn new() -> Place {
+impl TestDirectory {
+    fn new() -> TestDirectory {
         let directory = tempfile::tempdir().unwrap();
         let node = directory.path().join("node");
         fs::write(&node, format!("#!{} -S{NODE}", python().unwrap())).unwrap();
         fs::set_permissions(node, fs::Permissions::from_mode(0o755)).unwrap();
-        Place {
+        TestDirectory {
             directory,
             shard: "",
         }
     }
 
     /// Creates a directory in which even root cannot write to the store.
-    fn without_store() -> Place {
-        let place = Place::new();
+    fn without_store() -> TestDirectory {
+        let place = TestDirectory::new();
         place.write("store", "");
         place
     }
@@ -79,7 +79,7 @@ impl Place {
         fs::read_to_string(self.directory.path().join(file)).unwrap()
     }
 
-    fn eddy(&self, arguments: &str) -> Answer {
+    fn eddy(&self, arguments: &str) -> CommandOutput {
         let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
             .args(arguments.split_whitespace())
             .current_dir(self.directory.path())
@@ -87,7 +87,7 @@ impl Place {
             .env("EDDY_RESULTS", "shards.jsonl")
             .output()
             .unwrap();
-        Answer {
+        CommandOutput {
             code: output.status.code().unwrap(),
             stdout: String::from_utf8(output.stdout).unwrap(),
             stderr: String::from_utf8(output.stderr).unwrap(),
@@ -95,7 +95,7 @@ impl Place {
     }
 }
 
-impl Answer {
+impl CommandOutput {
     fn json(&self) -> Json {
         serde_json::from_str(&self.stdout)
             .unwrap_or_else(|_| panic!("{}{}", self.stdout, self.stderr))
@@ -173,9 +173,9 @@ fn commands_agree_on_seeds_assessment_and_exit_code() {
             ..
         } = case;
         let name = format!("challenge {challenge} {flaw} {}", case.shard);
-        let place = Place {
+        let place = TestDirectory {
             shard: case.shard,
-            ..Place::new()
+            ..TestDirectory::new()
         };
         place.write("scorecard.toml", &format!("{challenge} = './node {flaw}'"));
         let seeds = format!("--seeds {seed_count}");
@@ -226,7 +226,7 @@ fn unwritable_store_is_never_the_fault_of_the_node() {
     if !can_simulate() {
         return;
     }
-    let place = Place::without_store();
+    let place = TestDirectory::without_store();
     place.write("scorecard.toml", "1 = './node'");
     for command in [
         "test 1 --bin node",
@@ -249,7 +249,7 @@ fn unwritable_store_does_not_hide_an_anomaly() {
     if !can_simulate() {
         return;
     }
-    let place = Place::without_store();
+    let place = TestDirectory::without_store();
     let small = "--bin node --node-count 2 --rate 10 --time-limit 2 --seeds 1 --json";
     let swarm = place.eddy(&format!("test 4 --swarm {small}"));
     let seeds = place.eddy(&format!("test -w g-counter {small}"));
@@ -274,7 +274,7 @@ fn swarm_fails_a_cluster_that_refuses_requests_even_without_faults() {
         return;
     }
     let search = "test 1 --swarm --bin node --node-count 6 --rate 20 --seeds 10 --json -- refuses-in-large-clusters";
-    let answer = Place::new().eddy(search);
+    let answer = TestDirectory::new().eddy(search);
     assert_eq!(
         answer.json()["assessment"],
         "not solved",
@@ -284,11 +284,11 @@ fn swarm_fails_a_cluster_that_refuses_requests_even_without_faults() {
 }
 
 #[test]
-fn options_of_the_user_lift_the_demands_that_no_program_could_meet() {
+fn user_faults_lift_unachievable_availability_requirements() {
     if !can_simulate() {
         return;
     }
-    let place = Place::new();
+    let place = TestDirectory::new();
     let replay = |arguments: &str| {
         let answer = place.eddy(&format!(
             "test {arguments} --bin node --seeds 1 --time-limit 1 --json -- crashes"

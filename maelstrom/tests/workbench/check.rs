@@ -13,7 +13,7 @@ const INVALID: &str = r#"[{"type": "invoke", "process": 0, "f": "dequeue", "valu
                           {"type": "ok", "process": 0, "f": "dequeue", "value": 7}]"#;
 
 #[test]
-fn histories_are_judged_one_by_one_and_the_worst_verdict_counts() {
+fn histories_are_checked_separately_and_the_worst_verdict_counts() {
     let eddy = Eddy::new();
     let write =
         |name: &str, text: &str| std::fs::write(eddy.path(name), text).expect("it is written");
@@ -63,13 +63,13 @@ fn histories_are_judged_one_by_one_and_the_worst_verdict_counts() {
 }
 
 #[test]
-fn options_say_what_fields_and_answers_mean() {
+fn options_define_the_meaning_of_fields_and_answers() {
     let eddy = Eddy::new();
     let text = r#"{"client": 0, "op": "lock", "room": "a", "result": "yep", "start": 1, "end": 2}
                   {"client": 1, "op": "lock", "room": "b", "result": "yep", "start": 3, "end": 4}
                   {"client": 2, "op": "lock", "room": "a", "result": "nope", "start": 5, "end": 6}"#;
     std::fs::write(eddy.path("locks.jsonl"), text).expect("it is written");
-    for (options, code, says) in [
+    for (options, code, expected) in [
         ("", 2, "--answer ok=yep"),
         ("--answer ok=yep --answer fail=nope", 2, "--field key=room"),
         (
@@ -87,7 +87,7 @@ fn options_say_what_fields_and_answers_mean() {
         ("--answer no=nope", 254, "not one of ok, fail"),
     ] {
         eddy.run(&format!("check --model mutex locks.jsonl {options}"))
-            .expect(code, &[says]);
+            .expect(code, &[expected]);
     }
 }
 
@@ -106,14 +106,14 @@ fn printed_dialect_satisfies_strict() {
 }
 
 #[test]
-fn order_and_consistency_are_honoured() {
+fn order_and_consistency_are_honored() {
     let eddy = Eddy::new();
     let text = r#"{"time": 1, "type": "invoke", "process": 0, "f": "dequeue"}
                   {"time": 5, "type": "ok", "process": 0, "value": 1}
                   {"time": 2, "type": "invoke", "process": 1, "f": "enqueue", "value": 1}
                   {"time": 3, "type": "ok", "process": 1}"#;
     std::fs::write(eddy.path("queue.jsonl"), text).expect("it is written");
-    for (options, code, says) in [
+    for (options, code, expected) in [
         ("", 0, "valid"),
         ("--order file", 1, "removed before it was added"),
         (
@@ -124,7 +124,7 @@ fn order_and_consistency_are_honoured() {
         ("--order index", 254, "no entry has an index"),
     ] {
         eddy.run(&format!("check --model queue queue.jsonl {options}"))
-            .expect(code, &[says]);
+            .expect(code, &[expected]);
     }
 }
 
@@ -147,7 +147,7 @@ fn history_comes_from_standard_input() {
 /// Sixty strings are appended concurrently, and the read returns an impossible value. An exhaustive search would take
 /// years.
 #[test]
-fn time_limit_holds_and_tells_what_was_decided() {
+fn timeout_reports_the_keys_decided_so_far() {
     let mut text = String::new();
     let mut entry = |kind: &str, process: usize, f: &str, key: usize, value: &str| {
         writeln!(

@@ -11,7 +11,7 @@ pub(super) fn json(text: &str) -> Json {
 }
 
 #[test]
-fn full_disk_costs_files_but_not_the_verdict() {
+fn full_disk_loses_files_but_not_the_verdict() {
     let eddy = Eddy::new();
     let run = eddy.command("test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100 -q");
     // Limit files to 2 KiB. The signal stays ignored in Eddy, so writes fail instead.
@@ -53,7 +53,7 @@ fn earlier_runs_are_analyzed_compared_and_listed() {
     assert!(junit("a.xml").contains("name=\"seed 7\""));
     assert!(junit("b.xml").contains("<failure message=\"Invalid: "));
 
-    results_are_whole(&eddy);
+    assert_complete_results(&eddy);
     // Per-key results are stored like this, and must not be mistaken for runs.
     let of_key = a.join("independent/0");
     std::fs::create_dir_all(&of_key).expect("a directory can be made");
@@ -87,7 +87,7 @@ fn earlier_runs_are_analyzed_compared_and_listed() {
 }
 
 /// Checks the `results.json` of the run whose node replied with an unknown field.
-fn results_are_whole(eddy: &Eddy) {
+fn assert_complete_results(eddy: &Eddy) {
     let results = eddy.results();
     assert_eq!(results["verdict"], "invalid");
     assert_eq!(results["seed"], 7);
@@ -110,7 +110,7 @@ fn results_are_whole(eddy: &Eddy) {
 }
 
 #[test]
-fn suite_of_a_user_runs_with_its_targets() {
+fn custom_suite_runs_with_its_targets() {
     let eddy = Eddy::new();
     let node = eddy
         .command("NODE")
@@ -199,7 +199,7 @@ fn nodes_of_the_demonstration_run_from_eddy_itself() {
 }
 
 #[test]
-fn run_has_a_verdict_however_often_faults_are_due() {
+fn run_has_a_verdict_with_extreme_nemesis_intervals() {
     let test = "test -w echo --bin NODE --node-count 2 --time-limit 1 --nemesis partition";
     let run = |interval| Eddy::new().run(&format!("{test} --nemesis-interval {interval}"));
     run("1e19").expect(0, &["looks good"]);

@@ -27,8 +27,8 @@ fn lines(path: &Path) -> usize {
 /// Checks that the console, the result files, the index page, `eddy list` and the JUnit report show the same verdict
 /// and cause.
 fn assert_same_everywhere(eddy: &Eddy, run: &Finished, verdict: &str, cause: &str) {
-    let loud = verdict.to_uppercase();
-    run.expect(255, &[&format!("\n{loud}\n"), cause, "page:   store/"]);
+    let uppercase = verdict.to_uppercase();
+    run.expect(255, &[&format!("\n{uppercase}\n"), cause, "page:   store/"]);
     let results = eddy.results();
     assert_eq!(results["verdict"], verdict);
     assert_eq!(results["interrupted"], true);
@@ -42,10 +42,10 @@ fn assert_same_everywhere(eddy: &Eddy, run: &Finished, verdict: &str, cause: &st
     assert_eq!(log.lines().last(), run.text.lines().last());
     assert!(read("store/latest/index.html").contains(cause));
     assert!(read("report.xml").contains(cause));
-    eddy.run("list").expect(0, &[&loud, cause]);
+    eddy.run("list").expect(0, &[&uppercase, cause]);
     let code = if verdict == "invalid" { 1 } else { 2 };
     eddy.run("analyze store/latest")
-        .expect(code, &[&loud, cause]);
+        .expect(code, &[&uppercase, cause]);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn interrupted_run_is_invalid_everywhere_if_an_anomaly_was_seen() {
 }
 
 #[test]
-fn many_signals_from_the_end_of_the_run_on_are_one_request() {
+fn repeated_signals_during_recovery_count_as_one_interrupt() {
     let eddy = Eddy::new();
     let mut running = start(&eddy, &ENDLESS.replace("600", "1 --quiet"));
     let log = eddy.path("store/current/eddy.log");
@@ -88,7 +88,7 @@ fn many_signals_from_the_end_of_the_run_on_are_one_request() {
 }
 
 #[test]
-fn killed_eddy_leaves_a_run_that_can_be_judged() {
+fn killed_eddy_leaves_a_run_that_can_be_checked() {
     let eddy = Eddy::new();
     let mut running = start(&eddy, ENDLESS);
     running.signal("-KILL");

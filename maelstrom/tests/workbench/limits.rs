@@ -109,7 +109,7 @@ fn endless_line_aborts_the_run() {
 }
 
 #[test]
-fn flood_that_nobody_reads_is_recorded_up_to_the_limit_and_aborts_the_run() {
+fn unread_flood_is_recorded_up_to_the_limit_and_aborts_the_run() {
     let eddy = Eddy::new();
     let data = "x".repeat(1 << 20);
     let line = format!(r#"{{"src":"n0","dest":"n0","body":{{"type":"x","data":"{data}"}}}}"#);

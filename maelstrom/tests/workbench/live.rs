@@ -10,10 +10,10 @@ use serde_json::{Value as Json, json};
 use super::processes::{Eddy, node};
 pub use browser::Browser;
 pub use cluster::Cluster;
-use cluster::ask_raw;
+use cluster::http_request;
 
 #[test]
-fn cluster_is_asked_broken_and_ended_over_http() {
+fn cluster_is_queried_disrupted_and_stopped_over_http() {
     let eddy = Eddy::new();
     let cluster = Cluster::start(
         &eddy,
@@ -67,26 +67,29 @@ fn cluster_is_asked_broken_and_ended_over_http() {
             "{problem}"
         );
     }
-    let (status, problem) = ask_raw(&cluster.base, "POST", "nodes/n0", "{oops", "");
+    let (status, problem) = http_request(&cluster.base, "POST", "nodes/n0", "{oops", "");
     assert!(
         status == 400 && problem.contains("must be JSON"),
         "{problem}"
     );
     for (method, path) in [("DELETE", "state"), ("PUT", "events"), ("GET", "commands")] {
         assert_eq!(
-            ask_raw(&cluster.base, method, path, "", "").0,
+            http_request(&cluster.base, method, path, "", "").0,
             405,
             "{method} {path}"
         );
     }
     assert_eq!(
-        ask_raw(&cluster.base, "HEAD", "events", "", ""),
+        http_request(&cluster.base, "HEAD", "events", "", ""),
         (200, String::new())
     );
     let foreign = "Origin: http://example.com\r\n";
-    assert_eq!(ask_raw(&cluster.base, "GET", "state", "", foreign).0, 403);
+    assert_eq!(
+        http_request(&cluster.base, "GET", "state", "", foreign).0,
+        403
+    );
     assert!(
-        ask_raw(&cluster.base, "GET", "nodes/n0/log", "", "")
+        http_request(&cluster.base, "GET", "nodes/n0/log", "", "")
             .1
             .contains("pid")
     );
@@ -118,7 +121,7 @@ fn cluster_is_asked_broken_and_ended_over_http() {
 }
 
 #[test]
-fn cluster_goes_on_without_traffic_and_names_what_it_does_not_count() {
+fn idle_cluster_keeps_running_and_reports_unchecked_requests() {
     let eddy = Eddy::new();
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 20");
     let trickle = json!({ "do": "traffic", "rate": 1e-9 });
@@ -127,7 +130,7 @@ fn cluster_goes_on_without_traffic_and_names_what_it_does_not_count() {
     for _ in 0..3 {
         assert_eq!(cluster.post("nodes/n0", &echo).0, 200);
     }
-    assert_eq!(ask_raw(&cluster.base, "GET", "%ff", "", "").0, 404);
+    assert_eq!(http_request(&cluster.base, "GET", "%ff", "", "").0, 404);
     cluster.interrupt();
     let text = cluster.end();
     assert!(text.contains("the checkers do not count it"), "{text}");
@@ -157,7 +160,7 @@ fn ninth_tab_of_a_browser_shows_the_cluster_and_its_buttons_work() {
 }
 
 #[test]
-fn interrupt_ends_a_cluster_in_order_and_a_crash_does_not() {
+fn cluster_survives_a_node_crash_and_stops_cleanly_on_interrupt() {
     let eddy = Eddy::new();
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 50 -- exit");
     cluster.until("the node ended by itself", |state| {
@@ -189,7 +192,7 @@ fn interrupt_ends_a_cluster_in_order_and_a_crash_does_not() {
 }
 
 #[test]
-fn new_processes_go_through_the_past_and_differences_are_named() {
+fn resumed_cluster_replays_the_run_and_reports_differences() {
     let eddy = Eddy::new();
     let run = "test -w echo --bin NODE --node-count 2 --rate 20 --time-limit 3 --seed 4";
     eddy.run(run).expect(0, &["looks good"]);
@@ -236,7 +239,7 @@ fn challenge(name: &str) -> Option<PathBuf> {
 }
 
 /// Starts a cluster of a challenge and a browser. Returns `None` if the browser or the binary is missing.
-fn played(eddy: &Eddy, name: &str, options: &str) -> Option<(Cluster, Browser)> {
+fn start_with_browser(eddy: &Eddy, name: &str, options: &str) -> Option<(Cluster, Browser)> {
     let program = challenge(name)?;
     let browser = Browser::open()?;
     let options = format!("-w {name} --bin {} {options}", program.display());
@@ -345,7 +348,8 @@ fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft()
 #[ignore = "needs a browser; `make ci` runs it"]
 fn leader_that_is_killed_in_the_browser_has_a_successor() {
     let eddy = Eddy::new();
-    let Some((cluster, mut page)) = played(&eddy, "leader-election", "--node-count 3 --rate 30")
+    let Some((cluster, mut page)) =
+        start_with_browser(&eddy, "leader-election", "--node-count 3 --rate 30")
     else {
         return;
     };
@@ -371,10 +375,10 @@ fn leader_that_is_killed_in_the_browser_has_a_successor() {
 
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
-fn last_piece_is_sold_twice_across_a_partition_and_the_browser_shows_oversold() {
+fn last_item_is_sold_twice_across_a_partition_and_the_browser_shows_oversold() {
     let eddy = Eddy::new();
     let options = "--node-count 4 --rate 0 -- --strategy bully";
-    let Some((cluster, mut page)) = played(&eddy, "orders", options) else {
+    let Some((cluster, mut page)) = start_with_browser(&eddy, "orders", options) else {
         return;
     };
     page.go(&format!("{}/", cluster.base));

@@ -86,14 +86,14 @@ impl Finished {
 }
 
 /// The timeout for every wait. Even on a busy machine, only a bug makes a wait take this long.
-const PATIENCE: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Polls until the closure returns a value. Panics after a timeout.
 #[track_caller]
-pub(super) fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + PATIENCE;
+pub(super) fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = poll() {
             return found;
         }
         assert!(Instant::now() < deadline, "waited in vain for {what}");
@@ -149,7 +149,7 @@ impl Drop for Running {
 }
 
 #[test]
-fn valid_run_leaves_everything_in_the_store() {
+fn valid_run_writes_all_files_to_the_store() {
     let eddy = Eddy::new();
     let run = eddy.run("test -w echo --bin NODE --node-count 2 --time-limit 1 --rate 50 --seed 7");
     run.expect(0, &["seed 7", "Everything looks good!", "100% ok"]);
@@ -189,7 +189,7 @@ fn program_that_cannot_run_is_named() {
 }
 
 #[test]
-fn node_that_ends_breaks_the_run_off_with_its_last_output() {
+fn node_exit_aborts_the_run_and_shows_its_last_output() {
     let eddy = Eddy::new();
     let run = eddy.run("test -w echo --bin NODE --node-count 1 --time-limit 5 --rate 50 -- exit");
     run.expect(
@@ -369,7 +369,7 @@ pub(super) fn is_running(pid: &str) -> bool {
 }
 
 #[test]
-fn standard_error_that_closes_costs_no_verdict() {
+fn closed_stderr_does_not_prevent_the_verdict() {
     let eddy = Eddy::new();
     let echo = "-w echo --node-count 1 --time-limit 1 --log-stderr";
     for arguments in [
@@ -387,7 +387,7 @@ fn standard_error_that_closes_costs_no_verdict() {
 
 /// Covers `--bin /usr/bin/python3 -- node.py` and `--bin .venv/bin/python`.
 #[test]
-fn arguments_name_files_beside_the_user_and_links_stay_links() {
+fn relative_arguments_work_and_symlinks_are_not_resolved() {
     let eddy = Eddy::new();
     let write = |name: &str, text: String| {
         let path = eddy.path(name);

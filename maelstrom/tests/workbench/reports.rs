@@ -110,7 +110,7 @@ fn index_gives_the_reason_and_every_link_has_a_target() {
 }
 
 #[test]
-fn unwritable_report_is_a_warning_and_leaves_the_verdict() {
+fn unwritable_report_is_a_warning_and_does_not_change_the_verdict() {
     let history = History::default();
     let mut results = check::check(
         &history,
@@ -173,7 +173,7 @@ fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
 }
 
 #[test]
-fn broken_off_run_has_pages_with_the_reason() {
+fn aborted_run_has_pages_with_the_reason() {
     let run = gossip(20.0);
     let directory = tempfile::tempdir().unwrap();
     let failure = anyhow::anyhow!("node <n0> crashed");

@@ -60,7 +60,7 @@ fn workflows_have_no_lints() {
 }
 
 #[test]
-fn upstream_is_checked_where_only_shasum_is_installed() {
+fn maelstrom_archive_is_verified_if_only_shasum_is_installed() {
     let tools = ["bash", "curl", "bzip2", "mktemp", "cut", "rm", "dirname"];
     let found = tools.map(|name| find(&[name]));
     if found.iter().any(Option::is_none) {
@@ -96,7 +96,7 @@ fn upstream_is_checked_where_only_shasum_is_installed() {
 }
 
 #[test]
-fn book_finds_its_directory_free_of_what_cargo_builds() {
+fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     // A fake `cargo`. `build` creates Cargo's output directories, and `run` succeeds only if the site's directory is
     // empty.
     let cargo = r#"#!/bin/sh

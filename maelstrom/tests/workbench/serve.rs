@@ -52,7 +52,7 @@ impl Drop for Server {
 }
 
 #[test]
-fn server_without_free_files_answers_again_as_soon_as_it_has_some() {
+fn server_recovers_from_file_descriptor_exhaustion() {
     let eddy = Eddy::new();
     let server = Server::start(&eddy, "ulimit -n 24; exec $0 serve --port 0");
     let connections: Vec<TcpStream> = (0..60).map(|_| server.connect()).collect();

@@ -96,7 +96,7 @@ fn totals(merged: &Output) -> String {
 }
 
 #[test]
-fn shards_together_are_what_one_program_runs() {
+fn merged_shards_match_a_single_process() {
     let directory = tempfile::tempdir().expect("a temporary directory can be made");
     let whole = directory.path().join("whole.jsonl");
     start(None, &whole, None).wait().expect("the job ends");

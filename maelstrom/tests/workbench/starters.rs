@@ -153,7 +153,7 @@ fn assert_replays(language: &Language, directory: &Path) {
 }
 
 #[test]
-fn starter_of_each_installed_language_answers_and_sends_requests_on() {
+fn starter_of_each_installed_language_answers_and_forwards_requests() {
     let place = tempfile::tempdir().unwrap();
     for language in &LANGUAGES {
         let name = language.name;

@@ -67,7 +67,7 @@ fn stored_json_history_has_the_exported_keys_except_a_needless_edn() {
 }
 
 #[test]
-fn run_of_release_0_1_opens_whole_and_exports_its_own_files() {
+fn run_of_release_0_1_is_readable_and_exports_unchanged() {
     let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/with-states");
     let eddy = Eddy::new();
     let run = "store/broadcast/20261227T000000.000+0000";

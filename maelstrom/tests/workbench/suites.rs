@@ -51,7 +51,7 @@ fn workplace() -> TempDir {
 }
 
 #[test]
-fn upstream_runs_the_same_binary_with_the_same_options_and_fills_the_same_table() {
+fn maelstrom_runs_the_same_binary_with_the_same_options_and_fills_the_same_table() {
     let place = workplace();
     let arguments = "suite echo --bench maelstrom --bin-dir . --json out.json -- --rate 7 -- -v";
     let (code, text) = eddy(place.path(), arguments);
@@ -92,7 +92,7 @@ fn upstream_runs_the_same_binary_with_the_same_options_and_fills_the_same_table(
 }
 
 #[test]
-fn valid_run_of_maelstrom_whose_history_proves_a_bug_is_solved_in_no_command() {
+fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
     let place = workplace();
     let stand_in = STAND_IN
         .replace("echo/run", "txn-rw-register/run")
@@ -252,7 +252,7 @@ fn missing_node_is_named_with_the_option_that_finds_it() {
 }
 
 #[test]
-fn nodes_are_found_beside_the_program_that_a_link_leads_to() {
+fn nodes_are_found_next_to_the_target_of_a_symlink() {
     let place = workplace();
     let archive = place.path().join("archive");
     fs::create_dir(&archive).unwrap();

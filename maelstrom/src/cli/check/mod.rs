@@ -19,16 +19,16 @@ pub(super) fn run(options: &CheckOptions) -> Result<u8> {
     let worker = Worker::start(options)?;
     let mut outcomes = Vec::new();
     for (number, file) in options.files.iter().enumerate() {
-        let judged = worker.outcome(number);
+        let checked = worker.outcome(number);
         if !options.json {
-            console::print(&output::text(file, options.model, &judged));
+            console::print(&output::text(file, options.model, &checked));
         }
-        outcomes.push((file, judged));
+        outcomes.push((file, checked));
     }
     if options.json {
         console::print(&format!("{:#}", output::to_json(options.model, &outcomes)));
     }
-    let verdicts = outcomes.iter().map(|(_, judged)| judged.verdict);
+    let verdicts = outcomes.iter().map(|(_, checked)| checked.verdict);
     if verdicts.clone().any(|verdict| verdict.is_none()) {
         return Ok(EXIT_USAGE);
     }

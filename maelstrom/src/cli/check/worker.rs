@@ -27,12 +27,12 @@ enum Report {
     /// No anomaly was found in the current history, and a long search for a valid order is starting.
     Searching,
     /// The check of the current history has finished.
-    Done(Judged),
+    Done(FileOutcome),
 }
 
 /// The outcome for one file.
 #[derive(Default)]
-pub(super) struct Judged {
+pub(super) struct FileOutcome {
     pub verdict: Option<Verdict>,
     pub operations: usize,
     /// Why the history is not valid, or why it has no verdict.
@@ -51,18 +51,18 @@ impl CheckOptions {
             let on_key = |key: &Value, verdict| report(Report::Key(key.to_string(), verdict));
             let on_search = || report(Report::Searching);
             report(Report::Done(match &self.format.read(file) {
-                Ok(transcript) => self.judge(transcript, &on_key, &on_search),
-                Err(error) => Judged::without_results(None, format!("{error:#}")),
+                Ok(transcript) => self.check_history(transcript, &on_key, &on_search),
+                Err(error) => FileOutcome::without_results(None, format!("{error:#}")),
             }));
         }
     }
 
-    fn judge(
+    fn check_history(
         &self,
         transcript: &Transcript,
         on_key: &dyn Fn(&Value, Verdict),
         on_search: &dyn Fn(),
-    ) -> Judged {
+    ) -> FileOutcome {
         let mut options = self.options();
         options.on_key = Some(on_key);
         options.on_search = Some(on_search);
@@ -71,7 +71,7 @@ impl CheckOptions {
         let explanation = analysis
             .explanation()
             .map(|text| text.replace("key :register", "the register"));
-        Judged {
+        FileOutcome {
             verdict: Some(analysis.verdict()),
             operations: transcript.operations(),
             explanation,
@@ -111,7 +111,7 @@ impl Worker {
 
     /// Waits for the outcome of the file at index `number`. After the timeout, returns a verdict based on the keys
     /// decided so far.
-    pub fn outcome(&self, number: usize) -> Judged {
+    pub fn outcome(&self, number: usize) -> FileOutcome {
         let Worker {
             reports,
             start,
@@ -121,23 +121,23 @@ impl Worker {
         loop {
             match reports.recv_timeout(limit.saturating_sub(start.elapsed())) {
                 Ok((earlier, _)) if earlier < number => {}
-                Ok((_, Report::Done(judged))) => return judged,
+                Ok((_, Report::Done(checked))) => return checked,
                 Ok((_, Report::Key(key, Verdict::Invalid))) => invalid = Some(key),
                 Ok((_, Report::Key(_, verdict))) => {
                     decided += usize::from(verdict == Verdict::Valid)
                 }
                 Ok((_, Report::Searching)) => is_searching = true,
                 Err(RecvTimeoutError::Timeout) if is_searching => {
-                    return Judged {
+                    return FileOutcome {
                         verdict: Some(Verdict::Valid),
                         remarks: vec![models::NOT_RULED_OUT.to_owned()],
                         findings: json!([]),
-                        ..Judged::default()
+                        ..FileOutcome::default()
                     };
                 }
                 Err(RecvTimeoutError::Disconnected) => {
                     let text = "the checker failed; the message above says where".to_owned();
-                    return Judged::without_results(Some(Verdict::Unknown), text);
+                    return FileOutcome::without_results(Some(Verdict::Unknown), text);
                 }
                 Err(RecvTimeoutError::Timeout) => {
                     let found = match (&invalid, decided) {
@@ -148,20 +148,20 @@ impl Worker {
                     };
                     let verdict = invalid.map_or(Verdict::Unknown, |_| Verdict::Invalid);
                     let text = format!("stopped after {} s: {found}", limit.as_secs_f64());
-                    return Judged::without_results(Some(verdict), text);
+                    return FileOutcome::without_results(Some(verdict), text);
                 }
             }
         }
     }
 }
 
-impl Judged {
-    fn without_results(verdict: Option<Verdict>, explanation: String) -> Judged {
-        Judged {
+impl FileOutcome {
+    fn without_results(verdict: Option<Verdict>, explanation: String) -> FileOutcome {
+        FileOutcome {
             verdict,
             explanation: Some(explanation),
             findings: json!([]),
-            ..Judged::default()
+            ..FileOutcome::default()
         }
     }
 }

@@ -71,9 +71,9 @@ pub(super) fn run(bench: &Workbench) -> Result<u8> {
     let fixed = run_node("fixed-broadcast", bench)?;
     let [a, b] = [&broken, &fixed].map(|run| run.directory.display());
     print(&format!("{NEXT}\n  eddy compare {a} {b}\n"));
-    let is_as_announced =
+    let is_as_expected =
         broken.results.verdict() == Verdict::Invalid && fixed.results.verdict() == Verdict::Valid;
-    Ok(u8::from(!is_as_announced))
+    Ok(u8::from(!is_as_expected))
 }
 
 /// Tests one of the demo nodes and prints the results.
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn options_of_the_demonstration_fit_together() {
+    fn demo_options_are_valid() {
         let spec = spec("broken-broadcast", &Workbench::new()).unwrap();
         assert_eq!(spec.settings.nodes.len(), 5);
         assert_eq!(spec.config.node_args, ["node", "broken-broadcast"]);

@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn node_with_the_mistake_is_invalid_and_the_other_one_is_valid() {
+    fn broken_node_is_invalid_and_fixed_node_is_valid() {
         assert_eq!(verdict(false), Verdict::Invalid);
         assert_eq!(verdict(true), Verdict::Valid);
     }

@@ -28,9 +28,11 @@ const ALGORITHMS: [(&str, &str); 1] = [("raft", "lin-kv")];
 ///
 /// Returns an error if there is no such challenge, or if `glomers-book` is not installed next to Eddy.
 pub(super) fn run(options: &TestConfig, port: u16, bench: &Workbench) -> Result<u8> {
-    let asked = options.node_args.first().map_or("", String::as_str);
-    let known = ALGORITHMS.iter().find(|(algorithm, _)| *algorithm == asked);
-    let name = known.map_or(asked, |(_, challenge)| challenge);
+    let requested = options.node_args.first().map_or("", String::as_str);
+    let known = ALGORITHMS
+        .iter()
+        .find(|(algorithm, _)| *algorithm == requested);
+    let name = known.map_or(requested, |(_, challenge)| challenge);
     let program = program()?;
     let catalog = Command::new(&program).arg("--catalog").output();
     let catalog = catalog.with_context(|| format!("{}", program.display()))?;
@@ -54,7 +56,7 @@ pub(super) fn run(options: &TestConfig, port: u16, bench: &Workbench) -> Result<
     let mut workloads = bench.workloads.iter();
     let workload = workloads.find(|workload| challenge["workload"] == workload.name());
     let setting = Setting {
-        title: format!("{asked}, simulated"),
+        title: format!("{requested}, simulated"),
         question,
         requests: workload.map_or_else(Vec::new, |workload| workload.requests()),
         steps: challenge["steps"].clone(),
@@ -84,7 +86,7 @@ fn program() -> Result<PathBuf> {
 /// A running `glomers-book` process.
 struct Book {
     child: Child,
-    answers: BufReader<ChildStdout>,
+    responses: BufReader<ChildStdout>,
 }
 
 impl Book {
@@ -94,9 +96,9 @@ impl Book {
             .stdout(Stdio::piped())
             .spawn()
             .with_context(|| format!("{}", program.display()))?;
-        let answers = child.stdout.take().context("a pipe of its answers")?;
-        let answers = BufReader::new(answers);
-        Ok(Book { child, answers })
+        let responses = child.stdout.take().context("a pipe of its answers")?;
+        let responses = BufReader::new(responses);
+        Ok(Book { child, responses })
     }
 
     fn answer(&mut self, question: &str) -> Result<String> {
@@ -105,7 +107,7 @@ impl Book {
         let questions = self.child.stdin.as_mut().context("a pipe for questions")?;
         writeln!(questions, "{question}").context("the simulation has ended")?;
         let mut answer = String::new();
-        let length = self.answers.read_line(&mut answer)?;
+        let length = self.responses.read_line(&mut answer)?;
         anyhow::ensure!(length > 0, "the simulation has ended");
         Ok(answer)
     }

@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn crate_has_the_name_of_its_directory_as_far_as_cargo_allows() {
+    fn crate_name_is_the_sanitized_directory_name() {
         for (directory, name) in [
             ("my-node", "my-node"),
             ("/home/me/Node_2", "Node_2"),
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn source_is_an_address_or_a_clone() {
+    fn source_is_a_url_or_a_clone() {
         let here = env!("CARGO_MANIFEST_DIR");
         assert!(matches!(
             Source::find(Some("file:///glomers")),

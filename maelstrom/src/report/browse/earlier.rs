@@ -13,13 +13,13 @@ use crate::report::{MESSAGES_FILE, RunDirectory, contradictions, messages, timel
 use crate::report::{modules, node_logs, read_table};
 
 /// Returns the regenerated HTML for a stored page, or `None` if the page is up to date or cannot be regenerated.
-pub(super) fn redrawn(page: &Path, stored: &[u8]) -> Option<Result<String>> {
+pub(super) fn regenerated(page: &Path, stored: &[u8]) -> Option<Result<String>> {
     let name = page.file_name()?.to_str()?;
     let run = RunDirectory::open(page.parent()?);
-    let can_be_drawn = matches!(name, "messages.html" | "timeline.html");
+    let can_regenerate = matches!(name, "messages.html" | "timeline.html");
     let is_earlier = !String::from_utf8_lossy(stored).contains(modules::MARK);
     let has_records = run.file(MESSAGES_FILE).is_file() && run.file("test.json").is_file();
-    (can_be_drawn && is_earlier && has_records).then(|| draw(&run, name))
+    (can_regenerate && is_earlier && has_records).then(|| draw(&run, name))
 }
 
 fn draw(run: &RunDirectory, name: &str) -> Result<String> {

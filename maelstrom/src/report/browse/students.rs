@@ -21,7 +21,7 @@ pub(super) const STYLE: &str =
     "td { vertical-align: top; } .cause { max-width: 18rem; font-size: .9rem; }";
 
 /// The possible outcomes, best first. "inconclusive" and "not solved" are valid runs that do not solve their challenge.
-const ENDS: [&str; 8] = [
+const OUTCOMES: [&str; 8] = [
     "valid",
     "inconclusive",
     "not solved",
@@ -98,8 +98,8 @@ impl<'a> Best<'a> {
     }
 
     fn rank(&self) -> usize {
-        let end = ENDS.iter().position(|end| *end == self.status);
-        end.unwrap_or(ENDS.len())
+        let end = OUTCOMES.iter().position(|end| *end == self.status);
+        end.unwrap_or(OUTCOMES.len())
     }
 
     fn to_markup(&self) -> Markup {

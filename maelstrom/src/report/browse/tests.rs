@@ -63,7 +63,7 @@ fn runs_are_listed_newest_first_with_their_verdicts() {
 }
 
 #[test]
-fn run_of_upstream_is_shown_with_its_plots_and_its_end() {
+fn maelstrom_run_is_shown_with_its_plots_and_verdict() {
     let (_directory, browser) = site();
     let run = browser.root.join("echo/20250102T000000+0000");
     fs::write(run.join("rate.png"), [0x89, b'P']).unwrap();
@@ -156,7 +156,7 @@ fn earlier_store() -> (tempfile::TempDir, String) {
 }
 
 #[test]
-fn run_of_an_earlier_version_has_the_player_and_the_timeline_of_this_one() {
+fn player_and_timeline_of_an_old_run_are_regenerated() {
     let (directory, run) = earlier_store();
     let browser = Browser::open(directory.path()).unwrap();
     assert!(get(&browser, "/").1.contains("invalid</span>"));

@@ -5,7 +5,7 @@ use crate::workload::{GSet, Settings};
 use eddy_judge::notation::history;
 
 /// Creates the directory of a g-set run with the given history, with or without results.
-fn run(place: &std::path::Path, text: &str, rate: f64, is_judged: bool) -> RunDirectory {
+fn run(place: &std::path::Path, text: &str, rate: f64, has_results: bool) -> RunDirectory {
     let nodes = vec!["n0".to_owned()];
     let settings = Settings {
         rate,
@@ -16,7 +16,7 @@ fn run(place: &std::path::Path, text: &str, rate: f64, is_judged: bool) -> RunDi
     directory.begin(&record).unwrap();
     let history = history(text);
     assert_eq!(directory.write_history(&history), [""; 0]);
-    if is_judged {
+    if has_results {
         let results = check::check(&history, &GSet, &settings, None);
         let unwritten = directory.write_results(&results, &results.to_json());
         assert_eq!(unwritten, [""; 0]);
@@ -93,7 +93,7 @@ fn maelstrom_run_without_a_history_is_compared_as_aborted() {
 }
 
 #[test]
-fn every_further_run_is_compared_with_the_first() {
+fn each_run_is_compared_with_the_first() {
     let place = tempfile::tempdir().unwrap();
     let add = "0 invoke add 1\n0 ok add 1\n";
     let runs = [(1, 5.0), (1, 5.0), (3, 9.0)].into_iter().enumerate();

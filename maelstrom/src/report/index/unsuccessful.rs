@@ -19,7 +19,7 @@ const MAX_GROUPS: usize = 40;
 const MAX_ERROR_CHARS: usize = 200;
 
 /// The key of a group: function, outcome and kind of error.
-type What = (String, Option<Kind>, String);
+type GroupKey = (String, Option<Kind>, String);
 
 #[derive(Default)]
 struct Group<'a> {
@@ -27,16 +27,16 @@ struct Group<'a> {
     error: Option<&'a Value>,
 }
 
-fn groups(history: &History) -> Vec<(What, Group<'_>)> {
-    let mut groups: BTreeMap<What, Group<'_>> = BTreeMap::new();
+fn groups(history: &History) -> Vec<(GroupKey, Group<'_>)> {
+    let mut groups: BTreeMap<GroupKey, Group<'_>> = BTreeMap::new();
     for (invocation, completion) in history.pairs() {
         if completion.is_some_and(|completion| completion.kind == Kind::Ok) {
             continue;
         }
         let error = completion.and_then(|completion| completion.error.as_deref());
         let outcome = completion.map(|completion| completion.kind);
-        let what = (invocation.f.to_string(), outcome, kind_of(error));
-        let group = groups.entry(what).or_default();
+        let key = (invocation.f.to_string(), outcome, kind_of(error));
+        let group = groups.entry(key).or_default();
         group.members.push(invocation);
         group.error = group.error.or(error);
     }
@@ -66,7 +66,7 @@ pub(super) fn table(history: &History) -> Markup {
             div.scroll { table {
                 tr { th { "operation" } th { "outcome" } th.n { "count" } th { "first at" }
                      th { "error of the first" } }
-                @for (what, group) in groups.iter().take(MAX_GROUPS) { (row(what, group)) }
+                @for (key, group) in groups.iter().take(MAX_GROUPS) { (row(key, group)) }
             } }
             @if groups.len() > MAX_GROUPS {
                 p.quiet { (groups.len() - MAX_GROUPS) " further kinds are not shown." }
@@ -75,7 +75,7 @@ pub(super) fn table(history: &History) -> Markup {
     }
 }
 
-fn row((f, outcome, _): &What, group: &Group<'_>) -> Markup {
+fn row((f, outcome, _): &GroupKey, group: &Group<'_>) -> Markup {
     let name = outcome.map_or("never ended", Kind::name);
     let class = outcome.unwrap_or(Kind::Info).name();
     html! {

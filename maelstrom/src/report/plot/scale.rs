@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn axis_does_not_reach_to_infinity() {
+    fn logarithmic_axis_ignores_infinite_values() {
         let values = [1.0, 500.0, f64::INFINITY];
         assert_eq!(Scale::log(values.into_iter()), Scale::Log(0, 3));
     }

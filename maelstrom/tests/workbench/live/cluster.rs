@@ -57,7 +57,7 @@ impl Cluster {
 
     /// Posts JSON to a path, and returns the status code and the response body.
     pub fn post(&self, path: &str, body: &Json) -> (u16, Json) {
-        let (status, text) = ask_raw(&self.base, "POST", path, &body.to_string(), "");
+        let (status, text) = http_request(&self.base, "POST", path, &body.to_string(), "");
         let answer = serde_json::from_str(&text);
         (
             status,
@@ -66,11 +66,11 @@ impl Cluster {
     }
 
     /// Polls the cluster's state until it satisfies the predicate, and returns that state.
-    pub fn until(&self, what: &str, is_so: impl Fn(&Json) -> bool) -> Json {
+    pub fn until(&self, what: &str, condition: impl Fn(&Json) -> bool) -> Json {
         repeat(what, || {
-            let (_, text) = ask_raw(&self.base, "GET", "state", "", "");
+            let (_, text) = http_request(&self.base, "GET", "state", "", "");
             let state: Json = serde_json::from_str(&text).map_err(|_| text)?;
-            match is_so(&state) {
+            match condition(&state) {
                 true => Ok(state),
                 false => Err(state.to_string()),
             }
@@ -126,7 +126,13 @@ pub fn repeat<T>(what: &str, mut attempt: impl FnMut() -> Result<T, String>) -> 
 }
 
 /// Sends an HTTP request on a new connection. Returns the status code and the body.
-pub fn ask_raw(base: &str, method: &str, path: &str, body: &str, headers: &str) -> (u16, String) {
+pub fn http_request(
+    base: &str,
+    method: &str,
+    path: &str,
+    body: &str,
+    headers: &str,
+) -> (u16, String) {
     let (host, token) = base["http://".len()..].split_once('/').expect("a token");
     let mut connection = TcpStream::connect(host).expect("the cluster listens");
     connection
