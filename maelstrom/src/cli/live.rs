@@ -240,7 +240,7 @@ fn accept(spec: TestSpec) -> Result<TestSpec, String> {
     let (threads, nodes) = (spec.settings.concurrency, spec.settings.nodes.len());
     if spec.config.schedule.is_some() && !spec.config.is_simulated() {
         return Err(
-            "a live cluster takes its commands from you: replay a schedule with eddy test"
+            "a real-time live cluster cannot follow a schedule: replay it with eddy test"
                 .to_owned(),
         );
     }

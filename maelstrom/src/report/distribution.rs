@@ -22,10 +22,7 @@ pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> 
     }
     let scale = scale(groups.iter().flat_map(|group| &group.samples).copied());
     let label = if unit.is_empty() { "value" } else { unit };
-    let share = (
-        "% of the samples that are at most this",
-        Scale::linear(100.0),
-    );
+    let share = ("cumulative % of samples", Scale::linear(100.0));
     let mut plot = Plot::of_values(
         title,
         (label, scale),

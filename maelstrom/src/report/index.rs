@@ -36,7 +36,7 @@ const FILES: [(&str, &str); 16] = [
     ),
     ("results.edn", "the results of all checkers"),
     ("results.json", "the same as JSON"),
-    ("history.txt", "every operation, as text for people"),
+    ("history.txt", "every operation, as plain text"),
     ("history.edn", "every operation, as Jepsen writes it"),
     ("history.jsonl", "every operation, as lines of JSON"),
     ("eddy.log", "the log of the run"),
@@ -239,7 +239,7 @@ fn metrics(results: &Results, history: &History) -> Markup {
                 }
             }
         } }
-        p.quiet { "Latencies are those of successful operations." }
+        p.quiet { "Latencies cover only successful operations." }
         @for line in results.targets() { p.targets { (line) } }
         table {
             @for (name, path) in facts {

@@ -192,7 +192,7 @@ impl Plot {
         );
         let [least, lower, middle, upper, greatest] = quantiles.map(|value| format!("{value:.3}"));
         let text = format!(
-            "least {least}\nquarter {lower}\nmedian {middle}\nthree quarters {upper}\ngreatest {greatest}"
+            "min {least}\nlower quartile {lower}\nmedian {middle}\nupper quartile {upper}\nmax {greatest}"
         );
         let element = self.svg.element("path").with("class", "box");
         element

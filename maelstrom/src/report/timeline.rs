@@ -45,7 +45,7 @@ pub(super) fn page(
     let content = html! {
         header {
             span #anomalies hidden {
-                button #before title="The anomaly before (P)" aria-label="The anomaly before" { "‹" }
+                button #before title="The previous anomaly (P)" aria-label="The previous anomaly" { "‹" }
                 button #after title="The next anomaly (N)" aria-label="The next anomaly" { "›" }
                 b #place {}
             }

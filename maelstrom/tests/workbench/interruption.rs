@@ -94,7 +94,8 @@ fn killed_eddy_leaves_a_run_that_can_be_checked() {
     running.signal("-KILL");
     assert_eq!(running.wait().code, None);
     eddy.run("list").expect(0, &["DIED"]);
-    let report = std::fs::read_to_string(eddy.path("report.xml")).expect("it is whole at any time");
+    let report =
+        std::fs::read_to_string(eddy.path("report.xml")).expect("the JUnit report always exists");
     assert!(report.contains("Eddy ended before this run had a verdict"));
     let analysis = eddy.run("analyze store/current --json");
     analysis.expect(2, &[]);
@@ -102,5 +103,5 @@ fn killed_eddy_leaves_a_run_that_can_be_checked() {
     assert!(results["stats"]["count"].as_u64() >= Some(25), "{results}");
     assert_eq!(results["options"]["nodes"], serde_json::json!(["n0", "n1"]));
     let warned = eddy.run("analyze store/current").text;
-    assert!(warned.contains("warning: the program that performed the run ended without results"));
+    assert!(warned.contains("warning: the test harness exited without writing results"));
 }

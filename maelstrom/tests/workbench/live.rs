@@ -38,7 +38,7 @@ fn cluster_is_queried_disrupted_and_stopped_over_http() {
         state["nodes"]["n1"]["state"] == "killed"
     });
     for _ in 0..4 {
-        assert_eq!(cluster.post("nodes", &echo).0, 200, "n1 is passed over");
+        assert_eq!(cluster.post("nodes", &echo).0, 200, "n1 is skipped");
     }
     assert_eq!(
         cluster
@@ -93,7 +93,7 @@ fn cluster_is_queried_disrupted_and_stopped_over_http() {
             .1
             .contains("pid")
     );
-    cluster.until("there are figures and a verdict", |state| {
+    cluster.until("there are metrics and a verdict", |state| {
         state["figures"]["ok"].as_u64() > Some(20) && state["verdict"]["verdict"] == "nothing wrong"
     });
 
@@ -149,7 +149,7 @@ fn ninth_tab_of_a_browser_shows_the_cluster_and_its_buttons_work() {
     (0..8).for_each(|_| page.open_tab(&address));
     page.go(&address);
     page.until(
-        "the page hears of the run",
+        "the page receives events",
         "parseFloat(document.querySelector('#time').textContent) > 0",
     );
     page.click("#split", "Partition");
@@ -201,10 +201,10 @@ fn resumed_cluster_replays_the_run_and_reports_differences() {
         .post("nodes/n1", &json!({ "type": "echo", "echo": "now" }))
         .1;
     assert_eq!(answer["echo"], "now");
-    let state = cluster.until("time goes on", |state| state["time"].as_f64() > Some(2.5));
+    let state = cluster.until("time advances", |state| state["time"].as_f64() > Some(2.5));
     assert!(
         state["figures"]["ok"].as_u64() > Some(20),
-        "the past counts: {state}"
+        "replayed operations are counted: {state}"
     );
     assert!(
         state["notes"]
@@ -288,7 +288,7 @@ fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft()
         "[...document.querySelectorAll('.dot text')].some((text) => text.textContent === 'vote?')",
     );
     page.until(
-        "a node stands for election",
+        "a node is a candidate",
         "document.querySelector('[data-says] .stands') !== null",
     );
     // A leader sends its first entry before the entry is committed.
@@ -310,7 +310,7 @@ fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft()
     ));
     page.click("#details button", "Kill");
     page.until(
-        "the command stands above the time",
+        "the command appears above the time bar",
         &format!("document.querySelector('.command')?.textContent === 'kill {first}'"),
     );
     page.until(
@@ -324,7 +324,7 @@ fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft()
     };
     page.run(&press("ArrowRight"));
     page.until(
-        "the moment before the command is as it was",
+        "the state before the command is unchanged",
         &format!("{leads} === '{first}'"),
     );
     page.run(&press("ArrowLeft"));
@@ -398,7 +398,7 @@ fn last_item_is_sold_twice_across_a_partition_and_the_browser_shows_oversold() {
         "document.querySelector('#verdict').textContent.includes('oversold')",
     );
     page.until(
-        "the table shows less than nothing",
+        "the table shows negative stock",
         "document.querySelector('#table tr.wrong')?.textContent.includes('-1')",
     );
     assert_eq!(page.errors(), [""; 0]);

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 /// Returns the path of the node in `examples/misbehave.rs`, which Cargo builds along with the tests.
 pub(super) fn node() -> PathBuf {
-    let test = std::env::current_exe().expect("a test knows itself");
+    let test = std::env::current_exe().expect("the test binary has a path");
     let target = test
         .parent()
         .and_then(Path::parent)
@@ -96,7 +96,7 @@ pub(super) fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T 
         if let Some(found) = poll() {
             return found;
         }
-        assert!(Instant::now() < deadline, "waited in vain for {what}");
+        assert!(Instant::now() < deadline, "timed out waiting for {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }

@@ -119,7 +119,7 @@ fn interrupt_ends_the_first_process_of_a_container() {
         .args(["--pid", "--fork", "true"])
         .output();
     if !isolated.is_ok_and(|ended| ended.status.success()) {
-        return skipped("a process can only be the first one with the rights for unshare");
+        return skipped("running as PID 1 needs permission to unshare");
     }
     let eddy = Eddy::new();
     let mut server = Server::start(

@@ -66,7 +66,7 @@ impl Input {
                 ));
             }
             return Err(format!(
-                "{} holds no history.edn and no history.jsonl: expected the directory of a run, such as \
+                "{} contains neither history.edn nor history.jsonl: expected the directory of a run, such as \
                  store/latest",
                 path.display()
             ));
@@ -182,7 +182,7 @@ fn workload(
         && given != recorded
     {
         return Err(format!(
-            "{shown} is a run of {recorded}, not of {given}: leave -w {given} out"
+            "{shown} is a run of {recorded}, not of {given}: omit -w {given}"
         ));
     }
     if let Some(name) = given.or(recorded) {
@@ -193,7 +193,7 @@ fn workload(
         let workloads = bench.workloads.iter();
         let names: Vec<&str> = workloads.map(|workload| workload.name()).collect();
         format!(
-            "{shown} does not say which workload it is of (there is no test.json): name it with -w, one of {}",
+            "{shown} has no test.json, so its workload is unknown: name it with -w, one of {}",
             names.join(", ")
         )
     })
@@ -203,14 +203,16 @@ fn workload(
 fn warning_of(run: &RunDirectory) -> Option<String> {
     match run.state() {
         RunState::Finished => None,
-        RunState::Running => Some("the run is still in progress, so its history is incomplete".to_owned()),
+        RunState::Running => {
+            Some("the run is still in progress, so its history is incomplete".to_owned())
+        }
         RunState::BrokeOff(reason) => {
             let first = reason.lines().next().unwrap_or_default();
             Some(format!("the run was aborted: {first}"))
         }
         RunState::Died => Some(
-            "the program that performed the run ended without results, so the history ends where it \
-             was cut off"
+            "the test harness exited without writing results, so the history may be \
+             incomplete"
                 .to_owned(),
         ),
     }

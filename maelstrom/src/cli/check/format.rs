@@ -31,11 +31,11 @@ pub(super) struct FormatOptions {
     #[arg(long = "type", value_name = "MEANING=WORD", value_parser = parse_type)]
     types: Vec<Meaning>,
 
-    /// What gives the order of the entries [default: inferred]
+    /// How the entries are ordered [default: inferred]
     #[arg(long, value_name = "WHAT", value_enum)]
     order: Option<EntryOrder>,
 
-    /// Where the keys are [default: inferred]
+    /// Where each operation stores its key [default: inferred]
     #[arg(long, value_name = "WHERE", value_enum)]
     keys: Option<WhereKeys>,
 
@@ -62,9 +62,9 @@ pub(super) const FORMAT: &str = "Input format";
 /// What a compare-and-set returns.
 #[derive(Clone, Copy, ValueEnum)]
 enum CasAnswer {
-    /// The value that it found
+    /// The value before the operation
     Found,
-    /// The value that it left
+    /// The value after the operation
     Left,
     /// A version or other data, if it succeeded
     Version,
@@ -84,7 +84,7 @@ enum EntryOrder {
 /// The location of an operation's key in the history.
 #[derive(Clone, Copy, ValueEnum)]
 enum WhereKeys {
-    /// In a field of its own
+    /// In a separate field
     Field,
     /// At the beginning of the value
     Value,

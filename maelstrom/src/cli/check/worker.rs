@@ -136,7 +136,7 @@ impl Worker {
                     };
                 }
                 Err(RecvTimeoutError::Disconnected) => {
-                    let text = "the checker failed; the message above says where".to_owned();
+                    let text = "the checker failed; see the message above".to_owned();
                     return FileOutcome::without_results(Some(Verdict::Unknown), text);
                 }
                 Err(RecvTimeoutError::Timeout) => {

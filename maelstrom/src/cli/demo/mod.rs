@@ -33,7 +33,7 @@ sent, but not what a neighbour sent.
 ";
 
 const FIX: &str = "
-The explanation says which values are missing, and where: a value gets one hop far and no further. The
+The explanation says which values are missing, and where: each value travels only one hop. The
 second program passes on every value that is new to it, from clients and neighbours.
 
     if is_new {
@@ -43,7 +43,7 @@ second program passes on every value that is new to it, from clients and neighbo
 
 const NEXT: &str = "
 Next:
-  eddy new --lang python my-node     a node to begin with, which answers echo; --help lists more languages
+  eddy new --lang python my-node     a starter node that solves echo; --help lists more languages
   eddy test 1 --bin ./my-node/node.py
   eddy workloads broadcast           the messages to add next, and what the checker requires
   eddy test 3c --bin ./my-node/node.py --watch

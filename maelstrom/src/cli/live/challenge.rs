@@ -41,7 +41,7 @@ pub(super) fn run(options: &TestConfig, port: u16, bench: &Workbench) -> Result<
         let names = catalog.iter().filter_map(|known| known["name"].as_str());
         let names: Vec<&str> = names.collect();
         bail!(
-            "there is no challenge {name:?}: there are raft, {}. A program of your own is named with --bin",
+            "there is no challenge {name:?}: there are raft, {}. To run your own program, use --bin",
             names.join(", ")
         );
     };
@@ -96,7 +96,10 @@ impl Book {
             .stdout(Stdio::piped())
             .spawn()
             .with_context(|| format!("{}", program.display()))?;
-        let responses = child.stdout.take().context("a pipe of its answers")?;
+        let responses = child
+            .stdout
+            .take()
+            .context("the simulation has no stdout pipe")?;
         let responses = BufReader::new(responses);
         Ok(Book { child, responses })
     }
@@ -104,7 +107,11 @@ impl Book {
     fn answer(&mut self, question: &str) -> Result<String> {
         // Serialize the request again, so that it fits on one line.
         let question: Json = serde_json::from_str(question)?;
-        let questions = self.child.stdin.as_mut().context("a pipe for questions")?;
+        let questions = self
+            .child
+            .stdin
+            .as_mut()
+            .context("the simulation has no stdin pipe")?;
         writeln!(questions, "{question}").context("the simulation has ended")?;
         let mut answer = String::new();
         let length = self.responses.read_line(&mut answer)?;

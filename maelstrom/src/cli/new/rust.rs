@@ -18,10 +18,10 @@ impl Source {
         match given {
             Some(address) if address.contains("://") => Ok(Source::Git(address.to_owned())),
             Some(directory) => Source::clone_at(Path::new(directory)).ok_or_else(|| {
-                format!("{directory} is neither the address of a repository nor a clone of glomers")
+                format!("{directory} is neither a repository URL nor a clone of glomers")
             }),
             None => Source::of_eddy().ok_or_else(|| {
-                "this eddy does not know the address of its repository: name it, or a clone, with \
+                "this build of Eddy has no repository URL: pass a URL or a local clone with \
                  --glomers"
                     .to_owned()
             }),
@@ -90,9 +90,9 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
         later: &[
             (
                 "cargo doc --open -p glomers --no-deps",
-                "what a node can do",
+                "open the documentation of the node API",
             ),
-            ("cargo test", "the node in a simulated cluster"),
+            ("cargo test", "test the node in a simulated cluster"),
         ],
     }
 }

@@ -31,7 +31,7 @@ pub(super) fn content(runs: &[ListedRun]) -> Markup {
         div.scroll {
             table #runs {
                 thead { tr {
-                    th { span.unseen { "compare" } } th { "run" } th { "who" } th { "how it ended" }
+                    th { span.unseen { "compare" } } th { "run" } th { "who" } th { "outcome" }
                     th.n { "operations" } th.n { "ok %" } th.n { "msgs/op" }
                     th.n title="median and maximum stable latency" { "stable ms" }
                 } }

@@ -65,7 +65,7 @@ pub(super) fn table(history: &History) -> Markup {
             h2 { "Operations that did not succeed" }
             div.scroll { table {
                 tr { th { "operation" } th { "outcome" } th.n { "count" } th { "first at" }
-                     th { "error of the first" } }
+                     th { "first error" } }
                 @for (key, group) in groups.iter().take(MAX_GROUPS) { (row(key, group)) }
             } }
             @if groups.len() > MAX_GROUPS {

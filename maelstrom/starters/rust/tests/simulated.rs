@@ -18,6 +18,6 @@ fn requests_are_answered_during_partitions() {
             .nemesis(Partition::any().every(secs(3)))
             .seed(seed);
         let run = test.simulated(MyNode::new).run();
-        run.expect("the options fit together").assert_valid();
+        run.expect("the options are valid").assert_valid();
     });
 }

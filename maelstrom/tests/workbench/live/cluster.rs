@@ -119,7 +119,9 @@ pub fn repeat<T>(what: &str, mut attempt: impl FnMut() -> Result<T, String>) -> 
     loop {
         match attempt() {
             Ok(found) => return found,
-            Err(last) if now() > end => panic!("not in time: {what}; last: {last}"),
+            Err(last) if now() > end => {
+                panic!("timed out waiting until {what}; last result: {last}")
+            }
             Err(_) => thread::sleep(Duration::from_millis(100)),
         }
     }
