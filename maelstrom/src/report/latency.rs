@@ -19,8 +19,7 @@ const QUANTILES: [(f64, &str); 4] = [
 /// The quantile window that Maelstrom uses. Eddy uses the same window for long runs.
 const MAX_WINDOW_SECONDS: f64 = 30.0;
 
-/// The bounds on the minimum number of windows per run. The minimum approaches the upper bound as the run has enough
-/// operations to fill more windows.
+/// The range of the minimum window count. Within this range, a run gets as many windows as its operations can fill.
 const MIN_WINDOWS: (f64, f64) = (5.0, 20.0);
 /// The maximum number of windows.
 const MAX_WINDOWS: f64 = 2000.0;
