@@ -1,8 +1,7 @@
-//! The reports of a run.
+//! Writes the reports of a run.
 //!
-//! A run has a [`RunDirectory`] in the store. Besides the history, the messages and the results
-//! there are pages for people. For each page one function turns the data of the run into the text
-//! of one file:
+//! Each run has a [`RunDirectory`] in the store. Besides the history, the messages and the results, it contains these
+//! pages and images, each rendered by one function:
 //!
 //! | file | what it shows |
 //! |---|---|
@@ -14,7 +13,7 @@
 //! | `latency-raw.svg`, `latency-quantiles.svg` | latencies of operations |
 //! | `rate.svg` | completions per second |
 //!
-//! The pages need only a browser, and no network.
+//! The pages work offline and need only a browser.
 
 pub mod anomalies;
 mod browse;
@@ -71,7 +70,7 @@ struct Sources<'a> {
     summary: &'a RunSummary<'a>,
     faults: Vec<FaultInterval>,
     links: Links<'a>,
-    /// The operations that show something wrong, the most important first.
+    /// The indexes of the anomalous operations, most important first.
     anomalies: Vec<usize>,
 }
 
@@ -80,7 +79,7 @@ struct Sources<'a> {
 ///
 /// # Errors
 ///
-/// The directory cannot be created, or a file in it cannot be written.
+/// Returns an error if the directory cannot be created or a file cannot be written.
 pub fn write_report(run: &crate::simulation::Run, root: &Path) -> Result<std::path::PathBuf> {
     run.store(root, &run.record(None), Some(write))
 }
@@ -97,8 +96,8 @@ pub fn write(
     warnings
 }
 
-/// Writes all reports of a run that was [explained](explain), as [`write`] does. `files_to_come` are written at the
-/// same time, and the pages link them.
+/// Like [`write`], but for a run that has already been [explained](explain). `files_to_come` names the files that are
+/// being written concurrently, so that the pages can link to them.
 pub fn draw(
     directory: &Path,
     summary: &RunSummary<'_>,
@@ -137,13 +136,13 @@ pub fn draw(
         fs::write(&path, text).with_context(|| format!("{}", path.display()))
     };
     let (history, faults, links) = (summary.history, &sources.faults, &sources.links);
-    // The timeline, the plots and the messages of a large run take seconds each.
+    // For a large run, the timeline, the plots and the player each take seconds to render.
     let (timeline, player, plots) = thread::scope(|scope| {
         let (workload, anomalies) = (summary.workload, &sources.anomalies);
         let of_operations = scope.spawn(|| {
             let timeline = timeline::page(workload, history, faults, anomalies, links);
             let saved = save("timeline.html", &timeline);
-            // The plots reuse the memory of the timeline.
+            // Free the timeline, so that the plots can reuse its memory.
             drop(timeline);
             let timings = Timings::of(history);
             let plots = [latency::raw, latency::quantiles, rate::rate];
@@ -187,7 +186,7 @@ pub fn draw(
         files.sort_unstable();
         files.dedup();
         if results.is_some() && !is_maelstroms {
-            // Write them last, when they record all other reports.
+            // The results are written last, because they record the outcome of all other reports.
             files.extend(["results.edn", "results.json"].map(str::to_owned));
         }
         let page = index::page(&sources, &plots, results.as_deref(), &files);
@@ -197,8 +196,8 @@ pub fn draw(
     warnings
 }
 
-/// Adds to the results what the records of a run tell of its first anomaly. Returns the messages, and a warning if they
-/// cannot be read.
+/// Explains a run's first anomaly from its recorded messages, states and logs, and adds the explanation to the results.
+/// Returns the messages, and a warning if they cannot be read.
 pub fn explain(
     directory: &Path,
     summary: &RunSummary<'_>,
@@ -213,14 +212,14 @@ pub fn explain(
         }
     };
     if let Some(results) = results {
-        // A cause such as "it was never sent again" cannot be read from a part of the messages.
+        // A cause such as "it was never sent again" cannot be inferred from a truncated message log.
         let whole = messages.as_ref().filter(|table| !table.is_truncated());
         results.explain(summary.history, whole);
-        // Drawing warns if they cannot be read.
+        // Ignore read errors here, because `draw` warns about them.
         results.show_states(&RunDirectory::open(directory).states().unwrap_or_default());
         let log = RunDirectory::open(directory).node_log();
         results.quote_log(summary.history, &log.unwrap_or_default());
-        // Without a cause, Eddy could not follow the values, or a replay refuted what their paths suggest.
+        // If there is no cause, either Eddy could not trace the values or a replay refuted the suspected cause.
         let has_cause = results
             .explained()
             .is_some_and(|story| story.cause_name.is_some());
@@ -234,11 +233,11 @@ pub fn explain(
     (messages, warnings)
 }
 
-/// Reads the messages of a run of Eddy or of Maelstrom with this history. Returns `None` if the run stored none.
+/// Reads the messages of an Eddy or Maelstrom run with the given history. Returns `None` if the run stored none.
 ///
 /// # Errors
 ///
-/// They cannot be read, or have another format.
+/// Returns an error if the messages cannot be read or parsed.
 pub fn read_messages(directory: &Path, history: &History) -> Result<Option<MessageTable>> {
     let (log, journal) = (directory.join(MESSAGES_FILE), directory.join(NET_JOURNAL));
     if log.is_file() {
@@ -256,7 +255,7 @@ pub fn read_messages(directory: &Path, history: &History) -> Result<Option<Messa
 ///
 /// # Errors
 ///
-/// It cannot be read, or a line has another format.
+/// Returns an error if the log cannot be read or a line is malformed.
 pub fn read_table(log: &Path) -> Result<MessageTable> {
     let read = File::open(log).map_err(Into::into);
     let read = read.and_then(|file| MessageTable::read(BufReader::new(file)));
@@ -270,8 +269,8 @@ fn node_logs(directory: &Path) -> Vec<String> {
     names.map(str::to_owned).collect()
 }
 
-/// Returns the operations that the explanation and the findings name. The explanation ends with the contradiction, so its last one
-/// is the first.
+/// Returns the operations cited by the explanation and the findings. The explanation's operations are reversed, so that
+/// the contradiction at its end comes first.
 fn anomalous_operations(results: &Results) -> Vec<usize> {
     let named = results.explained().map(Explanation::operations);
     let named = named.into_iter().flat_map(|named| named.into_iter().rev());
@@ -285,14 +284,14 @@ fn anomalous_operations(results: &Results) -> Vec<usize> {
 /// The maximum number of operations that pages mark as anomalous.
 const MAX_ANOMALIES: usize = 1000;
 
-/// Keeps the reason of a failure as a warning, and returns it.
+/// If `written` is an error, adds a warning and returns the error message.
 fn note(warnings: &mut Vec<String>, written: Result<()>) -> Option<String> {
     let problem = format!("{:#}", written.err()?);
     warnings.push(format!("a report is missing: {problem}"));
     Some(problem)
 }
 
-/// Adds the entries of upstream's results. A missing plot does not make the run invalid.
+/// Adds the `perf` and `timeline` entries that Maelstrom's results have. A missing plot does not make the run invalid.
 pub fn attach_reports(
     results: &mut Results,
     latency: Option<String>,
