@@ -42,7 +42,7 @@ impl Strategy {
     }
 }
 
-/// Values in messages of their own.
+/// Strategies that send each value in its own message.
 pub mod flood {
     use glomers::{AnyNode, Context};
 
@@ -77,7 +77,7 @@ pub mod flood {
     }
 }
 
-/// Values in batches over a star.
+/// A strategy that sends values in batches over a star.
 pub mod batches {
     use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Simulation and real processes give the same verdict for the same options. `make bench ARGS=parity` compares their
-//! metrics, which depend on the machine's load.
+//! Tests that simulation and real processes give the same verdict for the same options. `make bench ARGS=parity`
+//! compares their metrics, which depend on the machine's load.
 
 use broadcast::Variant;
 use eddy_bench::Test;

@@ -1,7 +1,8 @@
-//! Measures the memory of a node with 1,000 active orders, after 1,000 and after 1,000,000 orders were
-//! made. Runs the release binary as a cluster of one node, with its log on a real disk:
-//! `cargo build --release -p orders && cargo run --release -p orders --example idle`. An argument changes
-//! the larger number of orders.
+//! Measures the memory use of a node with 1,000 active orders, after 1,000 and after 1,000,000 orders in total.
+//!
+//! Runs the release binary as a single-node cluster, with its log on a real disk:
+//! `cargo build --release -p orders && cargo run --release -p orders --example idle`.
+//! An optional argument replaces the larger total.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -13,17 +14,17 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-/// Number of orders that are asked for again and again.
+/// Number of orders that are requested repeatedly, which keeps them in memory.
 const ACTIVE: u64 = 1000;
 
-/// Number of requests that wait for their replies at the same time.
+/// Number of requests in flight.
 const WINDOW: usize = 200;
 
-/// The node's `--idle`, in seconds. So short that only about 1,000 orders are active also while orders are
-/// made, which are some thousands each second.
+/// The node's `--idle`, in seconds. It is short enough that only about 1,000 orders are active even while thousands
+/// of new orders arrive per second.
 const IDLE: &str = "0.2";
 
-/// Time for which only the active orders are asked for, in seconds. Longer than `IDLE`.
+/// Seconds during which only the active orders are requested. Must be longer than `IDLE`.
 const REST: u64 = 10;
 
 /// A node and its pipes.
@@ -84,7 +85,7 @@ impl Node {
         Ok(replies.into_values().collect())
     }
 
-    /// Makes or repeats orders until each is accepted. An order may time out on a busy machine.
+    /// Places orders, and retries each until it is accepted. An order may time out on a busy machine.
     fn order(&mut self, orders: impl Iterator<Item = u64>) -> io::Result<()> {
         let orders = Vec::from_iter(orders);
         for window in orders.chunks(WINDOW) {
@@ -127,7 +128,8 @@ fn bytes_in(dir: &Path) -> io::Result<u64> {
     Ok(bytes)
 }
 
-/// Makes orders, lets all but the active ones rest, and prints a line of the table. Returns the memory.
+/// Places `count` orders, lets all but the active ones go idle, and prints a row of the table. Returns the resident
+/// memory in MiB.
 fn measure(count: u64, data_dir: &Path) -> io::Result<f64> {
     let mut node = Node::start(data_dir)?;
     let restock = |product: u64| {
@@ -142,7 +144,7 @@ fn measure(count: u64, data_dir: &Path) -> io::Result<f64> {
         sleep(Duration::from_secs(1));
     }
     let memory = node.memory("VmRSS")?;
-    // A repeated order returns from the archive and sells nothing.
+    // A retried order is restored from the archive and is not sold again.
     let step = (count / ACTIVE) as usize;
     node.order((0..count).step_by(step))?;
     let products = (0..10).map(|it| json!({"type": "statistics", "product": format!("p{it}")}));

@@ -1,4 +1,4 @@
-//! Measures the strategies side by side, in simulation: `make orders`. An argument selects the scenarios
+//! Compares the strategies in simulation. Run it with `make orders`. An optional argument selects the scenarios
 //! whose names contain it.
 
 #[path = "../tests/orders/cluster.rs"]
@@ -16,7 +16,7 @@ use orders::Options;
 
 use cluster::{Strategy, cluster_of, load};
 
-/// Number of runs for each line.
+/// Number of runs per table row.
 const SEEDS: u64 = 20;
 
 const STRATEGIES: [(&str, Strategy); 6] = [
@@ -31,12 +31,12 @@ const STRATEGIES: [(&str, Strategy); 6] = [
 /// Duration of the main phase.
 const DURATION: Duration = secs(20);
 
-/// A scenario.
+/// A cluster and the faults to inject into it.
 struct Scenario {
     name: &'static str,
     nodes: usize,
-    /// Number of nodes, the last ones, that hold no shards at first. Only `sharded` has them, for the
-    /// others all nodes are the same.
+    /// Number of nodes, at the end of the node list, that start without shards. Only `sharded` supports spares. The
+    /// other strategies treat all nodes alike.
     spares: usize,
     faults: fn() -> Vec<Schedule>,
 }
@@ -53,7 +53,7 @@ const SCENARIOS: [Scenario; 5] = [
         nodes: 7,
         spares: 2,
         faults: || {
-            // Dead nodes restart for the final phase, which asks all nodes.
+            // The dead nodes restart for the final phase, which queries every node.
             let dead = |node, at| Kill::of(Target::Node(node)).between(at, DURATION);
             vec![dead(0, secs(3)), dead(1, secs(10))]
         },
@@ -88,7 +88,7 @@ impl Scenario {
     }
 }
 
-/// The figures of one line.
+/// The metrics of one table row.
 #[derive(Default)]
 struct Figures {
     orders: usize,

@@ -1,16 +1,14 @@
-//! A shop on sharded Raft groups: products have stock, orders take from it, payments come before or
-//! after their order, and every node answers everything.
+//! A shop on sharded Raft groups. Orders take products from stock, and a payment may arrive before or after its
+//! order. Any node can serve any request.
 //!
-//! A consistent-hash [`Ring`] assigns each product and each order to a shard, and each shard to three
-//! nodes (`placement`). [`shop`] is the state machine of a shard, and `consensus` keeps its replicas
-//! alike: the Raft groups of a node with one log file. It also moves shards, away from dead nodes and to
-//! nodes that have joined by `registration`.
-//! Orders that no request asks for leave memory for the [`archive`].
-//! `node` passes requests to the leaders of shards, and `orders` drives orders through their shards:
-//! reserve, settle, decide.
+//! A consistent-hash [`Ring`] assigns each product and each order to a shard, and each shard to three nodes
+//! (`placement`). [`shop`] is the state machine of a shard. `consensus` replicates it with Raft groups that share
+//! one log file per node. It also moves shards away from dead nodes, and to nodes that join through `registration`.
+//! Idle orders move from memory to the [`archive`]. `node` routes requests to shard leaders, and `orders`
+//! coordinates the phases of an order: reserve, settle and decide.
 //!
-//! The README leads up to this in steps, which share what they can with it. [`Strategy`] names them, and
-//! `steps` has them. `primary` replaces the Raft groups by primary copies without consensus.
+//! The README builds up to this solution in steps, which share as much code with it as possible. [`Strategy`] lists
+//! the steps, and `steps` implements them. `primary` replaces the Raft groups with primary-backup replication.
 
 mod hardened;
 mod steps;
@@ -51,16 +49,15 @@ pub struct Options {
     pub shards: u32,
     /// Time after which a client's request fails. Should be less than the client's own timeout.
     pub request_timeout: Duration,
-    /// Number of nodes, the last ones, that hold no shards at first; the same on all nodes. They join
-    /// by registering, and then get a share of the shards.
+    /// Number of nodes, at the end of the node list, that start without shards. Must be the same on all nodes.
+    /// Spares join by registering, and then get a share of the shards.
     pub spares: usize,
-    /// Time between the registrations of spares. The first one registers after this time, and with zero
-    /// all of them do as soon as they are up.
+    /// Time before the first spare registers, and between later registrations. With zero, all spares register as
+    /// soon as they start.
     pub join_interval: Duration,
-    /// Time after which another node takes the places of one that does not answer; `None` leaves its
-    /// places to it.
+    /// Time after which the replicas of an unresponsive node move to other nodes. With `None`, they stay.
     pub replace_after: Option<Duration>,
-    /// Time after which an order that no request asks for leaves memory.
+    /// Time without requests after which an order may be evicted from memory.
     pub idle: Duration,
     /// Size of the log file below which no snapshots are taken, in bytes.
     pub log_bytes_min: u64,
@@ -80,7 +77,7 @@ impl Default for Options {
     }
 }
 
-/// A request of a client, or a message of another node.
+/// A request from a client, or a message from another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -96,34 +93,34 @@ pub enum Request {
         order: String,
         lines: Vec<(String, u64)>,
     },
-    /// Pays an order.
+    /// Pays for an order.
     Pay { order: String, payment: String },
     /// Asks for the state of an order.
     Status { order: String },
     /// Asks for the stock of a product.
     Stock { product: String },
-    /// Asks for what was sold of a product.
+    /// Asks for the sales of a product.
     Statistics { product: String },
-    /// Requests for leaders of shards, and answers.
+    /// A batch of requests to shard leaders, and of their replies.
     Shards(asks::ShardsMessage),
-    /// What was sold of products of which the receiver has no replica.
+    /// The sales of products of which the receiver has no replica.
     Sales(statistics::SalesMessage),
     /// The nodes that have joined.
     Joined(registration::JoinedMessage),
     /// A message between the Raft groups of two nodes.
     Raft(consensus::Message),
-    /// A message between primary copies.
+    /// A message of primary-backup replication.
     Primary(primary::Message),
     /// A message of the Bully algorithm.
     Bully(bully::Message),
 }
 
-/// A reply.
+/// A reply to a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
 pub enum Reply {
-    /// The stock is added.
+    /// The stock was added.
     RestockOk {},
     /// The decision.
     OrderOk { status: OrderStatus },
@@ -136,18 +133,18 @@ pub enum Reply {
     },
     /// Items restocked minus items sold.
     StockOk { stock: u64 },
-    /// Number of accepted orders, and of the items they took.
+    /// The number of accepted orders, and the number of items sold.
     StatisticsOk { orders: u64, sold: u64 },
-    /// The sales are noted.
+    /// Acknowledges a sales update.
     SalesOk {},
-    /// The nodes that have joined are noted.
+    /// Acknowledges the list of joined nodes.
     JoinedOk {},
-    /// The answer of a primary copy to another node.
+    /// The reply to a message of primary-backup replication.
     PrimaryOk { answer: primary::Answer },
 }
 
 impl Reply {
-    /// Returns the answer to an order.
+    /// Returns the reply to an order.
     fn order(accepted: bool) -> Self {
         let status = match accepted {
             true => OrderStatus::Accepted,
@@ -165,7 +162,7 @@ pub enum OrderStatus {
     Unknown,
     /// All lines were taken from stock.
     Accepted,
-    /// Some line could not be met.
+    /// At least one line exceeded the available stock.
     Rejected,
     /// Accepted and paid.
     Paid,
@@ -178,17 +175,17 @@ enum Shop {
     OneNode(ShopNode<OneNode>),
     PrimaryCopy(ShopNode<PrimaryBackup>),
     Consensus(ShopNode<Groups>, Registration),
-    /// The same, but shards sell parts of orders.
+    /// Like `Consensus`, but each shard sells its part of an order independently.
     InParts(ShopNode<Groups>, Registration),
 }
 
 impl Orders {
-    /// Creates a node whose shards are Raft groups of three. `disk` holds their log, and `files` holds
-    /// the orders that have left memory.
+    /// Creates a node whose shards are Raft groups of three replicas. `disk` holds their log, and `files` holds the
+    /// archived orders.
     ///
     /// # Errors
     ///
-    /// The disk cannot be read, or what is on it is damaged.
+    /// Returns an error if the disk is unreadable or corrupt.
     pub fn sharded(
         cx: &Context,
         disk: impl Disk,
@@ -199,12 +196,12 @@ impl Orders {
         Ok(Self(Shop::Consensus(node, registration)))
     }
 
-    /// Creates a node whose shards are Raft groups of three, and sell their part of an order at once.
-    /// Sells half of an order when one shard has too little.
+    /// Creates a node whose shards are Raft groups that sell their parts of an order independently. If one shard
+    /// lacks stock, the order is partially sold.
     ///
     /// # Errors
     ///
-    /// The disk cannot be read, or what is on it is damaged.
+    /// Returns an error if the disk is unreadable or corrupt.
     pub fn in_parts(
         cx: &Context,
         disk: impl Disk,
@@ -215,22 +212,22 @@ impl Orders {
         Ok(Self(Shop::InParts(node, registration)))
     }
 
-    /// Creates a node that asks the first node, which has the stock in its memory.
+    /// Creates a node that forwards requests to the first node, which keeps the stock in memory.
     pub fn one_node(cx: &Context, options: &Options) -> Self {
         let stock = OneNode::new(cx);
         let places = stock.places();
         Self(Shop::OneNode(ShopNode::new(cx, stock, places, options)))
     }
 
-    /// Creates a node that follows the coordinator of the Bully algorithm, which copies everything to
-    /// all active nodes. Oversells in a partition.
+    /// Creates a node whose primary is elected by the Bully algorithm and replicates to all live nodes. Oversells
+    /// during a partition.
     pub fn bully(cx: &Context, options: &Options) -> Self {
         let members: BTreeMap<ShardId, _> = [(0, cx.nodes().to_vec())].into();
         Self::with_copies(cx, HighestId::new(cx), members, options)
     }
 
-    /// Creates a node that leads the shards in whose list of replicas it is the first live one.
-    /// Oversells in a partition and loses what it has not copied yet in a crash.
+    /// Creates a node that treats the first live replica of each shard as its primary. Oversells during a
+    /// partition, and loses unreplicated commands in a crash.
     pub fn ring(cx: &Context, options: &Options) -> Self {
         let members = Placement::new(options.shards, cx.nodes(), 0).first();
         Self::with_copies(cx, FirstLive, members, options)
@@ -315,7 +312,7 @@ impl Node for Orders {
     }
 }
 
-/// Handles a request of a client, or what nodes of all strategies say to each other.
+/// Handles a client request, or a message between nodes that is common to all strategies.
 async fn handle<R: Replicas>(
     node: &ShopNode<R>,
     request: Request,

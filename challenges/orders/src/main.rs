@@ -1,4 +1,4 @@
-//! `orders`, the binary.
+//! The `orders` binary: the solution and the steps that lead to it.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -49,7 +49,7 @@ struct Arguments {
     request_timeout: u64,
 }
 
-/// Parses seconds, also fractions.
+/// Parses a number of seconds, which may be fractional.
 fn seconds(text: &str) -> Result<Duration, String> {
     let seconds: f64 = text.parse().map_err(|e| format!("not a number: {e}"))?;
     Duration::try_from_secs_f64(seconds).map_err(|e| e.to_string())

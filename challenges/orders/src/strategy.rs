@@ -1,4 +1,4 @@
-//! The steps of the lesson by name.
+//! The values of `--strategy`, in the order of the lesson.
 
 use clap::ValueEnum;
 use glomers::{Context, Result};
@@ -25,11 +25,11 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the last three open their disk and their files.
+    /// Creates a node that follows this strategy. Only the Raft-based strategies call `storage`.
     ///
     /// # Errors
     ///
-    /// The disk cannot be read, or what is on it is damaged.
+    /// Returns an error if the disk is unreadable or corrupt.
     pub fn node<D: Disk, F: Files>(
         self,
         cx: &Context,

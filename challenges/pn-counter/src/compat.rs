@@ -7,7 +7,7 @@ pub mod merge {
     use crate::simple::{Counter, Gossip};
     use crate::steps::node::{Step, narrow};
 
-    /// Knows the latest total of each incarnation of each node.
+    /// A counter that stores the latest total of each incarnation of each node.
     pub type Merge = Counter;
 
     /// The message that carries all totals that its sender knows.

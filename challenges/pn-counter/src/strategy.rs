@@ -1,4 +1,4 @@
-//! The steps of the lesson by name.
+//! The values of `--strategy`, in the order of the lesson.
 
 use clap::ValueEnum;
 use dissemination::Windows;
@@ -28,7 +28,7 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Another name of [`Simple`](Self::Simple).
+    /// An alias of [`Simple`](Self::Simple).
     #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
     pub const Merge: Self = Self::Simple;
 

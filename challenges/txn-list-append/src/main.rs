@@ -1,4 +1,4 @@
-//! The binary of the challenge `txn-list-append`: the solution and the strategies that lead to it.
+//! The `txn-list-append` binary: the solution and the strategies that lead to it.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

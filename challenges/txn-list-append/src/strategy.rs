@@ -1,4 +1,4 @@
-//! The steps of the lesson by name.
+//! The values of `--strategy`, in the order of the lesson.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
@@ -24,11 +24,11 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Another name of [`Simple`](Self::Simple).
+    /// An alias of [`Simple`](Self::Simple).
     #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
     pub const Root: Self = Self::Simple;
 
-    /// Creates a node that follows this strategy. Only the last one opens its disk.
+    /// Creates a node that follows this strategy. Only `Raft` calls `disk`.
     pub fn node<D: Disk>(
         self,
         cx: &Context,

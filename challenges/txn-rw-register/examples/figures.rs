@@ -1,4 +1,4 @@
-//! Prints the metrics of DESIGN.md: messages between nodes, and anomalies that clients see.
+//! Prints the metrics that DESIGN.md quotes: messages between nodes, and anomalies that clients see.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 
 use eddy_bench::check::txn::rw_register;

@@ -1,4 +1,4 @@
-//! Measures broadcast and the simpler strategies in simulation, and draws the frontier.
+//! Measures the broadcast strategies in simulation, and plots their trade-off between messages and latency.
 //!
 //! `make frontier` prints the metrics that DESIGN.md quotes, and writes `frontier.svg` beside it.
 
@@ -16,10 +16,10 @@ use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_bench::workload;
 use glomers::{Context, IntoNode};
 
-/// The number of seeds of each measurement. The tables show the worst metric of all seeds.
+/// The number of seeds per measurement. The tables show the worst value over all seeds.
 const SEEDS: u64 = 5;
 
-/// Published solutions of challenges 3d and 3e: messages per operation and greatest latency in ms.
+/// Published solutions to challenges 3d and 3e, with their messages per operation and maximum latency in ms.
 const PUBLISHED: [(&str, f64, f64); 4] = [
     ("star, a message per value", 12.0, 390.0),
     ("origin to all, repeated by a backup", 14.7, 102.0),
@@ -27,7 +27,7 @@ const PUBLISHED: [(&str, f64, f64); 4] = [
     ("star, 100 and 500 ms (DnMllr)", 1.99, 678.0),
 ];
 
-/// The limits of challenges 3d and 3e: messages per operation and greatest latency in ms.
+/// The limits of challenges 3d and 3e: messages per operation and maximum latency in ms.
 const LIMITS: [(&str, f64, f64); 2] = [("3d", 30.0, 600.0), ("3e", 20.0, 2000.0)];
 
 fn main() -> io::Result<()> {
@@ -130,7 +130,7 @@ struct Figures {
     messages: f64,
     median_ms: f64,
     max_ms: f64,
-    /// The number of values that no later read showed, over all runs.
+    /// The number of lost values, summed over all runs.
     lost: usize,
 }
 

@@ -1,8 +1,8 @@
 //! Measures broadcast in clusters of growing size, under the load of challenge 3d.
 //!
-//! `cargo run --release -p broadcast --example scale -- [--plain] 25 100 400 1000 4000` prints rows for
-//! each size: without faults, with a partition, and with dead hubs. With `--plain` there are no faults
-//! and no message is recorded, so that the time and the memory are those of the simulation.
+//! `cargo run --release -p broadcast --example scale -- [--plain] 25 100 400 1000 4000` prints three rows per size:
+//! without faults, with a partition, and with dead hubs. `--plain` injects no faults and records no messages, so
+//! that it measures the CPU time and memory of the simulation itself.
 
 #[allow(
     dead_code,
@@ -67,7 +67,7 @@ fn plain_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
         let started = Rc::new(Cell::new(before.cpu));
         let mark = started.clone();
         let simulation = simulation(count).script(move |_| async move {
-            // The set-up is over by then: requests of clients have no latency.
+            // Setup is complete by then, because client requests have no latency.
             sleep(ms(50)).await;
             mark.set(Usage::now().cpu);
         });
@@ -111,7 +111,7 @@ fn fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
                 Faults::Partition => times.last_after(HEAL).as_millis().to_string(),
                 Faults::None | Faults::DeadHubs => "–".to_owned(),
             };
-            // The hubs agree on a schedule after a start, and after faults.
+            // The hubs need some time to agree on a schedule after startup and after faults.
             let settled = match faults {
                 Faults::None => secs(5),
                 Faults::Partition | Faults::DeadHubs => HEAL + secs(4),
@@ -136,7 +136,7 @@ fn fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Returns the root, and the hub of the second group, or of a single group the next hub.
+/// Returns the root and the hub of the second group. With a single group, returns the root and its successor.
 fn first_hubs(count: usize) -> [usize; 2] {
     [
         0,
@@ -184,18 +184,18 @@ fn run(count: usize, faults: Faults) -> Run {
     simulation.run(load())
 }
 
-/// What this process has used so far.
+/// The resource usage of this process so far.
 struct Usage {
     cpu: Duration,
     peak_mb: u64,
 }
 
 impl Usage {
-    /// Reads what Linux says of this process; zeros elsewhere.
+    /// Reads the usage from `/proc`. Returns zeros on systems other than Linux.
     fn now() -> Self {
         let read = |file: &str| std::fs::read_to_string(file).unwrap_or_default();
         let stat = read("/proc/self/stat");
-        // The fields after the name, which is in brackets: the 12th and 13th are the times.
+        // The 12th and 13th fields after the parenthesized process name are the user and system times.
         let fields = stat.rsplit(')').next().unwrap_or_default();
         let times = fields.split_whitespace().skip(11).take(2);
         let ticks: u64 = times.filter_map(|field| field.parse::<u64>().ok()).sum();
@@ -203,18 +203,18 @@ impl Usage {
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
         let peak_kb = peak.and_then(|text| text.split_whitespace().next()?.parse::<u64>().ok());
         Self {
-            // Linux counts in hundredths of a second for programs.
+            // Linux reports these times in ticks of 10 ms.
             cpu: Duration::from_millis(10 * ticks),
             peak_mb: peak_kb.unwrap_or(0) / 1024,
         }
     }
 }
 
-/// The messages between nodes.
+/// Statistics about the messages between nodes.
 struct Traffic {
-    /// The size of all bodies.
+    /// The total size of all message bodies.
     bytes: usize,
-    /// The messages that the busiest node sent and received in its busiest second.
+    /// The most messages that any node sent and received within one second.
     busiest_per_second: u64,
 }
 

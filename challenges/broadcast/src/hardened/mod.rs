@@ -61,7 +61,7 @@ impl Node for Broadcast {
         let reply = match request {
             Request::Topology => Some(Reply::TopologyOk),
             Request::Broadcast { message } => {
-                // A value that this node knows has been published before.
+                // A known value has already been published.
                 if self.values.borrow_mut().insert(message) {
                     self.dissemination.publish(message);
                 }

@@ -24,7 +24,7 @@ pub trait Step: 'static {
     /// Forwards a value to a neighbor, now or later.
     fn pass_on(&self, value: i64, neighbor: &NodeId, cx: &Context);
 
-    /// Is called when values arrive from another node.
+    /// Runs when values arrive from another node.
     fn received(&self, _cx: &Context) {}
 
     /// Runs concurrently with the handlers.

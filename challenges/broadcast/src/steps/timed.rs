@@ -12,11 +12,11 @@ use crate::steps::batches::Waiting;
 use crate::steps::node::{Forward, Step};
 use crate::steps::star::{is_hub, star};
 
-/// The time between two rounds. With two hops of 100 ms, one wait of 385 ms takes a value to all nodes within the 600 ms
-/// of challenge 3d.
+/// The time between two rounds. With two hops of 100 ms and one wait of 385 ms, a value reaches all nodes within
+/// the 600 ms limit of challenge 3d.
 const ROUND: Duration = Duration::from_millis(385);
 
-/// How long before a round values arrive at the hub.
+/// How long before a round a leaf's batch should reach the hub.
 const MARGIN: Duration = Duration::from_millis(8);
 
 /// Sends the values of each round over the star in one message.
@@ -24,7 +24,7 @@ pub struct Timed {
     waiting: Waiting,
     /// When the latest round left the hub. All nodes start together, so the first guess is now.
     round_left: Cell<Instant>,
-    /// The time that a message takes to the hub; zero for the hub itself.
+    /// The one-way latency to the hub, which is zero on the hub itself.
     hop: Cell<Duration>,
 }
 
@@ -71,7 +71,7 @@ impl Step for Timed {
     }
 }
 
-/// Measures the time that a message takes to the hub.
+/// Measures the one-way latency to the hub.
 async fn hop_to_hub(cx: &Context) -> Duration {
     let empty = Forward { values: Vec::new() };
     let attempt = async || {

@@ -1,4 +1,4 @@
-//! The solution adapts to its network: other sizes, latencies and distributions.
+//! Tests that the solution adapts to different cluster sizes, latencies and latency distributions.
 
 use std::time::Duration;
 
@@ -43,7 +43,7 @@ fn hop_of_a_second_costs_less_than_two_messages_per_operation() {
     });
 }
 
-/// Where latency is random, a timetable is useless, and no node follows it.
+/// With random latency, timing batches to the hub's rounds does not help, so no node does it.
 #[test]
 fn erratic_network_costs_little_more() {
     for_seeds(3, |seed| {
@@ -63,9 +63,8 @@ fn cluster_of_any_size_costs_two_messages_per_link_and_round() {
         for_seeds(2, |seed| {
             let run = cluster(seed, count, Windows::balanced()).run(load());
             run.assert_valid();
-            // Each round sends one message down a link, and at most one up. Until rounds are
-            // announced, in the first second, values go up one by one: at most 50 in 2,000
-            // operations.
+            // Each round sends one message down each link, and at most one up. During the first second, before
+            // rounds are announced, values go up individually. That adds at most 50 messages per 2,000 operations.
             let links = (count - 1) as f64;
             let rounds_per_op = 1.0 / Windows::balanced().round.as_secs_f64() / 100.0;
             let cost = run.messages_per_op();
@@ -102,7 +101,7 @@ fn idle_cluster_is_silent() {
     });
 }
 
-/// Without faults, few messages carry no items but only ask, answer or confirm.
+/// Without faults, few messages are only requests, replies or acknowledgements.
 #[test]
 fn reliability_costs_less_than_five_percent_of_the_messages() {
     for windows in [Windows::frugal(), Windows::balanced(), Windows::swift()] {

@@ -1,4 +1,4 @@
-//! The solutions and the steps of the lesson against the adversary.
+//! Runs the solutions and the steps of the lesson against the adversary.
 
 use broadcast::Variant;
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};

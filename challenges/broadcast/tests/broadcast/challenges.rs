@@ -1,4 +1,4 @@
-//! Challenges 3a to 3e, and the targets of the three profiles.
+//! Tests challenges 3a to 3e, and the targets of the three profiles.
 //!
 //! Latencies are true delivery times: from the acknowledgement of a value to its arrival at the
 //! last node, for every value of the run.
@@ -62,7 +62,7 @@ impl Targets {
     }
 }
 
-/// The load of challenges 3a to 3c.
+/// Returns the load of challenges 3a to 3c.
 fn light_load() -> Load {
     Load::of(workload::Broadcast)
         .rate(10.0)
@@ -170,7 +170,7 @@ fn value_on_swift_takes_one_hop_after_a_slow_start() {
         run.assert_valid();
         let times = DeliveryTimes::of(&run, 25);
         assert!(times.max() < SWIFT.max + ms(100));
-        // A late message of the first second may delay the receiver by as much as it is late.
+        // A delayed message from the first second can hold up its receiver for the length of the delay.
         SWIFT.assert_times(&times.since(ms(1200)));
     });
 }

@@ -1,4 +1,4 @@
-//! The public constructors that the lesson does not use.
+//! Tests the public constructors that the lesson does not use.
 
 use broadcast::Strategy;
 use broadcast::batches::Batches;

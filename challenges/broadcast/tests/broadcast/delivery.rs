@@ -1,9 +1,8 @@
 //! The true delivery times of a run: from the acknowledgement of a value to its arrival at the last
 //! node.
 //!
-//! Stable latencies see a value only where a read happens to sample it. Here the journal of all
-//! messages is replayed: a node knows a value once it holds a prefix of the origin's log that
-//! contains it.
+//! Stable latency observes a value only when a read happens to sample it. This module replays the message journal
+//! instead. A node has a value once it holds a prefix of the origin's log that contains the value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,8 +13,8 @@ use serde::Deserialize;
 
 /// The delivery time of every acknowledged value of a run.
 pub struct DeliveryTimes {
-    /// The time of the acknowledgement since the history began, and the time from then until the
-    /// last node knows the value, in ascending order of the latter.
+    /// For each value, the time of its acknowledgement since the start of the history, and its delivery time.
+    /// Sorted by delivery time.
     times: Vec<(Duration, Duration)>,
 }
 
@@ -24,17 +23,16 @@ impl DeliveryTimes {
     ///
     /// # Panics
     ///
-    /// If the run did not record all messages, or an acknowledged value has not reached every node.
+    /// Panics if the run did not record all messages, or if an acknowledged value did not reach every node.
     pub fn of(run: &Run, nodes: usize) -> Self {
         Self::among(run, nodes, &[])
     }
 
-    /// Replays the messages of a run, without the values that nodes of `down` acknowledged, and until the
-    /// arrival at the last of the other nodes.
+    /// Replays the messages of a run, ignoring the nodes in `down` and the values that they acknowledged.
     ///
     /// # Panics
     ///
-    /// As [`DeliveryTimes::of`].
+    /// Panics in the same cases as [`DeliveryTimes::of`].
     pub fn among(run: &Run, nodes: usize, down: &[usize]) -> Self {
         let is_down = |node: &EndpointId| down.contains(&node.index());
         let mut replay = Replay::default();
@@ -72,20 +70,19 @@ impl DeliveryTimes {
         self.times.len()
     }
 
-    /// Returns the longest time after `end` that a value acknowledged by then took to reach every
-    /// node.
+    /// Returns how long after `end` all values acknowledged by then had reached every node.
     pub fn last_after(&self, end: Duration) -> Duration {
         let old = self.times.iter().filter(|(at, _)| *at <= end);
         let ends = old.map(|(at, time)| (*at + *time).saturating_sub(end));
         ends.max().expect("a value was acknowledged before")
     }
 
-    /// Returns the longest time.
+    /// Returns the longest delivery time.
     pub fn max(&self) -> Duration {
         self.quantile(1.0)
     }
 
-    /// Returns the times of the values acknowledged from `start` on.
+    /// Returns the delivery times of the values acknowledged at or after `start`.
     pub fn since(&self, start: Duration) -> Self {
         let times = self.times.iter().filter(|(at, _)| *at >= start);
         Self {
@@ -94,13 +91,13 @@ impl DeliveryTimes {
     }
 }
 
-/// Runs of values, each with the number of its first value.
+/// Batches of consecutive values, each with the number of values that precede it in the origin's log.
 type Batches = BTreeSet<(u64, Vec<i64>)>;
 
-/// What the messages seen so far say about values.
+/// The progress of each value, according to the messages replayed so far.
 #[derive(Default)]
 struct Replay {
-    /// Broadcast requests without an answer, by client and message id.
+    /// Pending broadcast requests, by client and message ID.
     requests: BTreeMap<(EndpointId, u64), i64>,
     /// The node that acknowledged a value first, and when.
     acknowledged: BTreeMap<i64, (EndpointId, Duration)>,
@@ -108,7 +105,7 @@ struct Replay {
     reached: BTreeMap<i64, BTreeMap<EndpointId, Duration>>,
     /// The length of the prefix of each origin's log that a node holds, by node and origin.
     held: BTreeMap<(EndpointId, (usize, u32)), u64>,
-    /// Runs that arrived before the run they continue.
+    /// Batches that arrived before their predecessors.
     early: BTreeMap<(EndpointId, (usize, u32)), Batches>,
 }
 
@@ -123,7 +120,7 @@ struct Body {
     news: Vec<RunOfItems>,
 }
 
-/// A run of an origin's log, which begins after the item of this number.
+/// Consecutive items of an origin's log. `after` is the number of items that precede them.
 #[derive(Deserialize)]
 struct RunOfItems {
     origin: (usize, u32),

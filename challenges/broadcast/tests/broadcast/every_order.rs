@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! Exhaustive search: explores every schedule of a few events in a small cluster.
 
 use broadcast::{Broadcast, Windows};
 use eddy_bench::edn::Value;
@@ -8,7 +8,7 @@ use eddy_bench::simulation::explore::{Scope, explore};
 use eddy_bench::workload;
 use glomers::Context;
 
-/// After each schedule the nodes run on, and then every node must return both values.
+/// After each schedule the nodes keep running, and then every node must return both values.
 #[test]
 fn values_reach_every_node_after_every_order() {
     let scope = Scope::new().timeouts(1);

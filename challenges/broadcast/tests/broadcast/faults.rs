@@ -1,5 +1,5 @@
-//! Faults that broadcast survives, and how soon it recovers. Safety during the faults is part of
-//! every verdict: no read may miss a value that it has to show.
+//! Tests that broadcast survives faults, and how quickly it recovers. Every verdict also checks safety during the
+//! faults: no read may omit a value that it is required to include.
 
 use broadcast::Windows;
 use eddy_bench::nemesis::{
@@ -35,8 +35,7 @@ fn partition_of_any_kind_is_caught_up_within_two_seconds_of_its_heal() {
                 // After that the cluster delivers as fast as before.
                 let max = times.since(secs(14)).max();
                 assert!(max < windows.round + ms(215), "{kind:?}: {max:?}");
-                // A pair of nodes that are no hubs may exchange no messages, so cutting it may drop
-                // none.
+                // Two leaves may exchange no messages, so cutting the link between them may drop none.
                 let cut = run.net().dropped > 0 || kind == PartitionKind::OneWay;
                 assert!(cut, "the partition never cut anything");
             });
@@ -44,8 +43,7 @@ fn partition_of_any_kind_is_caught_up_within_two_seconds_of_its_heal() {
     }
 }
 
-/// In this ring of five, nodes receive messages only from their neighbours, and over some links in
-/// one direction only.
+/// In a ring of five, nodes receive messages only from their neighbors, and some links work in only one direction.
 #[test]
 fn small_ring_converges_after_its_heal() {
     for count in [3, 5] {
@@ -137,8 +135,8 @@ fn paused_hub_is_replaced_and_catches_up() {
     });
 }
 
-/// A killed node loses all its values and receives again those that others hold. A value that only it
-/// held is lost, because an acknowledgement comes from a single node.
+/// A killed node loses all its values, and recovers them from the other nodes. A value that no other node held is
+/// lost, because a node acknowledges a value before it replicates it.
 #[test]
 fn restarted_node_receives_the_full_state() {
     for target in [Target::Node(0), Target::Node(7)] {

@@ -1,4 +1,4 @@
-//! The cluster, the load and the assertions that the scenarios of broadcast share.
+//! The cluster, load and assertions that the broadcast tests share.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,7 +26,7 @@ pub fn load() -> Load {
         .time_limit(secs(20))
 }
 
-/// A value that was acknowledged, at which node and when.
+/// An acknowledged value, with the node and time of the acknowledgement.
 #[derive(Clone, Copy, Debug)]
 pub struct Acknowledged {
     pub value: i64,
@@ -34,7 +34,7 @@ pub struct Acknowledged {
     pub at: Duration,
 }
 
-/// The values that a read returned, from which node, and when it was invoked.
+/// A completed read, with its values, node and invocation time.
 pub struct Read {
     pub values: BTreeSet<i64>,
     pub node: usize,
@@ -88,8 +88,7 @@ pub fn reads(run: &Run, count: usize) -> Vec<Read> {
         .collect()
 }
 
-/// Asserts that every read that begins `within` after `heal` or later shows every value that was
-/// acknowledged before `heal`.
+/// Asserts that every read invoked at or after `heal + within` includes every value acknowledged before `heal`.
 pub fn assert_whole_after(run: &Run, count: usize, heal: Duration, within: Duration) {
     let old = acknowledged(run, count);
     let old: Vec<_> = old.into_iter().filter(|value| value.at <= heal).collect();

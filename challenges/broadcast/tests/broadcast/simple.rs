@@ -1,4 +1,4 @@
-//! The one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
+//! Tests the one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
 
 use broadcast::Variant;
 use eddy_bench::nemesis::{Fault, Partition};

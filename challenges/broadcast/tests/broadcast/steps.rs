@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails.
+//! Tests what each step of the lesson achieves, and how it fails.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ fn cluster(seed: Seed, count: usize, strategy: Variant) -> Simulation {
         .latency(Latency::constant(ms(100)))
 }
 
-/// Challenge 3c.
+/// Runs the load and the partitions of challenge 3c.
 fn partitioned(seed: Seed, strategy: Variant) -> Run {
     let load = Load::of(workload::Broadcast)
         .rate(10.0)
@@ -61,7 +61,7 @@ fn every_later_step_loses_no_value_in_a_partition() {
     });
 }
 
-/// Challenge 3d, for a shorter time.
+/// Runs a shortened version of challenge 3d.
 fn without_faults(strategy: Variant) -> Run {
     let run = cluster(Seed(1), 25, strategy).run(load().time_limit(secs(5)));
     run.assert_valid();
@@ -97,8 +97,7 @@ fn each_step_from_star_on_saves_messages_within_600_ms() {
     }
 }
 
-/// Returns the longest time from the acknowledgement of a value to a read at another node that still misses it, while the
-/// hub is paused.
+/// Pauses the hub, and returns the longest time after a value's acknowledgement at which a read still omits it.
 fn longest_miss(strategy: Variant) -> Duration {
     let run = cluster(Seed(1), 25, strategy)
         .nemesis(Pause::of(Target::Node(0)).between(secs(4), secs(12)))

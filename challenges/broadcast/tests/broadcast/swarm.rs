@@ -1,11 +1,11 @@
-//! Clusters, networks and faults generated from a seed.
+//! Swarm tests, with clusters, networks and faults generated from a seed.
 
 use broadcast::{Broadcast, Windows};
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-/// Generates all faults but crashes, which lose the values that only the crashed node held.
+/// Returns a swarm with all faults except crashes, which lose the values that only the crashed node held.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Broadcast)
         .nodes(2..=12)

@@ -13,7 +13,7 @@ use crate::steps::node::{Set, Step, StepNode};
 /// second, even on the longest path around a partition. DESIGN.md derives the value.
 pub const ROUND: Duration = Duration::from_millis(400);
 
-/// One incarnation of a node that holds a set.
+/// A node that holds a replica of the set.
 pub type GSet = StepNode<Rounds>;
 
 impl GSet {

@@ -70,11 +70,11 @@ pub enum Reply {
         /// The elements.
         value: Rc<BTreeSet<i64>>,
     },
-    /// Acknowledges a message from another node, if that node asks for it.
+    /// Acknowledges a message from another node, if that node expects a reply.
     GossipOk {},
 }
 
-/// A node that replicates its set with a step.
+/// A node that replicates its set according to a [`Step`].
 pub struct StepNode<S> {
     step: S,
     set: Set,
@@ -95,7 +95,7 @@ impl<S: Step> Node for StepNode<S> {
     async fn handle(&self, request: Self::Request, cx: &Context) -> Result<Reply> {
         let reply = match request {
             Request::Add { element } => {
-                // An element that this node already has is being replicated already.
+                // A known element is already being replicated.
                 if self.set.insert(element) {
                     self.step.tell(element, cx);
                 }

@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! Exhaustive search: explores every schedule of a few events in a small cluster.
 
 use dissemination::Windows;
 use eddy_bench::simulation::Load;
@@ -7,7 +7,7 @@ use eddy_bench::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
 
-/// After each schedule the nodes run on, and then every node must return both elements.
+/// After each schedule the nodes keep running, and then every node must return both elements.
 #[test]
 fn elements_reach_every_node_after_every_order() {
     let scope = Scope::new().timeouts(1);

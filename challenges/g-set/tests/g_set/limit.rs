@@ -1,9 +1,8 @@
-//! The earliest time at which an element can be everywhere, given the partitions of a run.
+//! Computes the earliest time at which an element can reach all nodes, given the partitions of a run.
 //!
-//! A partition delays every element by a time that no implementation can shorten. The latency of an
-//! element is therefore the sum of two: the time that the network needs, and the time that the set
-//! adds. This module computes the first from the history, for each element, as if every node sent
-//! everything to every other node all the time.
+//! A partition delays elements by an amount that no implementation can reduce. An element's latency is therefore
+//! the sum of this lower bound and the delay that the implementation adds. This module computes the lower bound
+//! from the history, by assuming that every node continuously sends everything to every other node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,9 +17,8 @@ pub const NODES: usize = 5;
 /// The latency of a message.
 pub const HOP: Duration = Duration::from_millis(100);
 
-/// Returns three medians over all elements, from the acknowledgement of an element: the time until
-/// no read misses it any more, the earliest time at which every node could know it, and the
-/// difference of the two.
+/// Returns three medians over all elements: the stable latency, its lower bound, and the difference between the
+/// two. Times are measured from the element's acknowledgement.
 pub fn median_latencies(run: &Run) -> [Duration; 3] {
     let cuts = Cuts::of(run);
     let missed = last_misses(run);
@@ -81,8 +79,8 @@ fn last_misses(run: &Run) -> BTreeMap<i64, Duration> {
     misses
 }
 
-/// The cuts of a run: from each time on, the pairs of nodes of which the first receives nothing from
-/// the second.
+/// The partitions of a run. Each entry has a start time and the `(receiver, sender)` pairs that are blocked until
+/// the next entry.
 struct Cuts(Vec<(Duration, BTreeSet<(usize, usize)>)>);
 
 impl Cuts {
@@ -100,7 +98,7 @@ impl Cuts {
         Self(cuts)
     }
 
-    /// Returns the time at which a message that one node repeats from `at` on can reach another.
+    /// Returns the earliest time at or after `at` when the link from `from` to `to` is open.
     fn opens(&self, from: usize, to: usize, at: Duration) -> Duration {
         let ends = self.0.iter().skip(1).map(|(begin, _)| *begin);
         let phases = self.0.iter().zip(ends.chain([Duration::MAX]));
@@ -110,11 +108,11 @@ impl Cuts {
         at.max(*begin)
     }
 
-    /// Returns the earliest time at which every node can hold what one node holds at `at`.
+    /// Returns the earliest time at which every node can have an element that `origin` has at time `at`.
     fn everywhere(&self, origin: usize, at: Duration) -> Duration {
         let mut reached = [Duration::MAX; NODES];
         reached[origin] = at;
-        // A path has at most one hop less than there are nodes.
+        // A shortest path has at most `NODES - 1` hops.
         for _ in 1..NODES {
             for from in 0..NODES {
                 for to in 0..NODES {
@@ -129,7 +127,8 @@ impl Cuts {
     }
 }
 
-/// Parses `[:isolated {"n1" #{"n2"}}]`, which says that `n1` receives nothing from `n2`, into pairs.
+/// Parses a partition into `(receiver, sender)` pairs. In `[:isolated {"n1" #{"n2"}}]`, `n1` receives nothing from
+/// `n2`.
 fn blocked(value: &Value) -> Option<BTreeSet<(usize, usize)>> {
     let [_, Value::Map(isolated)] = value.as_seq()? else {
         return None;

@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails.
+//! Tests what each step of the lesson achieves, and how it fails.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::{Fault, Partition};

@@ -1,4 +1,4 @@
-//! The grow-only set in clusters, networks and faults drawn from a seed.
+//! Swarm tests, with clusters, networks and faults generated from a seed.
 
 use dissemination::Windows;
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
@@ -6,7 +6,7 @@ use eddy_bench::workload;
 use g_set::GSet;
 use glomers::prelude::*;
 
-/// Draws all faults but crashes, which lose the elements that only the crashed node held.
+/// Returns a swarm with all faults except crashes, which lose the elements that only the crashed node held.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::GSet)
         .nodes(1..=9)

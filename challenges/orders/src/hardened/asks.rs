@@ -1,7 +1,7 @@
-//! What nodes ask each other, and the answers.
+//! Requests and replies between nodes, batched per destination.
 //!
-//! Everything that a node has to say to another one at the same moment is one message. Under load, many
-//! requests of clients are on their way between the same nodes, so this saves most of the messages.
+//! All requests and replies that are ready for the same node at the same time share one message. Under load, many
+//! client requests are in flight between the same nodes, so batching saves most of the messages.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -17,13 +17,13 @@ use crate::hardened::node::ShopNode;
 use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::ShardId;
 
-/// Number of a question, unique among those of a node, also of its earlier incarnations.
+/// Identifies a request among all requests of a node, including those of its earlier incarnations.
 type AskId = u64;
 
-/// The first number has at most this many bits, because many JSON parsers are exact up to 53 bits only.
+/// Maximum number of bits in the first ID. Many JSON parsers represent only 53 bits exactly.
 const FIRST_ID_BITS: u32 = 48;
 
-/// What one node has to say to another one. On the wire:
+/// A batch of requests and replies from one node to another. The wire format is
 /// `{"type": "shards", "asks": [[id, shard, ask], …], "answers": [[id, answer], …]}`.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "shards", default)]
@@ -34,7 +34,7 @@ pub struct ShardsMessage {
     answers: Vec<(AskId, Answer)>,
 }
 
-/// The questions that a node has asked, and what it is about to send.
+/// A node's pending requests and unsent batches.
 pub(crate) struct Asks {
     last_id: Cell<AskId>,
     waiting: RefCell<BTreeMap<AskId, oneshot::Sender<Answer>>>,
@@ -43,8 +43,8 @@ pub(crate) struct Asks {
 }
 
 impl Asks {
-    /// Creates an empty table. It numbers its questions from a random number on, so that a restarted node
-    /// does not mistake a late answer to its earlier incarnation for one to itself.
+    /// Creates an empty table. IDs start at a random number, so that a restarted node does not accept a late reply
+    /// that was meant for its earlier incarnation.
     pub(crate) fn new(cx: &Context) -> Self {
         let first_id = cx.rng().random::<u64>() >> (u64::BITS - FIRST_ID_BITS);
         Self {
@@ -55,11 +55,11 @@ impl Asks {
         }
     }
 
-    /// Asks a node about a shard.
+    /// Sends a request about `shard` to `node`, and waits until `limit` for the reply.
     ///
     /// # Errors
     ///
-    /// A timeout, which is indefinite, also if the node does not know the outcome.
+    /// Returns a timeout, which is indefinite, if no reply arrives or `node` could not determine the outcome.
     pub(crate) async fn ask(
         &self,
         node: &NodeId,
@@ -92,7 +92,7 @@ impl Asks {
     }
 }
 
-/// A question that waits for its answer; dropping it ends that.
+/// A guard that unregisters a pending request when it is dropped.
 struct Waiting<'a> {
     asks: &'a Asks,
     id: AskId,
@@ -105,12 +105,12 @@ impl Drop for Waiting<'_> {
 }
 
 impl<R: Replicas> ShopNode<R> {
-    /// Handles what another node asks and answers.
+    /// Handles a batch of requests and replies from another node.
     pub(crate) fn receive_shards(&self, cx: &Context, message: ShardsMessage) {
         for (id, answer) in message.answers {
             let waiting = self.asks().waiting.borrow_mut().remove(&id);
             if let Some(waiting) = waiting {
-                // The receiver may have given up.
+                // The requester may have timed out.
                 let _ = waiting.send(answer);
             }
         }
@@ -126,7 +126,7 @@ impl<R: Replicas> ShopNode<R> {
         }
     }
 
-    /// Sends what there is to send, once nothing else is ready to run that might add to it.
+    /// Sends the outgoing batches. Yields before each send, so that other ready tasks can add to the batches.
     pub(crate) async fn run_asks(&self, cx: &Context) {
         loop {
             self.asks().has_outgoing.notified().await;

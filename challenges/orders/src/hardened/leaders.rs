@@ -1,4 +1,4 @@
-//! Requests for the leader of a shard: finding it, and what it does.
+//! Routes requests to the leader of a shard, and handles them there.
 
 use std::time::Duration;
 
@@ -11,14 +11,14 @@ use crate::hardened::node::{ShopNode, unexpected};
 use crate::hardened::replicas::{Replicas, no_replica};
 use crate::hardened::shop::{Command, Order, Output, Product, Shard, ShardId};
 
-/// Time that a node waits for the answer of another one before it asks again. Should be longer than
-/// most answers take, and a dead leader is asked in vain for that time.
+/// How long a node waits for a reply before it retries. This should exceed most response times, but it is also the
+/// time wasted on a dead leader.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(600);
 
-/// Pause before a node asks again if no leader is known.
+/// Delay before a retry if no leader is known.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// What the leader of a shard can do. Everything may be asked repeatedly.
+/// A request to the leader of a shard. Every request is safe to retry.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Ask {
@@ -32,21 +32,21 @@ pub enum Ask {
     Joined,
 }
 
-/// The answer of a shard.
+/// The reply to an [`Ask`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
-    /// The asked node does not lead the shard; another one may.
+    /// The receiver does not lead the shard. Includes the leader, if the receiver knows it.
     NotLeader(Option<String>),
     /// The outcome of a command.
     Output(Output),
-    /// The state of an order, and the payment that pays it.
+    /// The status of an order, and the ID of the payment that paid for it.
     Order(OrderStatus, Option<String>),
     /// A product.
     Product(Product),
-    /// The nodes that have joined, in the order in which they did.
+    /// The nodes that have joined, in join order.
     Joined(Vec<String>),
-    /// The outcome is not known to the asked node.
+    /// The receiver could not determine the outcome.
     Failed,
 }
 
@@ -55,7 +55,7 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// Those of [`ask`](Self::ask).
+    /// Returns the same errors as [`ask`](Self::ask).
     pub(crate) async fn execute(
         &self,
         cx: &Context,
@@ -69,12 +69,12 @@ impl<R: Replicas> ShopNode<R> {
         }
     }
 
-    /// Asks the leader of a shard, wherever it is, until it answers.
+    /// Sends a request to the leader of a shard. Follows redirects and retries until `deadline`.
     ///
     /// # Errors
     ///
-    /// "Temporarily unavailable" if no node that was asked leads the shard: nothing was done.
-    /// Otherwise a timeout, which is indefinite.
+    /// Returns "temporarily unavailable" if none of the contacted nodes leads the shard, in which case the request
+    /// had no effect. Otherwise returns a timeout, which is indefinite.
     pub(crate) async fn ask(
         &self,
         cx: &Context,
@@ -97,7 +97,7 @@ impl<R: Replicas> ShopNode<R> {
                     None
                 }
             };
-            // Two nodes may name each other, so not every redirection is followed at once.
+            // Two nodes may redirect to each other, so pause before following every second redirect.
             was_redirected = leader.is_some() && !was_redirected;
             self.remember_leader(shard, leader);
             if !was_redirected {
@@ -113,7 +113,7 @@ impl<R: Replicas> ShopNode<R> {
         })
     }
 
-    /// Returns the node to ask: the leader if one is known, else one contact after the other.
+    /// Returns the node to try next: the leader if one is known, or else each contact in turn.
     fn presumed_leader(&self, cx: &Context, shard: ShardId, attempt: usize) -> NodeId {
         let known = self.replicas().leader(cx, shard);
         let known = known.or_else(|| self.remembered_leader(shard));
@@ -136,11 +136,11 @@ impl<R: Replicas> ShopNode<R> {
         self.asks().ask(node, shard, ask.clone(), limit).await
     }
 
-    /// Does what the leader of a shard is asked for.
+    /// Handles a request as the leader of a shard.
     ///
     /// # Errors
     ///
-    /// A timeout, which is indefinite.
+    /// Returns a timeout, which is indefinite, if the outcome is not known by `deadline`.
     pub(crate) async fn lead(
         &self,
         cx: &Context,
@@ -203,12 +203,13 @@ impl<R: Replicas> ShopNode<R> {
         Answer::NotLeader(other.map(|leader| leader.to_string()))
     }
 
-    /// Brings an order to its end if its home shard has registered it without a decision. Its
-    /// client may have been answered, so nothing may be said about the order before.
+    /// Completes an order that its home shard has registered but not decided. The client may already have received
+    /// the decision, so no reply may report on the order until it is complete.
     ///
     /// # Errors
     ///
-    /// A timeout, also if this node has lost its leadership and does not know the decision yet.
+    /// Returns a timeout if the order is not complete by `deadline`, or if this node has lost its leadership and
+    /// does not know the decision yet.
     async fn finish(
         &self,
         cx: &Context,
@@ -230,7 +231,7 @@ impl<R: Replicas> ShopNode<R> {
     }
 }
 
-/// Returns the state of an order and the payment that pays it.
+/// Returns the status of an order, and the ID of the payment that paid for it.
 fn state_of(order: Option<&Order>) -> (OrderStatus, Option<String>) {
     match order.and_then(|order| Some((order, order.accepted?))) {
         None => (OrderStatus::Unknown, None),
@@ -246,7 +247,7 @@ fn state_of(order: Option<&Order>) -> (OrderStatus, Option<String>) {
 ///
 /// # Errors
 ///
-/// A timeout, also if this node lost its leadership: the command may still be committed.
+/// Returns a timeout if `deadline` passes or this node loses its leadership. The command may still be committed.
 async fn known_in_time<T>(outcome: oneshot::Receiver<T>, deadline: Instant) -> Result<T> {
     match timeout_at(deadline, outcome).await {
         Ok(Ok(outcome)) => Ok(outcome),

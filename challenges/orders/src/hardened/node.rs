@@ -1,4 +1,4 @@
-//! A node of the shop: requests of clients, and requests for the leaders of shards.
+//! A node of the shop, which translates client requests into requests to shard leaders.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -39,8 +39,7 @@ struct Inner<R> {
 }
 
 impl<R: Replicas> ShopNode<R> {
-    /// Creates a node. `contacts` lists the nodes that may have a replica of each shard, those that have
-    /// one at first before the others.
+    /// Creates a node. `contacts` lists the nodes that may have a replica of each shard, initial replicas first.
     pub(crate) fn new(
         cx: &Context,
         replicas: R,
@@ -93,12 +92,12 @@ impl<R: Replicas> ShopNode<R> {
         };
     }
 
-    /// Returns the time at which a request that arrives now fails.
+    /// Returns the deadline for a request that arrives now.
     pub(crate) fn deadline(&self) -> Instant {
         Instant::now() + self.0.request_timeout
     }
 
-    /// Serves a request of a client, or sales of another node.
+    /// Handles a client request, or a sales update from another node.
     pub(crate) async fn serve(&self, request: Request, cx: &Context) -> Result<Reply> {
         let deadline = self.deadline();
         Ok(match request {
@@ -167,7 +166,7 @@ impl<R: Replicas> ShopNode<R> {
         }
     }
 
-    /// Returns what was sold of a product, as far as this node knows.
+    /// Returns the sales of a product, which may be stale.
     async fn sales(&self, cx: &Context, product: String, deadline: Instant) -> Result<Sales> {
         let shard = self.0.sharding.shard_of_product(&product);
         let replica = |shard: &Shard| Sales::from(&shard.product(&product));
@@ -184,7 +183,7 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// The lines of one product add up to more than `u64::MAX`.
+    /// Returns an error if the lines of one product add up to more than `u64::MAX`.
     pub(crate) fn form(&self, order: String, lines: Vec<(String, u64)>) -> Result<Rc<OrderForm>> {
         let mut parts: BTreeMap<ShardId, BTreeMap<String, u64>> = BTreeMap::new();
         for (product, quantity) in lines {

@@ -52,8 +52,8 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// "Temporarily unavailable" if no shard has seen the order and none will. Otherwise a timeout:
-    /// shards that have seen the order finish it.
+    /// Returns "temporarily unavailable" if no shard has received or will receive the order. Otherwise returns a
+    /// timeout, and the shards that received the order finish it.
     pub(crate) async fn place(
         &self,
         cx: &Context,
@@ -76,7 +76,7 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// A shard has not answered in time.
+    /// Returns an error if a shard does not reply in time.
     pub(crate) async fn conclude(
         &self,
         cx: &Context,
@@ -122,8 +122,7 @@ impl<R: Replicas> ShopNode<R> {
         })
     }
 
-    /// Records the decision at the home shard. If one shard has sold all products, it is told to close
-    /// the order too.
+    /// Records the decision at the home shard. If a single shard sold all products, also closes the order there.
     async fn close(
         &self,
         cx: &Context,
@@ -144,11 +143,11 @@ impl<R: Replicas> ShopNode<R> {
         self.execute_all(cx, commands, deadline).await.map(drop)
     }
 
-    /// Executes commands at several shards at the same time.
+    /// Executes commands at several shards concurrently.
     ///
     /// # Errors
     ///
-    /// "Temporarily unavailable" if none of them was or will be executed, otherwise a timeout.
+    /// Returns "temporarily unavailable" if no command was or will be executed, and otherwise a timeout.
     pub(crate) async fn execute_all(
         &self,
         cx: &Context,

@@ -1,4 +1,4 @@
-//! The nodes of each shard: those that hold it at first, and those that should hold it now.
+//! Assigns shards to nodes, both initially and after more nodes have joined.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ pub(crate) const REPLICAS: usize = 3;
 /// The shard whose group keeps the list of the nodes that have joined.
 pub(crate) const CONFIGURATION_SHARD: ShardId = 0;
 
-/// The nodes of a shard, the preferred ones first.
+/// The nodes that may hold a shard, in order of preference.
 pub(crate) type Ranking = Vec<NodeId>;
 
 /// Places shards on nodes with a consistent-hash ring.
@@ -21,13 +21,13 @@ pub(crate) type Ranking = Vec<NodeId>;
 pub(crate) struct Placement {
     shards: u32,
     nodes: Vec<NodeId>,
-    /// Number of nodes, the first ones, that hold shards at first. The others join later.
+    /// Number of nodes, at the start of `nodes`, that initially hold shards. The others are spares, which join
+    /// later.
     first_count: usize,
 }
 
 impl Placement {
-    /// Creates a placement in which the last `spares` nodes hold nothing at first. At least one node
-    /// is no spare.
+    /// Creates a placement in which the last `spares` nodes start without shards. The first node is never a spare.
     pub(crate) fn new(shards: u32, nodes: &[NodeId], spares: usize) -> Self {
         Self {
             shards,
@@ -40,23 +40,23 @@ impl Placement {
         self.shards
     }
 
-    /// Returns the nodes that hold shards at first.
+    /// Returns the nodes that are not spares.
     pub(crate) fn first_nodes(&self) -> &[NodeId] {
         &self.nodes[..self.first_count.min(self.nodes.len())]
     }
 
-    /// Returns whether there are nodes that hold nothing at first.
+    /// Returns whether any node starts without shards.
     pub(crate) fn has_spares(&self) -> bool {
         self.first_count < self.nodes.len()
     }
 
-    /// Returns the position of a node among the spares, from 0 on; `None` if it is no spare.
+    /// Returns the index of a node among the spares, or `None` if it is not a spare.
     pub(crate) fn spare_number(&self, node: &str) -> Option<usize> {
         let spares = &self.nodes[self.first_nodes().len()..];
         spares.iter().position(|spare| **spare == *node)
     }
 
-    /// Returns the nodes that hold each shard at first.
+    /// Returns the initial replicas of each shard.
     pub(crate) fn first(&self) -> BTreeMap<ShardId, Ranking> {
         let mut rankings = self.rankings(&[]);
         for ranking in rankings.values_mut() {
@@ -65,7 +65,7 @@ impl Placement {
         rankings
     }
 
-    /// Returns all nodes for each shard, those that hold it at first before the others.
+    /// Returns all nodes for each shard, initial replicas first.
     pub(crate) fn contacts(&self) -> BTreeMap<ShardId, Ranking> {
         let mut rankings = self.first();
         for ranking in rankings.values_mut() {
@@ -76,9 +76,8 @@ impl Placement {
         rankings
     }
 
-    /// Returns the nodes that may hold each shard once the nodes in `joined` have joined. The first
-    /// three that are alive should hold it. Another node moves few shards, since it only takes places
-    /// from those that it precedes on the ring.
+    /// Ranks the nodes for each shard, given the spares that have `joined`. The first three live nodes should hold
+    /// the shard. Adding a node moves few shards, because it displaces only the nodes that follow it on the ring.
     pub(crate) fn rankings(&self, joined: &[NodeId]) -> BTreeMap<ShardId, Ranking> {
         let joined = joined.iter().filter(|it| !self.first_nodes().contains(it));
         let members: Ranking = self.first_nodes().iter().chain(joined).cloned().collect();

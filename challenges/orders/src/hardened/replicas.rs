@@ -1,4 +1,4 @@
-//! The replicas of shards on one node, behind one interface for all ways of replicating them.
+//! A common interface to a node's shard replicas, which every replication strategy implements.
 
 use std::rc::Rc;
 
@@ -9,8 +9,8 @@ use crate::hardened::shop::{Command, Order, OrderForm, Output, Shard, ShardId};
 
 /// The replicas of shards on one node.
 pub(crate) trait Replicas: 'static {
-    /// Executes a command on all replicas of a shard. Returns the receiver of its outcome, which fails
-    /// if the outcome will not be known here; `None` if this node does not lead the shard.
+    /// Executes a command on all replicas of a shard. Returns a receiver for the output, or `None` if this node
+    /// does not lead the shard. The receiver fails if this node cannot determine the outcome.
     fn propose(
         &self,
         cx: &Context,
@@ -18,20 +18,19 @@ pub(crate) trait Replicas: 'static {
         command: Command,
     ) -> Option<oneshot::Receiver<Output>>;
 
-    /// Begins a read. The receiver is notified when the state here may be read; `None` if this node
-    /// does not lead the shard.
+    /// Starts a read. Returns a receiver that completes once the local state is safe to read, or `None` if this
+    /// node does not lead the shard.
     fn read(&self, cx: &Context, shard: ShardId) -> Option<oneshot::Receiver<()>>;
 
-    /// Looks at the state of a shard as this node has it; `None` if it has no replica, or has one no
-    /// longer.
+    /// Calls `view` with the local state of a shard. Returns `None` if this node does not hold a replica.
     fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T>;
 
-    /// Returns an order of its home shard as this node has it, in memory or on disk.
+    /// Returns an order from the local replica of its home shard, whether it is in memory or on disk.
     ///
     /// # Errors
     ///
-    /// A timeout if this node has no replica of the shard, or has one no longer. A crash if its disk
-    /// cannot be read.
+    /// Returns a timeout if this node does not hold a replica of the shard, and a crash error if its disk cannot be
+    /// read.
     fn order(&self, shard: ShardId, order: &str) -> Result<Option<Order>> {
         let order = self.view(shard, |shard| shard.order(order).cloned());
         order.ok_or_else(no_replica)
@@ -43,24 +42,24 @@ pub(crate) trait Replicas: 'static {
     /// Returns the leader of a shard, as far as this node knows.
     fn leader(&self, cx: &Context, shard: ShardId) -> Option<NodeId>;
 
-    /// Notes that the leader of a shard has not answered a request.
+    /// Records that the leader of a shard did not reply to a request.
     fn suspect_leader(&self, _shard: ShardId) {}
 
     /// Returns the open orders of the shards that this node leads.
     fn open_orders(&self, cx: &Context) -> Vec<Rc<OrderForm>>;
 
-    /// Runs the replicas, in the background of the node.
+    /// Runs the background work of the replicas.
     async fn run(&self, _cx: &Context) {}
 }
 
-/// Returns the receiver of an outcome that is there already.
+/// Returns a receiver that already holds `outcome`.
 pub(crate) fn known<T>(outcome: T) -> oneshot::Receiver<T> {
     let (sender, receiver) = oneshot::channel();
     let _ = sender.send(outcome);
     receiver
 }
 
-/// Returns the error of a node that has lost its replica since it was asked.
+/// Returns the error for a request whose shard moved off this node while the request was in progress.
 pub(crate) fn no_replica() -> Error {
     Error::timeout("the shard has left this node")
 }

@@ -1,16 +1,16 @@
 //! A consistent-hash ring with virtual nodes (Karger et al., "Consistent Hashing and Random Trees",
 //! 1997).
 //!
-//! Each member owns many points of a circle, and a key belongs to the member of the next point. A
-//! new member takes only keys that then belong to it.
+//! Each member owns many points on a circle, and a key belongs to the owner of the next point. When a member is
+//! added, keys move only to that member.
 
 use glomers::stable_hash;
 
-/// Points of each member. With 128, the shares of members differ from the mean by about 9 % (one
-/// standard deviation, 1/√128); fewer points spread them more, more points cost memory.
+/// Number of points per member. With 128, a member's share of the keys has a standard deviation of about 9%
+/// (1/√128) of the mean. Fewer points increase the deviation, and more points cost memory.
 pub const POINTS: u32 = 128;
 
-/// A ring of members, which are numbers from 0 on.
+/// A ring of members, which are numbered from 0.
 #[derive(Clone, Debug)]
 pub struct Ring {
     /// Points in ascending order, each with its member.
@@ -38,8 +38,7 @@ impl Ring {
         self.owners(key, 1)[0]
     }
 
-    /// Returns the first `count` distinct members from a key's position on; fewer if the ring has
-    /// fewer members.
+    /// Returns the first `count` distinct members at or after a key's position, or all members if there are fewer.
     pub fn owners(&self, key: &str, count: usize) -> Vec<u32> {
         let hash = hash(key);
         let start = self.points.partition_point(|(point, _)| *point < hash);
@@ -57,8 +56,8 @@ impl Ring {
     }
 }
 
-/// FNV-1a with the finaliser of MurmurHash3, since similar names differ only in the low bits of
-/// FNV-1a. It is the same in every build, unlike the hash of the standard library.
+/// Hashes a key with FNV-1a and the MurmurHash3 finalizer, which is needed because the FNV-1a hashes of similar
+/// names differ only in their low bits. Unlike the standard library's hash, the result is the same in every build.
 fn hash(key: &str) -> u64 {
     let mut hash = stable_hash(key.as_bytes());
     for factor in [0xff51_afd7_ed55_8ccd, 0xc4ce_b9fe_1a85_ec53] {

@@ -1,4 +1,4 @@
-//! The shard of each product and each order.
+//! Maps each product and each order to a shard.
 
 use crate::hardened::ring::Ring;
 use crate::hardened::shop::ShardId;
@@ -7,7 +7,7 @@ use crate::hardened::shop::ShardId;
 pub(crate) struct Sharding(Ring);
 
 impl Sharding {
-    /// Creates the assignment to these shards, which are numbered from 0.
+    /// Creates a mapping to `shards`, which are numbered from 0.
     pub(crate) fn new(shards: impl Iterator<Item = ShardId>) -> Self {
         Self(Ring::new(shards.map(|shard| format!("shard{shard}"))))
     }

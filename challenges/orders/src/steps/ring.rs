@@ -23,7 +23,7 @@ impl Step for FirstLive {
 
     fn finish(&self, replicas: &PrimaryBackup, executed: Executed, cx: &Context) {
         replicas.send(cx, &executed);
-        // The client may have given up.
+        // The client may have timed out.
         let _ = executed.client.send(executed.output);
     }
 

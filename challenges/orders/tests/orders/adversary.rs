@@ -1,4 +1,4 @@
-//! The solution and the steps of the lesson against the adversary.
+//! Runs the solution and the steps of the lesson against the adversary.
 
 use eddy_bench::simulation::{FaultKind, Swarm};
 
@@ -6,7 +6,8 @@ use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_a
 use crate::cluster::Strategy;
 use crate::swarm::{has_sold_nothing, run, swarm};
 
-/// Under a harsh attack no order may be accepted. The verdict is then unknown, unless there is an anomaly.
+/// A harsh attack may prevent every order from being accepted. The verdict is then unknown, unless there is an
+/// anomaly.
 fn assert_step_survives(swarm: Swarm, step: Strategy) {
     assert_survives_unless_vacuous(swarm, Traffic::BetweenNodes, has_sold_nothing, |drawn| {
         run(drawn, step)

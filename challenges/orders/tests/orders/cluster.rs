@@ -1,4 +1,4 @@
-//! Clusters of each strategy.
+//! Builds simulated clusters for each strategy.
 
 #![allow(dead_code, reason = "each user needs a part of this module")]
 
@@ -13,13 +13,13 @@ use orders::archive::MemoryFiles;
 use orders::{Options, Orders};
 use raft::Disks;
 
-/// Time that a message takes.
+/// The latency of a message.
 pub const LATENCY: Duration = ms(10);
 
-/// Time that a disk takes to make a turn durable.
+/// The duration of a disk sync.
 pub const SYNC: Duration = ms(1);
 
-/// Makes the nodes of a cluster. Its archives are on disks of their own.
+/// Returns a node factory whose archives are on new simulated disks.
 pub fn nodes(
     strategy: Strategy,
     options: Options,
@@ -28,7 +28,7 @@ pub fn nodes(
     nodes_with_files(strategy, options, disks, MemoryFiles::new(SYNC))
 }
 
-/// Makes the nodes of a cluster whose archives are in these files.
+/// Returns a node factory whose archives are in `files`.
 pub fn nodes_with_files(
     strategy: Strategy,
     options: Options,
@@ -41,7 +41,7 @@ pub fn nodes_with_files(
     }
 }
 
-/// Five nodes, [`LATENCY`] apart.
+/// Creates a cluster of five nodes, with [`LATENCY`] between them.
 pub fn cluster(
     seed: impl Into<eddy_bench::seed::Seed>,
     strategy: Strategy,
@@ -50,7 +50,7 @@ pub fn cluster(
     cluster_of(5, seed, strategy, options)
 }
 
-/// Nodes that are [`LATENCY`] apart.
+/// Creates a cluster of `count` nodes, with [`LATENCY`] between them.
 pub fn cluster_of(
     count: usize,
     seed: impl Into<eddy_bench::seed::Seed>,
@@ -62,7 +62,7 @@ pub fn cluster_of(
         .latency(Latency::constant(LATENCY))
 }
 
-/// 60 operations a second for 12 s, of which the last 3 are without faults.
+/// Returns a load of 60 ops/s for 12 s. The last 3 s are free of faults.
 pub fn load() -> Load {
     Load::of(workload::Orders)
         .rate(60.0)

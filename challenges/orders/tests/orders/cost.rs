@@ -1,4 +1,4 @@
-//! What the sharded strategy costs.
+//! Tests the latency and the message count of the sharded strategy.
 
 use std::fmt;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use raft::Disks;
 
 use crate::cluster::{LATENCY, SYNC, Strategy, cluster, nodes};
 
-/// Time by which load delays an order. Requests that the asked node answers by itself take 1 to 4 ms.
+/// The extra latency allowed under load. Requests that a node serves locally take 1 to 4 ms.
 const DELAY: Duration = ms(4);
 
 fn load() -> Load {
@@ -59,7 +59,7 @@ impl Latencies {
         latencies
     }
 
-    /// Returns the median within a shard, and the one across shards.
+    /// Returns the median latencies of single-shard and cross-shard orders.
     fn medians(&self) -> [Duration; 2] {
         [&self.within_a_shard, &self.across_shards].map(|it| it[it.len() / 2])
     }
@@ -89,8 +89,8 @@ fn latencies(seed: Seed, sync: Duration, load: Load) -> Latencies {
     Latencies::of(&run)
 }
 
-/// Within a shard: to the leaders of all shards, to their followers, back, and back. Across shards, the
-/// same twice: reserve, settle.
+/// A single-shard order takes a round trip to the leaders, which includes a round trip to their followers. A
+/// cross-shard order does this twice, to reserve and to settle.
 #[test]
 fn order_takes_four_messages_in_sequence_within_a_shard_and_eight_across_shards() {
     for_seeds(2, |seed| {
@@ -102,9 +102,9 @@ fn order_takes_four_messages_in_sequence_within_a_shard_and_eight_across_shards(
     });
 }
 
-/// Each four messages come with a sync at the leader and one at a follower, each of which may have to
-/// wait for the one before. A client's request may have to wait for a message that is under way to the
-/// same node, since the workbench delivers one after the other.
+/// Each phase of four messages needs one sync at the leader and one at a follower, and each sync may have to wait
+/// for the previous one. A client request may also queue behind a message in flight to the same node, because the
+/// harness delivers one message at a time.
 #[test]
 fn load_and_syncs_delay_orders_by_less_than_a_message() {
     for_seeds(2, |seed| {
@@ -116,8 +116,8 @@ fn load_and_syncs_delay_orders_by_less_than_a_message() {
     });
 }
 
-/// Messages between nodes from 4 s to 9 s after the last request of the main phase. The final phase
-/// begins after 10 s.
+/// Counts the messages between nodes from 4 s to 9 s after the last request of the main phase. The final phase
+/// begins 10 s after that request.
 fn messages_at_rest(shards: u32) -> usize {
     let options = Options {
         shards,

@@ -1,7 +1,7 @@
-//! The data directory with its archive: damage, earlier releases, and the lock.
+//! Tests the data directory and its archive: corruption, files from earlier releases, and the lock.
 //!
-//! The stored directory has a log that consists of a snapshot, and an archive. It has seen a restock of 10 pieces of `p`, and
-//! the order `o1` for one piece, which is in the archive.
+//! The fixture directory has an archive, and a log that consists of one snapshot. It records a restock of 10 items
+//! of `p`, and the order `o1` for one item. That order is in the archive.
 
 use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
@@ -111,7 +111,7 @@ fn counts_beyond_64_bits_are_refused_and_change_nothing() {
         restock("r2", 1),
         order("o1", json!([["p", u64::MAX], ["p", 1]])),
         order("o2", json!([["p", 5]])),
-        // The stock has room for this one, but the sales could then overflow.
+        // This restock fits in the stock, but the sales could then overflow.
         restock("r3", 1),
         restock("r1", u64::MAX),
         json!({"type": "stock", "product": "p"}),

@@ -1,4 +1,4 @@
-//! Nodes that join, and nodes that die for good.
+//! Tests clusters in which nodes join or fail permanently.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,21 +12,21 @@ use orders::Options;
 
 use crate::cluster::{Strategy, cluster, cluster_of, load};
 
-/// Five nodes hold the shards at first, two join.
+/// Five nodes hold the shards initially, and two join later.
 const NODES: usize = 7;
 
-/// The end of the main phase. Dead nodes restart then, and are asked like all others.
+/// The end of the main phase. Dead nodes restart then, and the final phase queries them too.
 const END: Duration = secs(24);
 
-/// The two nodes that die, and when. Without replacement, a shard with both of them is lost, and one of
-/// eight shards at least has both.
+/// The two nodes that die, and when. Without replacement, a shard with replicas on both loses its quorum. At least
+/// one of the eight shards has replicas on both.
 const DEAD: [(usize, Duration); 2] = [(0, secs(3)), (1, secs(12))];
 
 fn run(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
     let options = Options {
         spares: 2,
         replace_after,
-        // Spares are sent orders that have left memory.
+        // Archive orders early, so that the snapshots sent to spares must include archived orders.
         idle: secs(1),
         log_bytes_min: 20_000,
         ..Options::default()
@@ -39,7 +39,7 @@ fn run(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
     simulation.run(load().time_limit(END).fault_free_tail(secs(0)))
 }
 
-/// Operations of the main phase.
+/// Statistics about the operations of the main phase.
 #[derive(Debug, Default)]
 struct Operations {
     all: usize,
@@ -48,7 +48,7 @@ struct Operations {
 }
 
 impl Operations {
-    /// Counts the operations from a time on at nodes that live throughout.
+    /// Counts the operations invoked at or after `from` on nodes that never die.
     fn at_live_nodes(run: &Run, dead: &[(usize, Duration)], from: Duration) -> Self {
         let dead = dead.iter().map(|(node, _)| Value::from(format!("n{node}")));
         let dead: Vec<Value> = dead.collect();
@@ -89,7 +89,7 @@ fn nodes_that_die_one_after_the_other_are_replaced() {
     });
 }
 
-/// The twin of the test above: it is the replacement that keeps the shards available.
+/// The control for the previous test, which shows that replacement is what keeps the shards available.
 #[test]
 fn shards_without_replacement_are_lost_with_their_second_node() {
     let run = run(eddy_bench::seed::Seed(1), None);
@@ -102,7 +102,7 @@ fn shards_without_replacement_are_lost_with_their_second_node() {
     );
 }
 
-/// A node that is only cut off is replaced too, and must not disturb or mislead anyone when it is back.
+/// A partitioned node is replaced too. When it returns, it must not disrupt the cluster or give wrong replies.
 #[test]
 fn node_that_returns_after_its_replacement_answers_correctly() {
     for_seeds(2, |seed| {
@@ -119,7 +119,7 @@ fn node_that_returns_after_its_replacement_answers_correctly() {
     });
 }
 
-/// Number of nodes that replicate the log of some shard between two times of a run.
+/// Returns the number of nodes that send `append_entries` messages or replies between `from` and `to`.
 fn holders(run: &Run, from: Duration, to: Duration) -> usize {
     let origin = run.journal().origin();
     let replication = run.journal().events().iter().filter(|event| {
@@ -131,7 +131,7 @@ fn holders(run: &Run, from: Duration, to: Duration) -> usize {
     holders.len()
 }
 
-/// Operations that arrive at a leader that gives up its place wait for an election.
+/// Operations that reach a leader while it removes itself from its group must wait for an election.
 #[test]
 fn nodes_that_join_take_shards_while_every_operation_succeeds() {
     for_seeds(2, |seed| {
@@ -155,7 +155,7 @@ fn nodes_that_join_take_shards_while_every_operation_succeeds() {
     });
 }
 
-/// The list of the nodes that have joined outlives the nodes that know it.
+/// The list of joined nodes survives crashes of the nodes that store it.
 #[test]
 fn nodes_join_while_others_are_killed() {
     for_seeds(2, |seed| {

@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! Exhaustive search: explores every schedule of a few events in a small cluster.
 
 use eddy_bench::simulation::explore::{Order, Scope, explore};
 use eddy_bench::simulation::{Load, ms};
@@ -8,7 +8,7 @@ use raft::Disks;
 
 use crate::cluster::{Strategy, nodes};
 
-/// The time in which two nodes have a leader for each shard.
+/// The time that two nodes need to elect a leader for each shard.
 const ELECTIONS: std::time::Duration = ms(1500);
 
 const RESTOCK: [&str; 2] = [
@@ -38,7 +38,7 @@ fn last_piece_is_sold_once_in_every_order() {
     explored.assert_exhausted();
 }
 
-/// The products are in two shards, so an order is decided in two phases. A node is killed at any point of them.
+/// The products are in two shards, so the order needs two phases. The search kills a node at every point in both.
 #[test]
 fn order_is_sold_whole_or_not_at_all_in_every_order() {
     let scope = Scope::new().warm_up(ELECTIONS).crashes(1);

@@ -1,4 +1,4 @@
-//! Orders that leave memory, and what is asked of them afterwards.
+//! Tests that idle orders are archived, and restored when they are requested.
 
 use eddy_bench::nemesis::{Fault, Kill};
 use eddy_bench::net::Latency;
@@ -10,7 +10,7 @@ use raft::Disks;
 use crate::cluster::{LATENCY, SYNC, Strategy, load, nodes_with_files};
 use crate::on_disk::{OnDisk, read};
 
-/// The disks of a cluster whose orders are idle after half a second, and whose logs are short.
+/// The disks of a cluster with short logs, whose orders go idle after half a second.
 struct Storage {
     disks: Disks,
     files: MemoryFiles,
@@ -50,8 +50,8 @@ fn orders(run: &Run) -> usize {
         .count()
 }
 
-/// Snapshots contain what was in memory when they were taken. The final phase asks all nodes for all
-/// orders, most of which only the archive has.
+/// A snapshot contains the records that were in memory when it was taken. The final phase requests every order from
+/// every node, and most orders are then only in the archive.
 #[test]
 fn idle_orders_leave_memory_and_return_when_asked_for() {
     let storage = Storage::new();
@@ -72,8 +72,8 @@ fn idle_orders_leave_memory_and_return_when_asked_for() {
     assert!(storage.files.reads() > 0, "nothing was read");
 }
 
-/// Kills hit segments that are being written, and logs that are being replaced. Restarted nodes have
-/// missed entries that only snapshots and archives of others have.
+/// Nodes are killed while they write segments and rewrite logs. After a restart, they need entries that the other
+/// nodes have already compacted into snapshots and archives.
 #[test]
 fn orders_outside_memory_survive_kills() {
     for_seeds(2, |seed| {

@@ -1,4 +1,4 @@
-//! The log of a node.
+//! Reads a node's log from a simulated disk, for tests that inspect it.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,14 @@ use orders::shop::{Command, Shard, ShardId};
 use raft::{Disks, Record, Wal};
 use serde::Deserialize;
 
-/// The records of one shard on a disk.
+/// A summary of one shard's records in the log.
 #[derive(Debug, Default)]
 pub struct OnDisk {
     /// Index of the last entry of the snapshot.
     pub snapshot: u64,
     /// Number of entries after the snapshot.
     pub after: u64,
-    /// Number of entries that the snapshot includes.
+    /// Number of entries that remain in the log although the snapshot covers them.
     pub before: u64,
     /// Number of orders and restocks in the snapshot.
     pub records: usize,

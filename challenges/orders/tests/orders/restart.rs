@@ -1,4 +1,4 @@
-//! What a node replays when it restarts.
+//! Tests how much of its log a node replays when it restarts.
 
 use eddy_bench::simulation::Simulation;
 use orders::Options;

@@ -1,5 +1,4 @@
-//! Shards on Raft groups under one kind of fault at a time: nothing is oversold, lost or decided
-//! twice.
+//! Tests the sharded strategy under one kind of fault at a time. Nothing may be oversold, lost or decided twice.
 
 use eddy_bench::edn::Value;
 use eddy_bench::history::Kind;
@@ -62,7 +61,7 @@ fn lost_and_repeated_messages_preserve_stock_and_orders() {
     });
 }
 
-/// Most of 32 shards sleep most of the time, also while their leader is dead.
+/// Most of the 32 shards are asleep most of the time, even while their leader is dead.
 #[test]
 fn sleeping_shards_survive_kills() {
     for_seeds(2, |seed| {
@@ -78,7 +77,7 @@ fn sleeping_shards_survive_kills() {
     });
 }
 
-/// The shards that a dead node led are taken over, while the requests to the other nodes wait.
+/// New leaders take over the dead node's shards. Requests to the live nodes wait for the failover and then succeed.
 #[test]
 fn one_dead_node_of_five_delays_orders_for_less_than_three_seconds() {
     for_seeds(2, |seed| {

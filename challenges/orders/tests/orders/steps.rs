@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails. The last one has tests of its own.
+//! Tests what each step of the lesson achieves, and how it fails. The last step has its own test modules.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,8 +23,7 @@ fn anomalies(run: &Run) -> BTreeSet<String> {
         .collect()
 }
 
-/// Returns the kinds of anomalies in runs from a few seeds under a fault. Prints what the checker
-/// says.
+/// Returns the kinds of anomalies that a fault causes over a few seeds. Prints the checker's explanations.
 fn anomalies_under(strategy: Strategy, fault: fn() -> Schedule) -> BTreeSet<String> {
     let mut all = BTreeSet::new();
     for seed in 0..3 {
@@ -105,7 +104,7 @@ fn one_log_preserves_stock_and_orders() {
     }
 }
 
-/// Returns the share of the node that has most of the messages between nodes, as sender or as receiver.
+/// Returns the fraction of the messages between nodes that the busiest node sends or receives.
 fn share_of_busiest_node(strategy: Strategy) -> f64 {
     let run = cluster(1, strategy, Options::default())
         .record_all_messages()
@@ -132,7 +131,7 @@ fn leader_of_one_log_has_part_in_nearly_all_messages() {
     assert!(shares[0] > 0.95 && shares[1] < 0.6, "{shares:?}");
 }
 
-/// No fault is needed: it is enough that a shard has too little.
+/// This needs no fault, only a shard that runs out of stock.
 #[test]
 fn parts_sell_half_of_an_order() {
     let run = cluster(1, Strategy::Parts, Options::default()).run(load());
@@ -140,7 +139,7 @@ fn parts_sell_half_of_an_order() {
     eprintln!("{}", run.results().explanation().unwrap_or_default());
 }
 
-/// Each order reserves what the other one lacks.
+/// Each order reserves the item that the other order needs.
 #[test]
 fn neither_of_two_orders_for_the_last_tea_and_cup_may_get_them() {
     let both = r#""lines": [["tea", 1], ["cup", 1]]"#;

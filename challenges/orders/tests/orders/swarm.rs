@@ -1,4 +1,4 @@
-//! Shards on Raft groups under faults that a seed draws.
+//! Swarm tests of the sharded strategy, with clusters and faults generated from a seed.
 
 use eddy_bench::check::{Analysis, Verdict};
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
@@ -16,9 +16,9 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), secs(4))
 }
 
-/// Logs are short, so that snapshots are frequent, orders leave memory soon, and disks lose what was not
-/// synced. Up to two nodes join during the run. In half of the runs, nodes that do not answer are
-/// replaced, also if they only were slow.
+/// Runs a strategy with random options. Logs are short, so that snapshots are frequent. Orders are archived
+/// quickly, and disks lose unsynced writes. Up to two nodes join during the run. In half of the runs, unresponsive
+/// nodes are replaced, even if they are merely slow.
 pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
     let mut rng = drawn.rng();
     let sync = ms(rng.random_range(0..10));
@@ -52,7 +52,7 @@ pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
 fn no_mixture_of_faults_makes_the_shop_lie() {
     swarm().for_each(10, |drawn| {
         let run = run(drawn, Strategy::Sharded);
-        // Two nodes that are killed twice a second may sell nothing, and then there is nothing to judge.
+        // Two nodes that are killed twice per second may sell nothing, which leaves nothing to check.
         let is_judged = drawn.nodes > 2 || run.failure().is_some() || !has_sold_nothing(&run);
         if is_judged {
             run.assert_safe();

@@ -13,9 +13,9 @@ use crate::steps::node::{Step, StepNode, narrow};
 
 /// The sum of the adds of one incarnation of one node.
 ///
-/// The classic PN-Counter keeps two sums, one of additions and one of subtractions, and merges each by its
-/// maximum. Here the origin numbers its totals, which identifies the latest one. A total has 128 bits, so
-/// that 64-bit adds cannot overflow it.
+/// The classic PN-Counter keeps one sum of additions and one of subtractions, and merges each by taking the
+/// maximum. Here, sequence numbers from the origin identify its latest total instead. A total has 128 bits, so that
+/// 64-bit adds cannot overflow it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Total(i128);
@@ -23,7 +23,7 @@ pub struct Total(i128);
 impl Item for Total {
     type Key = ();
 
-    /// Returns the one key that all totals share, so only the latest of an origin is kept and sent.
+    /// Returns the key that all totals share, so that only an origin's latest total is kept and sent.
     fn keys(&self) -> Vec<()> {
         vec![()]
     }
@@ -33,7 +33,7 @@ impl Item for Total {
 /// longest path around a partition, the median is under a second. g-set's DESIGN.md derives the value.
 pub const ROUND: Duration = Duration::from_millis(400);
 
-/// One incarnation of a node that counts.
+/// A node that holds a replica of the counter.
 pub type PnCounter = StepNode<Rounds>;
 
 impl PnCounter {
@@ -47,7 +47,7 @@ impl PnCounter {
     }
 }
 
-/// Publishes the total of this incarnation, and knows those of all others.
+/// Publishes the total of this incarnation, and stores the totals of all others.
 pub struct Rounds {
     own: Cell<i128>,
     /// The latest totals of all other origins, this node's former incarnations included.

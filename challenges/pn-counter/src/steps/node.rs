@@ -18,11 +18,11 @@ pub trait Step: 'static {
     /// Handles a message from another node.
     fn receive(&self, message: Self::Message, cx: &Context);
 
-    /// Returns the counter as this node knows it.
+    /// Returns this node's current value of the counter.
     ///
     /// # Panics
     ///
-    /// If the counter does not fit in 64 bits.
+    /// Panics if the counter does not fit in 64 bits.
     fn value(&self) -> i64;
 
     /// Returns the same as [`value`](Self::value). A step overrides it to count beyond 64 bits.
@@ -43,7 +43,7 @@ pub trait Step: 'static {
 ///
 /// # Panics
 ///
-/// If it does not fit in 64 bits, where `+` would wrap in a release build.
+/// Panics if the sum does not fit in 64 bits. A plain `+` would wrap in a release build.
 pub(crate) fn sum(numbers: impl IntoIterator<Item = i64>) -> i64 {
     let sum = numbers.into_iter().map(i128::from).sum();
     narrow(sum).unwrap_or_else(|error| panic!("{}", error.text))
@@ -75,16 +75,16 @@ pub enum Request<M> {
 pub enum Reply {
     /// This node has added the amount. The other nodes learn it later.
     AddOk {},
-    /// The counter as this node knows it.
+    /// This node's current value of the counter.
     ReadOk {
         /// The sum of all adds that this node knows.
         value: i64,
     },
-    /// Acknowledges a message from another node, if that node asks for it.
+    /// Acknowledges a message from another node, if that node expects a reply.
     GossipOk {},
 }
 
-/// A node that replicates its counter with a step.
+/// A node that replicates its counter according to a [`Step`].
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

@@ -20,7 +20,7 @@ pub struct Total {
     pub total: i64,
 }
 
-/// Knows the latest total of each node.
+/// Stores the latest total of each node.
 #[derive(Default)]
 pub struct Totals {
     own: Cell<i64>,

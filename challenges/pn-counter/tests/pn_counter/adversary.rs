@@ -1,4 +1,4 @@
-//! The solution and the steps of the lesson against the adversary.
+//! Runs the solution and the steps of the lesson against the adversary.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;

@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! Exhaustive search: explores every schedule of a few events in a small cluster.
 
 use dissemination::Windows;
 use eddy_bench::simulation::Load;
@@ -7,7 +7,7 @@ use eddy_bench::workload;
 use glomers::Context;
 use pn_counter::{PnCounter, ROUND};
 
-/// After each schedule the nodes run on, and then every node must return the sum.
+/// After each schedule the nodes keep running, and then every node must return the sum.
 #[test]
 fn adds_count_once_after_every_order() {
     let scope = Scope::new().timeouts(1);

@@ -1,4 +1,4 @@
-//! Sums that do not fit in 64 bits.
+//! Tests sums that do not fit in 64 bits.
 
 use dissemination::Windows;
 use eddy_bench::simulation::ms;

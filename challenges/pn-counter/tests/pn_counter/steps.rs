@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails.
+//! Tests what each step of the lesson achieves, and how it fails.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ fn cluster(seed: Seed, count: usize, strategy: Strategy) -> Simulation {
         .latency(Latency::constant(ms(100)))
 }
 
-/// Returns the values that two nodes have in the end, after these commands.
+/// Runs `commands` on two nodes, and returns their final values.
 fn values_after(commands: &str, strategy: Strategy) -> BTreeSet<i64> {
     let names = ["n0", "n1"].map(str::to_owned);
     let schedule = Schedule::parse(commands, &names).expect("the schedule is valid");

@@ -1,5 +1,5 @@
-//! The sums that reads may show. The workload's checker looks at final reads only, and does not
-//! account for killed nodes.
+//! Checks the sums that reads return. The workload's checker looks only at final reads, and does not account for
+//! killed nodes.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -26,8 +26,8 @@ fn succeeded<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operatio
     completed(run, f).filter(|(_, completion)| completion.kind == Kind::Ok)
 }
 
-/// Asserts that every read invoked within `span` includes all adds acknowledged `lag` before it, and
-/// at most those invoked before its reply.
+/// Asserts that every read invoked within `span` includes all adds acknowledged at least `lag` earlier, and no add
+/// invoked after its reply.
 pub fn assert_reads_are_recent(run: &Run, span: Range<Duration>, lag: Duration) {
     let reads = succeeded(run, "read").filter(|(read, _)| span.contains(&read.time));
     let mut checked = 0;
@@ -49,8 +49,8 @@ pub fn assert_reads_are_recent(run: &Run, span: Range<Duration>, lag: Duration) 
     assert!(checked > 100, "{checked} reads are too few");
 }
 
-/// Asserts, of a run in which one node is killed once, that all final reads show the same sum: of
-/// all adds but at most the last that the killed node acknowledged within `at_risk` before.
+/// Asserts that all final reads agree in a run with a single kill. Their sum must include every add, except
+/// possibly the latest adds that the killed node acknowledged within `at_risk` before the kill.
 pub fn assert_killed_node_counts_once(run: &Run, at_risk: Duration) {
     let (victim, time) = kill(run);
     let on_victim = |op: &Operation| match op.process {

@@ -1,4 +1,4 @@
-//! The counter in clusters, networks and faults drawn from a seed.
+//! Swarm tests, with clusters, networks and faults generated from a seed.
 
 use dissemination::Windows;
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
@@ -6,7 +6,7 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use pn_counter::PnCounter;
 
-/// Draws all faults but crashes, which lose the adds that only the crashed node held.
+/// Returns a swarm with all faults except crashes, which lose the adds that only the crashed node held.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::PnCounter)
         .nodes(1..=9)

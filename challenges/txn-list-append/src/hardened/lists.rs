@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 /// Micro-operations that take effect together.
 pub type Transaction = Vec<MicroOp>;
 
-/// A micro-operation: on the wire `["r", key, null]`, answered by `["r", key, [1, 2]]`, or
-/// `["append", key, 3]`.
+/// A micro-operation. On the wire, an append is `["append", key, 3]`. A read is `["r", key, null]` in the request
+/// and `["r", key, [1, 2]]` in the reply.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct MicroOp(pub Function, pub ExactJson, pub ExactJson);
 
@@ -67,7 +67,7 @@ impl StateMachine for Lists {
         txn.iter().map(|op| self.execute(op)).collect()
     }
 
-    /// Returns what the transaction appends: `7+3` for element 3 of list 7.
+    /// Summarizes the transaction's appends. For example, `7+3` appends element 3 to list 7.
     fn describe(txn: &Transaction) -> String {
         let appends = txn
             .iter()

@@ -35,7 +35,7 @@ impl OnLog {
     ///
     /// # Errors
     ///
-    /// The disk cannot be read or its contents are damaged.
+    /// Returns an error if the disk is unreadable or corrupt.
     pub fn new(cx: &Context, disk: impl Disk, options: Options) -> Result<Self> {
         Ok(Self(Replica::new(cx, disk, options)?))
     }

@@ -36,7 +36,7 @@ pub trait Step: 'static {
     async fn execute(&self, txn: Transaction, cx: &Context) -> Result<Transaction>;
 }
 
-/// A stateless node that executes transactions with a step.
+/// A stateless node that executes transactions according to a [`Step`].
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

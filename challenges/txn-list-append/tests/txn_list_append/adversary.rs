@@ -1,4 +1,4 @@
-//! The solution and the steps of the lesson against the adversary.
+//! Runs the solution and the steps of the lesson against the adversary.
 
 use txn_list_append::Strategy;
 

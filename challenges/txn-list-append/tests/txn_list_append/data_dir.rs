@@ -1,4 +1,4 @@
-//! The data directory: damage, earlier releases, and the lock.
+//! Tests the data directory: corruption, files from earlier releases, and the lock.
 
 use glomers::{AnyNode, Context, Result};
 use raft::{FileDisk, Options};
@@ -12,7 +12,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     Strategy::Raft.node(cx, || Ok(disk), options)
 }
 
-/// The stored log appends 10 to list 1.
+/// The log in the fixture directory appends 10 to list 1.
 #[test]
 fn damage_loses_no_append_of_this_or_an_earlier_release() {
     let dir = DataDir::of_earlier_release(node);

@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! Exhaustive search: explores every schedule of a few events in a small cluster.
 
 use eddy_bench::simulation::Load;
 use eddy_bench::simulation::explore::{Scope, explore};
@@ -6,7 +6,7 @@ use eddy_bench::workload;
 
 use crate::on_root;
 
-/// The transactions of three clients at three nodes, which swap one root in lin-kv.
+/// Clients send transactions to a cluster of three nodes, which compete to swap one root in lin-kv.
 #[test]
 fn transactions_are_strictly_serializable_in_every_order() {
     let scope = Scope::new().or_in_sim(|scope| scope.crashes(1).timeouts(1));

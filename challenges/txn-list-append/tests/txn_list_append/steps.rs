@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails.
+//! Tests what each step of the lesson achieves, and how it fails.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::net::Latency;
@@ -10,7 +10,7 @@ use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 use crate::load;
 
-/// Runs ten clients of three nodes.
+/// Runs a strategy on three nodes with ten clients.
 fn run(strategy: Strategy, seed: Seed) -> Run {
     let disks = Disks::new(ms(1));
     Simulation::new(seed)

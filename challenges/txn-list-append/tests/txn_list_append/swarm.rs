@@ -1,4 +1,4 @@
-//! Txn-list-append under randomly drawn configurations.
+//! Swarm tests, with clusters, networks and faults generated from a seed.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_bench::workload;
@@ -27,7 +27,7 @@ pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
         .run(drawn.load())
 }
 
-/// Disks lose unsynced bytes. In a harsh run no transaction may succeed.
+/// Disks lose unsynced bytes. A harsh run may have no successful transaction, so only safety is checked.
 #[test]
 fn random_faults_preserve_strict_serializability() {
     swarm().for_each(10, |drawn| run(drawn, Strategy::Raft).assert_safe());

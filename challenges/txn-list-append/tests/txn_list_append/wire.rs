@@ -1,4 +1,4 @@
-//! Values on the wire: keys and elements of any size come back unchanged.
+//! Tests that keys and elements of any size are returned unchanged.
 
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
-//! Integers of clients, which name registers and are their values.
+//! The integers that clients use as register keys and values.
 
 use glomers::prelude::*;
 
-/// An integer that fits in 64 bits, signed or unsigned. Larger ones are refused: the runtime reads
-/// them as floats, and two of them may become one.
+/// An integer that fits in 64 bits, signed or unsigned. Larger integers are rejected, because the runtime parses
+/// them as floats, which could make two distinct integers equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "Value", into = "i128")]
 pub struct Integer(i128);

@@ -13,7 +13,7 @@ pub enum MicroOp {
     Read {
         /// The register.
         key: Key,
-        /// Its value; `None` in a request, and for a register without a write.
+        /// The value read. It is `None` in a request, and for a register that was never written.
         value: Option<Integer>,
     },
     /// Overwrites a register.
@@ -42,7 +42,7 @@ impl TryFrom<Triple> for MicroOp {
         match (function, value) {
             (Function::Read, value) => Ok(Self::Read { key, value }),
             (Function::Write, Some(value)) => Ok(Self::Write { key, value }),
-            // A read could not distinguish it from a register without a write.
+            // A read could not distinguish a written null from a register that was never written.
             (Function::Write, None) => Err("a write of null"),
         }
     }

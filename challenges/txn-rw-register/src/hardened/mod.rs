@@ -1,16 +1,16 @@
-//! The hardened solution: write sets are replicated in rounds, and a restarted node gets them again.
+//! The hardened solution, which replicates write sets in rounds and resends them to a restarted node.
 //!
-//! The state of a node is a function of the *set* of write sets that it has received: for each register, the value with the
-//! latest timestamp. Three properties follow.
+//! The state of a node depends only on the *set* of write sets that it has received, because each register holds
+//! the value with the latest timestamp. Three properties follow:
 //!
-//! * Nodes with the same write sets have the same values, in whatever order they received them.
-//! * A transaction reads from a state that contains each write set as a whole or not at all. If it
-//!   reads one value of a transaction, it reads nothing older than that transaction's other values.
-//! * A timestamp is later than those of all values that its transaction may have read, so transactions
-//!   do not read from each other in a cycle.
+//! * Nodes with the same write sets have the same values, regardless of the order of arrival.
+//! * A transaction sees each write set entirely or not at all. If it reads one write of another transaction, it
+//!   reads nothing older than that transaction's other writes.
+//! * A transaction's timestamp is later than the timestamp of every value that it may have read, so transactions
+//!   cannot read from each other in a cycle.
 //!
-//! This is *read atomic* isolation, one level above monotonic atomic view. DESIGN.md explains which anomalies it permits,
-//! and why a system that stays available under a partition can forbid few others.
+//! This is *read atomic* isolation, one level above monotonic atomic view. DESIGN.md explains which anomalies it
+//! permits, and why a system that stays available under a partition cannot do much better.
 
 pub(crate) mod integer;
 pub mod micro_op;
@@ -28,11 +28,11 @@ use crate::hardened::timestamp::{Clock, Timestamp};
 use crate::steps::write_sets::write_set;
 use crate::{Key, MicroOp, Write};
 
-/// Interval of the rounds in which write sets travel, by default. Two nodes then exchange about 40
-/// messages per second, however many transactions there are.
+/// The default time between two replication rounds. Two nodes then exchange about 40 messages per second,
+/// regardless of the number of transactions.
 pub const ROUND_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A request of a client or of another node.
+/// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
@@ -41,7 +41,7 @@ pub enum Request {
         /// Its reads and writes, in order.
         txn: Vec<MicroOp>,
     },
-    /// Carries write sets of other nodes.
+    /// Carries write sets from other nodes.
     Gossip(Gossip<WriteSet>),
 }
 
@@ -49,7 +49,7 @@ pub enum Request {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// Replies to a committed transaction.
+    /// The transaction has committed.
     TxnOk {
         /// The same reads and writes, with the values of the reads.
         txn: Vec<MicroOp>,
@@ -59,7 +59,7 @@ pub enum Reply {
 /// The writes of a transaction: the unit that nodes exchange.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct WriteSet {
-    /// The time of the transaction's timestamp.
+    /// The clock reading in the transaction's timestamp.
     at: u64,
     /// The last value written to each register.
     writes: Vec<Write>,
@@ -68,15 +68,15 @@ pub struct WriteSet {
 impl Item for WriteSet {
     type Key = Key;
 
-    /// Returns the registers. Once later write sets of the same origin, whose timestamps are later too,
-    /// have overwritten all of them, the write set is no longer sent. A node that misses it has the
-    /// values after it, and still has only whole write sets.
+    /// Returns the keys of the written registers. A write set is no longer sent once later write sets from the same
+    /// origin, which have later timestamps, have overwritten all its registers. A node that misses it gets the
+    /// newer values instead, and still sees only complete write sets.
     fn keys(&self) -> Vec<Key> {
         self.writes.iter().map(|(key, _)| *key).collect()
     }
 }
 
-/// A node that executes transactions without communication.
+/// A node that executes transactions without waiting for other nodes.
 pub struct Registers {
     store: RefCell<Store>,
     clock: Clock,
@@ -84,7 +84,7 @@ pub struct Registers {
 }
 
 impl Registers {
-    /// Returns a node without data, whose write sets travel in rounds of this interval.
+    /// Creates an empty node that replicates write sets once per `round_interval`.
     pub fn new(cx: &Context, round_interval: Duration) -> Self {
         Self {
             store: RefCell::default(),
@@ -117,7 +117,7 @@ impl Registers {
     fn apply(&self, sender: &str, gossip: Gossip<WriteSet>) {
         let mut store = self.store.borrow_mut();
         for (origin, WriteSet { at, writes }) in self.dissemination.handle(sender, gossip) {
-            // A transaction that can read this gets a later timestamp.
+            // Any transaction that can read these writes must get a later timestamp.
             self.clock.observe(at);
             store.apply(Timestamp { at, origin }, &writes);
         }

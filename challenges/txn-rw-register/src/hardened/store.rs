@@ -11,7 +11,7 @@ use crate::{Integer, Key, Write};
 /// The number of registers that a node reports to Eddy's live view and player.
 const SHOWN_MAX: usize = 12;
 
-/// The value with the latest timestamp of every register.
+/// The latest value of each register, with its timestamp.
 #[derive(Debug, Default, PartialEq)]
 pub struct Store(BTreeMap<Key, (Timestamp, Integer)>);
 
@@ -21,7 +21,7 @@ impl Store {
         self.0.get(&key).map(|(_, value)| *value)
     }
 
-    /// Returns the registers that were written last.
+    /// Returns the `count` most recently written registers.
     fn latest(&self, count: usize) -> BTreeMap<String, Integer> {
         let mut all: Vec<_> = self.0.iter().collect();
         all.sort_unstable_by_key(|(_, (timestamp, _))| std::cmp::Reverse(*timestamp));
@@ -50,7 +50,7 @@ impl Store {
             .extend(writes.map(|&(key, value)| (key, (Timestamp::default(), value))));
     }
 
-    /// Reports the registers that were written last.
+    /// Reports the most recently written registers to Eddy's live view and player.
     pub(crate) fn show(&self, cx: &Context) {
         cx.show(|| State {
             registers: self.latest(SHOWN_MAX),
@@ -88,8 +88,8 @@ mod tests {
         assert_eq!(Store::default().read(1.into()), None);
     }
 
-    /// In particular, two nodes' transactions of the same time are ordered in the same way on all
-    /// nodes and for all registers.
+    /// In particular, a tie between two nodes' timestamps is broken the same way on all nodes and for all
+    /// registers.
     #[test]
     fn write_sets_yield_one_state_in_any_order_and_number() {
         let write_sets = [

@@ -1,4 +1,4 @@
-//! The order of transactions, on which all nodes agree.
+//! Timestamps, which give transactions a total order that all nodes agree on.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -9,9 +9,9 @@ use glomers::Context;
 /// The timestamp of a transaction. No two transactions have the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Timestamp {
-    /// Time of the node's [`Clock`]. An origin uses each time once.
+    /// A reading of the node's [`Clock`]. An origin never uses the same reading twice.
     pub(crate) at: u64,
-    /// The incarnation of a node that executed the transaction; it breaks ties.
+    /// The node incarnation that executed the transaction, which breaks ties.
     pub(crate) origin: Origin,
 }
 
@@ -29,7 +29,7 @@ impl Default for Timestamp {
 }
 
 impl Timestamp {
-    /// Returns the timestamp of a node's transaction, if nodes are never restarted.
+    /// Returns the timestamp of a node's transaction, assuming that nodes never restart.
     pub(crate) fn of_node(at: u64, node: &str, cx: &Context) -> Self {
         let node = cx.nodes().iter().position(|it| **it == *node);
         let origin = Origin {
@@ -43,14 +43,14 @@ impl Timestamp {
 /// A hybrid logical clock: ahead of all times that this node has seen, and never behind its wall clock
 /// (Kulkarni et al., "Logical Physical Clocks", 2014).
 ///
-/// The first property is that of a Lamport clock, and isolation needs no more. The second is for
-/// users. A purely logical clock counts transactions, so after a partition the busier side would win
-/// over the later one, and the writes of a restarted node, which counts from zero, would lose until
-/// it has heard from others.
+/// The first property makes it a Lamport clock, which is all that isolation needs. The second makes the order match
+/// what users expect. A purely logical clock counts transactions, so after a partition the busier side would win
+/// even against later writes. A restarted node would count from zero, and its writes would lose until it heard from
+/// another node.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
-    /// Microseconds since the Unix epoch. A node executes less than one transaction in each, so the
-    /// clock does not run away from the wall clock.
+    /// Microseconds since the Unix epoch. A node executes less than one transaction per microsecond, so the clock
+    /// does not drift ahead of the wall clock.
     last: Cell<u64>,
 }
 

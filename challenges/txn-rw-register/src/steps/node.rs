@@ -24,7 +24,7 @@ pub trait Step: 'static {
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename = "install")]
 pub struct Install {
-    /// The time of the transaction's timestamp, from step 4 on.
+    /// The clock reading in the transaction's timestamp. Steps 1 to 3 have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<u64>,
     /// The writes.

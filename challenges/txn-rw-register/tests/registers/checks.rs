@@ -1,8 +1,8 @@
 //! Checks for anomalies that the workload's checker cannot see.
 //!
-//! A register keeps no earlier values. Of two writes without a read in between, no history shows
-//! which came first, and the checker cannot judge them. But once every register has been read at the
-//! end, the last value of each is known, and it came after all others.
+//! A register does not keep its earlier values. If no read separates two writes, the history does not show which
+//! came first, so the checker cannot order them. But reading every register at the end reveals its final write,
+//! which must have followed all its other writes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,11 +12,12 @@ use crate::transaction::{Transaction, Transactions};
 /// The final value of each register that has one.
 pub type FinalState = BTreeMap<i64, i64>;
 
-/// Returns what the final reads saw.
+/// Returns the state that the final reads observed.
 ///
 /// # Errors
 ///
-/// If two of them differ, which means that the nodes did not converge, or if one was not answered.
+/// Returns an error if a final read is missing or unanswered, or if two disagree because the nodes did not
+/// converge.
 pub fn final_state(transactions: &Transactions) -> Result<FinalState, String> {
     let mut finals = transactions.all.iter().filter(|t| t.is_final);
     if finals.clone().any(|t| t.completed.is_none()) {
@@ -37,8 +38,8 @@ pub fn final_state(transactions: &Transactions) -> Result<FinalState, String> {
         .collect())
 }
 
-/// Finds Adya's G0, a cycle of writes: transactions of which each was overwritten by the next, and
-/// the last one by the first. *Read uncommitted* forbids it.
+/// Finds Adya's G0, a cycle of transactions in which each one's write is overwritten by the next. *Read
+/// uncommitted* forbids it.
 pub fn write_cycle(transactions: &Transactions, state: &FinalState) -> Option<Vec<usize>> {
     let mut successors = vec![Vec::new(); transactions.all.len()];
     let mut predecessors = vec![0_usize; transactions.all.len()];
@@ -52,8 +53,8 @@ pub fn write_cycle(transactions: &Transactions, state: &FinalState) -> Option<Ve
             }
         }
     }
-    // Removes transactions that overwrote no remaining one (Kahn's algorithm). The rest lies on
-    // cycles or after them.
+    // Kahn's algorithm repeatedly removes transactions without predecessors. The remaining transactions are on a
+    // cycle or reachable from one.
     let mut free: Vec<usize> = (0..predecessors.len())
         .filter(|&index| predecessors[index] == 0)
         .collect();
@@ -71,9 +72,8 @@ pub fn write_cycle(transactions: &Transactions, state: &FinalState) -> Option<Ve
     (!stuck.is_empty()).then_some(stuck)
 }
 
-/// Finds fractured reads: a transaction saw one value of another transaction, and something older
-/// than another value of it. *Monotonic atomic view* forbids this in one order of the two reads,
-/// *read atomic* in both.
+/// Finds fractured reads, in which a transaction sees one write of another transaction but misses a second.
+/// *Monotonic atomic view* forbids this in one order of the two reads, and *read atomic* forbids it in both.
 pub fn fractured_reads(transactions: &Transactions) -> Vec<String> {
     let mut found = Vec::new();
     for transaction in &transactions.all {
@@ -95,14 +95,14 @@ pub fn fractured_reads(transactions: &Transactions) -> Vec<String> {
     found
 }
 
-/// Returns whether a register certainly had this value before the transaction wrote to it: the
-/// register had no value at all, or the transaction itself has read this one.
+/// Returns whether `value` certainly predates `writer`'s write to the register. That is the case if the register
+/// was still empty, or if `writer` itself read `value`.
 fn is_older(writer: &Transaction, key: i64, value: Option<i64>) -> bool {
     value.is_none() || writer.reads.get(&key) == Some(&value)
 }
 
-/// Finds final values whose transaction was acknowledged, by more than `tolerance`, before the
-/// invocation of another write to the register. The later write is lost.
+/// Finds writes that lost to an earlier write. The winner was acknowledged more than `tolerance` before the loser
+/// was invoked, yet it is the register's final value.
 pub fn overtaken(
     transactions: &Transactions,
     state: &FinalState,

@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! Exhaustive search: explores every schedule of a few events in a small cluster.
 
 use eddy_bench::simulation::explore::{Scope, explore};
 use eddy_bench::simulation::{Load, ms};

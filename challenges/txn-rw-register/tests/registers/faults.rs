@@ -1,5 +1,5 @@
-//! Behaviour under every kind of fault: no isolation anomaly during the fault, and all nodes agree
-//! afterwards.
+//! Tests every kind of fault. There must be no isolation anomaly during the fault, and all nodes must agree
+//! afterward.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -42,14 +42,14 @@ fn load() -> Load {
         .concurrency(10)
 }
 
-/// Asserts that every transaction is answered, and that of two consecutive ones the later wins.
+/// Asserts that every transaction succeeds, and that the later of two sequential writes wins.
 fn assert_totally_available(run: &Run) {
     assert_eq!(run.ok_fraction(), 1.0);
     let (transactions, state) = assert_read_atomic(run);
     assert_eq!(overtaken(&transactions, &state, TOLERANCE), [""; 0]);
 }
 
-/// Asserts isolation alone: transactions sent to a node that is down are not answered.
+/// Asserts only isolation, because a node that is down cannot reply to transactions.
 fn assert_safe(run: &Run) {
     assert_read_atomic(run);
 }
@@ -118,7 +118,7 @@ fn pauses_do_not_affect_isolation() {
     survives(schedules, |run| run.pauses() > 2, assert_safe);
 }
 
-/// A killed node loses the write sets that it has not sent; no node has seen a part of them.
+/// A killed node loses the write sets that it has not sent. No other node has seen any part of them.
 #[test]
 fn restarted_node_receives_the_full_state() {
     let schedules = || vec![Kill::one().every(secs(2))];

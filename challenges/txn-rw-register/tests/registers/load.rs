@@ -13,7 +13,7 @@ use txn_rw_register::{ROUND_INTERVAL, Registers};
 use crate::checks::{FinalState, final_state, fractured_reads, write_cycle};
 use crate::transaction::{Transactions, reads_of_all};
 
-/// Number of registers, more than any run here uses.
+/// The number of registers that the final reads cover, which is more than any of these runs uses.
 const KEYS: i64 = 2500;
 
 /// Returns the challenge's load, after which every client reads all registers.
@@ -51,7 +51,7 @@ pub fn assert_read_atomic(run: &Run) -> (Transactions, FinalState) {
     (transactions, state)
 }
 
-/// Asserts the same of a run in which hardly any transaction may have succeeded.
+/// Like [`assert_read_atomic`], but also accepts a run in which few or no transactions succeeded.
 pub fn assert_nothing_partial(run: &Run) -> (Transactions, FinalState) {
     run.assert_safe();
     assert_eq!(run.protocol_violations(), 0);
@@ -65,5 +65,5 @@ pub fn assert_nothing_partial(run: &Run) -> (Transactions, FinalState) {
     (transactions, state)
 }
 
-/// Resolution of wall clocks and of invocation and completion times, a millisecond each.
+/// Allows for the 1 ms resolution of each of three times: the wall clock, the invocation and the completion.
 pub const TOLERANCE: Duration = Duration::from_millis(3);

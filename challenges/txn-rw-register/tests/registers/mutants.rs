@@ -1,4 +1,4 @@
-//! A broken node whose faults the workload's checker cannot see.
+//! A deliberately broken node whose anomalies the workload's checker cannot see.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use glomers::prelude::*;
 
 type Steps = Vec<(String, i64, Option<i64>)>;
 
-/// A request of a client.
+/// A request from a client.
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {

@@ -1,4 +1,4 @@
-//! Challenges 6a to 6c with their official options and the targets of this project.
+//! Tests challenges 6a to 6c with their official options, against this project's targets.
 
 use eddy_bench::nemesis::{Fault, Partition};
 use eddy_bench::seed::Seed;
@@ -44,7 +44,7 @@ fn two_nodes_converge_within_the_message_target() {
     });
 }
 
-/// Challenges 6b, second part, and 6c, and the level above.
+/// Covers the second part of challenge 6b, challenge 6c, and the next stronger isolation level.
 #[test]
 fn partition_affects_neither_availability_nor_atomicity() {
     for model in [
@@ -64,8 +64,8 @@ fn partition_affects_neither_availability_nor_atomicity() {
     }
 }
 
-/// No system that is available under a partition forbids these anomalies. The test also shows that
-/// the checker would have found them.
+/// No system that stays available under a partition can prevent these anomalies. The test also shows that the
+/// checker detects them.
 #[test]
 fn lost_updates_and_write_skew_are_possible() {
     for_seeds(1, |seed| {

@@ -1,4 +1,4 @@
-//! The options of the binary.
+//! Tests the command-line options.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! The one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
+//! Tests the one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
 
 use eddy_bench::nemesis::{Fault, Partition};
 use eddy_bench::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
@@ -15,7 +15,7 @@ fn node(cx: &Context) -> AnyNode {
     Variant::Simple.node(cx)
 }
 
-/// This includes that a transaction reads its own writes.
+/// This implies that a transaction reads its own writes.
 #[test]
 fn single_node_is_strictly_serializable() {
     for_seeds(1, |seed| {

@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails.
+//! Tests what each step of the lesson achieves, and how it fails.
 
 use eddy_bench::net::Latency;
 use eddy_bench::seed::Seed;
@@ -10,7 +10,7 @@ use crate::checks::{final_state, fractured_reads, overtaken};
 use crate::load::{TOLERANCE, analysis, assert_model, assert_read_atomic, transactions};
 use crate::transaction::Transactions;
 
-/// Messages overtake each other, and long transactions have many writes.
+/// Runs a strategy with reordered messages and long transactions, which have many writes.
 fn run(seed: Seed, nodes: usize, strategy: Variant) -> Run {
     let load = transactions("read-uncommitted").max_txn_length(8);
     let run = Simulation::new(seed)
@@ -22,7 +22,7 @@ fn run(seed: Seed, nodes: usize, strategy: Variant) -> Run {
     run
 }
 
-/// Whether all nodes hold the same values in the end.
+/// Returns whether all nodes end with the same values.
 fn converges(run: &Run) -> bool {
     final_state(&Transactions::of(run.history())).is_ok()
 }

@@ -1,4 +1,4 @@
-//! Clusters, loads and faults generated from a seed.
+//! Swarm tests, with clusters, networks and faults generated from a seed.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms};
 use eddy_bench::workload;

@@ -1,4 +1,4 @@
-//! The transactions of a history.
+//! Extracts the transactions from a history.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,7 +13,7 @@ pub struct Transaction {
     pub invoked: Duration,
     /// Time of the reply; `None` if there was none.
     pub completed: Option<Duration>,
-    /// Values of the external reads, those of registers that it had not written or read before.
+    /// The values of its external reads: the first read of each register that the transaction has not yet written.
     pub reads: BTreeMap<i64, Option<i64>>,
     /// The last write to each register.
     pub writes: BTreeMap<i64, i64>,
@@ -59,7 +59,7 @@ impl Transaction {
 #[derive(Debug, Default)]
 pub struct Transactions {
     pub all: Vec<Transaction>,
-    /// By register and value, the transaction with that value as its last write.
+    /// Maps a register and a value to the transaction whose last write to that register was that value.
     writers: BTreeMap<(i64, i64), usize>,
 }
 

@@ -1,5 +1,5 @@
-//! The additional checks find broken nodes that the workload's checker accepts at the requested
-//! level. The steps of the lesson are further ones.
+//! Tests that the additional checks catch broken nodes that the workload's checker accepts at the requested level.
+//! Some steps of the lesson also serve as broken nodes.
 
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
@@ -12,8 +12,8 @@ use crate::load::{assert_model, transactions};
 use crate::mutants::DirtyWrites;
 use crate::transaction::Transactions;
 
-/// The workload checks monotonic atomic view only for the anomalies that read committed forbids. So it sees a partial
-/// transaction only if a register is written twice in it.
+/// For monotonic atomic view, the workload checks only the anomalies that read committed forbids. It therefore
+/// detects a partially visible transaction only if that transaction writes a register twice.
 #[test]
 fn partial_transactions_are_found() {
     for_each_seed(|seed| {
@@ -33,11 +33,11 @@ fn partial_transactions_are_found() {
     });
 }
 
-/// The workload's checker sees a wrong order of writes only where a transaction read one of them before it wrote.
+/// The workload's checker detects misordered writes only if a transaction read one of them before writing.
 #[test]
 fn dirty_writes_are_found() {
     for_each_seed(|seed| {
-        // Registers of few writes each: many of these are final, and many transactions overlap.
+        // With few writes per register, many writes are final and many transactions overlap.
         let load = transactions("read-uncommitted").key_count(3);
         let load = load.max_writes_per_key(3).max_txn_length(6);
         let run = Simulation::new(seed)

@@ -1,4 +1,4 @@
-//! The files of an archive in a directory.
+//! Stores the files of an archive in a directory.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, ErrorKind, Write};
@@ -10,11 +10,11 @@ use raft::Written;
 
 use super::{Contents, FileNumber, Files, Fill, ReadAt};
 
-/// Start of the names of files; the number follows.
+/// Prefix of the file names. The file number follows it.
 const PREFIX: &str = "archive-";
 
-/// Files in a directory, which may contain others. They are written on another thread, so the node
-/// continues to handle messages.
+/// Archive files in a directory, which may also contain unrelated files. Writes run on another thread, so that the
+/// node can keep handling messages.
 pub struct Directory(PathBuf);
 
 impl Directory {

@@ -1,4 +1,4 @@
-//! The files of archives on simulated disks: they survive the node, and reads are counted.
+//! Stores archive files on simulated disks, which survive a crash of the node and count reads.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ pub struct MemoryFiles {
 }
 
 impl MemoryFiles {
-    /// Creates a cluster without files, in which it takes `sync_time` to make one durable.
+    /// Creates empty disks on which syncing a file takes `sync_time`.
     pub fn new(sync_time: Duration) -> Self {
         Self {
             sync_time,
@@ -31,7 +31,7 @@ impl MemoryFiles {
         }
     }
 
-    /// Returns the files of a node, as the last crash has left them.
+    /// Returns the files of a node, including any that a crash left incomplete.
     pub fn of(&self, node: &str) -> FilesOf {
         FilesOf {
             node: node.to_owned(),
@@ -51,7 +51,7 @@ impl MemoryFiles {
         files.map(|file| file.len()).sum()
     }
 
-    /// Changes the bytes of a node's files.
+    /// Applies `damage` to the bytes of each of a node's files.
     pub fn damage(&self, node: &str, damage: impl Fn(&mut [u8])) {
         let mut nodes = self.nodes.borrow_mut();
         for file in nodes.entry(node.to_owned()).or_default().values_mut() {
@@ -80,7 +80,7 @@ impl Files for FilesOf {
         Box::pin(async move {
             let mut bytes = Vec::new();
             fill(&mut bytes)?;
-            // A crash before the end leaves the first half.
+            // A crash during the sync leaves only the first half of the file.
             let half = bytes[..bytes.len() / 2].into();
             self.with(|files| files.insert(number, half));
             if !self.all.sync_time.is_zero() {

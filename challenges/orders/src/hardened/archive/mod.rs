@@ -1,14 +1,13 @@
-//! The archive of a node: the records that left memory because no request asked for them.
+//! The archive of a node, which stores the idle records that were evicted from memory.
 //!
-//! An archive is a list of immutable segments, each of them a hash table in a file, so that a
-//! look-up reads two short pieces of each segment and keeps nothing in memory. New records are written as
-//! a new segment. In the background, the last segments are merged if they are of similar size (a
-//! log-structured merge tree, O'Neil et al., 1996). The sizes of segments therefore grow geometrically,
-//! and their number logarithmically.
+//! An archive is a list of immutable segments, each a hash table in a file. A lookup takes two short reads per
+//! segment and needs no index in memory. New records are written as a new segment. In the background, the newest
+//! segments are merged if they are of similar size (a log-structured merge tree, O'Neil et al., 1996). Segment
+//! sizes therefore grow geometrically, and the number of segments grows logarithmically.
 //!
-//! An archive belongs to a snapshot. The node's log names the segments, and the snapshots beside their
-//! names lack the records in them. Segments become valid, and replaced ones invalid, with the log that
-//! names them: a crash in between leaves files without a name, which the next start removes.
+//! The node's log lists the current segments next to its snapshots, which omit the archived records. Writing that
+//! log atomically makes new segments valid and replaced segments invalid. A crash in between leaves unreferenced
+//! files, which the node removes when it next starts.
 
 #[cfg(unix)]
 mod directory;
@@ -31,12 +30,12 @@ use segment::{Item, Segment};
 
 use crate::hardened::shop::{Record, ShardId};
 
-/// A segment is merged with those after it if it has fewer items than this factor times theirs. With
-/// 2, a record is written about log2(all records / new records) times; a larger factor writes more
-/// often, a smaller one leaves more segments to look through.
+/// A segment is merged with all newer segments if it has fewer than `GROWTH` times their total number of items.
+/// With 2, a record is written about log2(all records / new records) times. A larger factor rewrites records more
+/// often, and a smaller one leaves more segments to search.
 const GROWTH: u64 = 2;
 
-/// Number of a file. Each is used once.
+/// Identifies a file. Numbers are not reused.
 pub type FileNumber = u64;
 
 /// Writes the contents of a file. May run on another thread.
@@ -45,25 +44,24 @@ pub type Fill = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 /// The contents of a file.
 pub type Contents = Arc<dyn ReadAt>;
 
-/// A file that does not change.
+/// An immutable file that supports random access.
 pub trait ReadAt: Send + Sync {
     /// Returns the length in bytes.
     fn length(&self) -> io::Result<u64>;
 
-    /// Reads the bytes from an offset on, as many as the buffer has.
+    /// Fills `buffer` with the bytes that start at `offset`.
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<()>;
 }
 
-/// Files that survive their process.
+/// Durable storage for numbered files.
 pub trait Files: 'static {
-    /// Writes a new file. It is durable when the future is ready; a crash before may leave any part of
-    /// it.
+    /// Writes a new file, which is durable once the future completes. An earlier crash may leave a partial file.
     fn create(&self, number: FileNumber, fill: Fill) -> Written<'_>;
 
     /// Opens a file.
     fn open(&self, number: FileNumber) -> io::Result<Contents>;
 
-    /// Returns the numbers of all files, also of those that a crash has left.
+    /// Returns the numbers of all files, including those left over from a crash.
     fn numbers(&self) -> io::Result<Vec<FileNumber>>;
 
     /// Removes a file.
@@ -73,12 +71,12 @@ pub trait Files: 'static {
 /// The archive of a node.
 pub(crate) struct Archive {
     files: Rc<dyn Files>,
-    /// The oldest first. Of several records with the same key, the one in the last segment counts.
+    /// The segments, oldest first. If several have a record with the same key, the newest segment wins.
     segments: Vec<Segment>,
     next: FileNumber,
     /// The segments that are being merged.
     merging: Option<Range<usize>>,
-    /// Files that the log on disk still names.
+    /// Replaced files that the log on disk still references.
     replaced: Vec<FileNumber>,
 }
 
@@ -89,12 +87,12 @@ pub(crate) struct Plan {
 }
 
 impl Archive {
-    /// Opens the archive that consists of these segments, the oldest first. Verifies all of them, and
-    /// only then removes all other files.
+    /// Opens the archive that consists of `segments`, oldest first. Verifies every segment before it removes any
+    /// unreferenced file.
     ///
     /// # Errors
     ///
-    /// A file cannot be read, or is damaged.
+    /// Returns an error if a file is unreadable or corrupt.
     pub(crate) fn open(files: Rc<dyn Files>, segments: &[FileNumber]) -> io::Result<Self> {
         let open = |number: &FileNumber| {
             let segment = Segment::open(*number, files.open(*number)?)?;
@@ -129,7 +127,7 @@ impl Archive {
     ///
     /// # Errors
     ///
-    /// A file cannot be read, or is damaged.
+    /// Returns an error if a file is unreadable or corrupt.
     pub(crate) fn get(&self, shard: ShardId, key: &str) -> io::Result<Option<Record>> {
         let hash = segment::hash_of(shard, key);
         for segment in self.segments.iter().rev() {
@@ -144,7 +142,7 @@ impl Archive {
     ///
     /// # Errors
     ///
-    /// A file cannot be read, or is damaged.
+    /// Returns an error if a file is unreadable or corrupt.
     pub(crate) fn records_of(&self, shard: ShardId) -> io::Result<BTreeMap<String, Record>> {
         let mut records = BTreeMap::new();
         for segment in &self.segments {
@@ -159,12 +157,12 @@ impl Archive {
         Ok(records)
     }
 
-    /// Plans to write records into a segment; `None` without records. The caller writes it and then
-    /// [adopts](Self::adopt) it.
+    /// Plans a new segment with `records`, or returns `None` if there are none. The caller writes the segment and
+    /// then [adopts](Self::adopt) it.
     ///
     /// # Errors
     ///
-    /// A record cannot be serialised.
+    /// Returns an error if a record cannot be serialized.
     pub(crate) fn plan<'a>(
         &mut self,
         records: impl IntoIterator<Item = (ShardId, &'a String, &'a Record)>,
@@ -176,8 +174,8 @@ impl Archive {
         Ok((!items.is_empty()).then(|| self.plan_of(Vec::new(), items)))
     }
 
-    /// Plans to merge the last segments, if several are of similar size and no merge is in progress. The
-    /// caller writes the merged segment and then [adopts](Self::adopt_merged) it.
+    /// Plans to merge the newest segments, if several are of similar size and no merge is in progress. The caller
+    /// writes the merged segment and then [adopts](Self::adopt_merged) it.
     pub(crate) fn plan_merge(&mut self) -> Option<Plan> {
         let mut first = self.segments.len().checked_sub(1)?;
         let mut count = self.segments[first].count();
@@ -204,37 +202,37 @@ impl Archive {
         }
     }
 
-    /// Adds a segment that is written.
+    /// Adds a segment whose file has been written.
     ///
     /// # Errors
     ///
-    /// The file cannot be read.
+    /// Returns an error if the file cannot be read.
     pub(crate) fn adopt(&mut self, number: FileNumber) -> io::Result<()> {
         let segment = Segment::open(number, self.files.open(number)?)?;
         self.segments.push(segment);
         Ok(())
     }
 
-    /// Replaces the segments of the last merge by the merged one, which is written. Their files stay
-    /// until the log names them no longer ([`remove_replaced`](Self::remove_replaced)).
+    /// Replaces the inputs of the current merge with the merged segment, whose file has been written. The input
+    /// files remain until the log stops referencing them (see [`remove_replaced`](Self::remove_replaced)).
     ///
     /// # Errors
     ///
-    /// The file cannot be read.
+    /// Returns an error if the file cannot be read.
     pub(crate) fn adopt_merged(&mut self, number: FileNumber) -> io::Result<()> {
         let segment = Segment::open(number, self.files.open(number)?)?;
-        // Segments that were added meanwhile come after the merged ones.
+        // Segments that were added during the merge stay after the merged segment.
         let merged = self.merging.take().expect("a merge was planned");
         let replaced = self.segments.splice(merged, [segment]);
         self.replaced.extend(replaced.map(|it| it.number()));
         Ok(())
     }
 
-    /// Removes the files of segments that were replaced. The log on disk must not name them.
+    /// Removes the files of replaced segments. The log on disk must no longer reference them.
     ///
     /// # Errors
     ///
-    /// A file cannot be removed.
+    /// Returns an error if a file cannot be removed.
     pub(crate) fn remove_replaced(&mut self) -> io::Result<()> {
         let mut replaced = std::mem::take(&mut self.replaced).into_iter();
         replaced.try_for_each(|number| self.files.remove(number))

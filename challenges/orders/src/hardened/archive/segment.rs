@@ -1,11 +1,11 @@
-//! A segment: a hash table in a file, written once and in the order of its hashes.
+//! A segment of the archive: an immutable hash table in a file, sorted by hash.
 //!
-//! The file begins with the buckets, each with its items one after the other. The directory follows: the
-//! offset and the checksum of each bucket, and the end of the last one. The footer has the offset of the
-//! directory, the number of items and the number of buckets. All numbers are little endian.
+//! The file begins with the buckets, each a sequence of items. The directory follows, with the offset and checksum
+//! of each bucket and the end offset of the last bucket. The footer has the offset of the directory, the number of
+//! items, and the base-2 logarithm of the number of buckets. All numbers are little-endian.
 //!
-//! A damaged bucket must not look like one without the key, because a request would then take effect
-//! again. A look-up therefore checks the whole bucket.
+//! A corrupt bucket must not be mistaken for one that lacks the key, because a retried request would then take
+//! effect twice. A lookup therefore verifies the checksum of the whole bucket.
 
 use std::cmp::Reverse;
 use std::io::{self, ErrorKind, Write};
@@ -25,7 +25,8 @@ const FOOTER_BYTES: u64 = 32;
 /// Size of a bucket's entry in the directory.
 const ENTRY_BYTES: u64 = 16;
 
-/// Average number of items in a bucket. More make look-ups read more, fewer make the directory larger.
+/// Average number of items per bucket. Larger buckets make lookups read more, and smaller ones make the directory
+/// larger.
 const BUCKET_ITEMS: u64 = 16;
 
 /// A record in a segment. Items are ordered by hash.
@@ -34,7 +35,7 @@ pub(super) struct Item {
     hash: u64,
     pub(super) shard: ShardId,
     pub(super) key: String,
-    /// The record, serialised.
+    /// The serialized record.
     value: Vec<u8>,
 }
 
@@ -52,7 +53,7 @@ impl Item {
         Ok(serde_json::from_slice(&self.value)?)
     }
 
-    /// Returns what determines the place of the item in a segment.
+    /// Returns the key by which items are sorted in a segment.
     fn place(&self) -> (u64, ShardId, &str) {
         (self.hash, self.shard, &self.key)
     }
@@ -68,13 +69,13 @@ impl Item {
 
 /// Returns the hash of a key, which determines its bucket.
 pub(super) fn hash_of(shard: ShardId, key: &str) -> u64 {
-    // The bucket is in the high bits, to which the last bytes of a key contribute little in FNV-1a.
+    // The high bits select the bucket, but FNV-1a barely mixes the last bytes of a key into them.
     let hash = stable_hash_with(shard.into(), key.as_bytes());
     (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd)
 }
 
-/// Writes a segment with items in ascending order, and with those of older segments that have other
-/// keys.
+/// Writes a segment that merges `items`, which must be sorted, with the `older` segments. For each key, the newest
+/// item wins.
 pub(super) fn write(file: &mut dyn Write, older: &[Segment], items: Vec<Item>) -> io::Result<()> {
     let count_max = older.iter().map(Segment::count).sum::<u64>() + items.len() as u64;
     let bits = count_max.div_ceil(BUCKET_ITEMS).next_power_of_two().ilog2();
@@ -114,7 +115,7 @@ fn bucket_of(hash: u64, bits: u32) -> u64 {
     hash.checked_shr(u64::BITS - bits).unwrap_or(0)
 }
 
-/// A segment.
+/// An open segment file.
 #[derive(Clone)]
 pub(super) struct Segment {
     number: FileNumber,
@@ -226,7 +227,7 @@ impl Segment {
         }
     }
 
-    /// Splits the shard, key and value of an item off.
+    /// Decodes the shard, key and value of the first item in `rest`, and advances `rest` past that item.
     fn decode<'a>(&self, rest: &mut &'a [u8]) -> io::Result<(ShardId, &'a [u8], &'a [u8])> {
         let bytes: &'a [u8] = rest;
         let mut parts = || {
@@ -241,7 +242,7 @@ impl Segment {
     }
 }
 
-/// The items of a segment, read bucket after bucket.
+/// An iterator over the items of a segment, which reads one bucket at a time.
 pub(super) struct Items {
     segment: Segment,
     bucket: u64,
@@ -268,13 +269,12 @@ impl Iterator for Items {
     }
 }
 
-/// The items of several sources in ascending order. Of items with the same key, only the one of the last
-/// source remains.
+/// Merges several sorted sources. If several have an item with the same key, the last source wins.
 struct Merge {
     sources: Vec<Source>,
 }
 
-/// Items in ascending order, the first of which is known.
+/// A sorted stream of items, with one item of lookahead.
 struct Source {
     first: Option<Item>,
     rest: Box<dyn Iterator<Item = io::Result<Item>>>,
@@ -309,7 +309,7 @@ impl Merge {
     fn next(&mut self) -> io::Result<Option<Item>> {
         let firsts = self.sources.iter().enumerate();
         let firsts = firsts.filter_map(|(number, it)| Some((number, it.first.as_ref()?)));
-        // Of several elements with the same key, the last one is the maximum.
+        // `max_by_key` breaks ties in favor of the last element, which is the newest source.
         let last = firsts.max_by_key(|(_, first)| Reverse(first.place()));
         let Some(last) = last.map(|(number, _)| number) else {
             return Ok(None);
@@ -335,7 +335,7 @@ fn number_at(bytes: &[u8], at: usize) -> u64 {
     u64::from_le_bytes(bytes.expect("eight bytes"))
 }
 
-/// Splits a part off that begins with its length.
+/// Splits a length-prefixed byte string off the front of `bytes`. Returns that string and the rest.
 fn split_part(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (length, after) = bytes.split_at_checked(4)?;
     let length = u32::from_le_bytes(length.try_into().ok()?);

@@ -1,4 +1,4 @@
-//! Archives against a map in memory, under crashes and damage.
+//! Compares the archive with an in-memory map, including after crashes and corruption.
 
 use eddy_bench::seed::Seed;
 use rand::RngExt;
@@ -7,7 +7,7 @@ use super::*;
 
 type Model = BTreeMap<(ShardId, String), Record>;
 
-/// Returns a record that differs from those with other numbers.
+/// Returns a distinct record for each number.
 fn record(number: u64) -> Record {
     let text = format!(r#"{{"order":{{"accepted":true,"payments":["y{number}"]}}}}"#);
     serde_json::from_str(&text).expect("the JSON of a record")
@@ -19,7 +19,7 @@ fn wait(written: Written) {
     written.expect("it can be written");
 }
 
-/// Writes records as a segment, and merges segments if that is due.
+/// Writes records as a segment, and merges segments if necessary.
 fn add(archive: &mut Archive, records: &Model) {
     let records = records.iter().map(|((shard, key), it)| (*shard, key, it));
     let plan = archive.plan(records).expect("records are JSON");
@@ -33,7 +33,7 @@ fn add(archive: &mut Archive, records: &Model) {
     }
 }
 
-/// Draws some of 1,000 keys in each of two shards.
+/// Generates up to `count` random records, from 1,000 possible keys in each of two shards.
 fn draw(rng: &mut impl rand::Rng, count: usize) -> Model {
     let mut drawn = Model::new();
     for _ in 0..rng.random_range(1..=count) {
@@ -101,7 +101,7 @@ fn crash_before_the_log_names_a_segment_leaves_the_archive_as_it_was() {
     let model = records(0..300);
     add(&mut archive, &model);
     let (named, bytes) = (archive.segments(), files.bytes("n0"));
-    // The second segment is merged with the first one, whose file stays.
+    // The second segment is merged with the first, whose file is not removed yet.
     add(&mut archive, &records(200..700));
     assert_eq!(archive.segments().len(), 1);
     assert_ne!(archive.segments(), named);
@@ -132,7 +132,7 @@ fn damaged_record_is_an_error_and_not_a_missing_record() {
     add(&mut archive, &[((0, "order/o1".into()), record(1))].into());
     files.damage("n0", |bytes| bytes[10] ^= 1);
     assert!(open(&files, &archive.segments()).is_err());
-    // Damage can also appear after the start, so a look-up checks its bucket again.
+    // A file can also be corrupted after it is opened, so a lookup verifies its bucket again.
     let contents = files.of("n0").open(1).expect("the file exists");
     let segment = Segment::open(1, contents).expect("the footer is intact");
     let hash = segment::hash_of(0, "order/o1");

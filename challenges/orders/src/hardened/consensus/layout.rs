@@ -10,9 +10,8 @@ use crate::hardened::placement::Placement;
 use crate::hardened::sharding::Sharding;
 use crate::hardened::shop::{Command, Shard, ShardId};
 
-/// The settings that decide which shard has a key, and which nodes are each shard's first voters.
-/// With other settings a node would look for products in the wrong shard, or start an empty group
-/// beside the real one.
+/// The settings that determine the shard of each key and the initial voters of each shard. With other settings, a
+/// node would look for products in the wrong shard, or start an empty group next to the real one.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Layout {
     shards: u32,
@@ -28,7 +27,7 @@ impl Layout {
         }
     }
 
-    /// Returns how the layout that is stored in a log differs from this one, if it does.
+    /// Describes how this layout differs from the one stored in a log. Returns `None` if they match.
     pub(super) fn difference_to(&self, stored: &Self) -> Option<String> {
         if stored.shards != self.shards {
             let (stored, now) = (stored.shards, self.shards);
@@ -40,8 +39,8 @@ impl Layout {
         })
     }
 
-    /// Returns evidence that groups were written with another number of shards, if there is any. This
-    /// is for logs of release 0.1.0, which have no layout.
+    /// Returns evidence that `groups` were written with a different number of shards, if there is any. Logs from
+    /// release 0.1.0 need this check because they do not store a layout.
     pub(super) fn conflict_with(
         &self,
         groups: &BTreeMap<ShardId, Persistent<Command>>,

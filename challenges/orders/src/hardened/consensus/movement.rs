@@ -1,17 +1,17 @@
-//! Shards move: to nodes that have joined, and away from nodes that are silent for long.
+//! Moves shards to nodes that have joined, and away from nodes that have been unresponsive for too long.
 //!
-//! The leader of each group moves its own group, step by step, with what its Raft server knows. The
-//! first three nodes of the shard's ranking that answer should hold it. If one of them does not:
+//! The leader of each group moves that group one step at a time, using only its own Raft state. The first three
+//! responsive nodes in the shard's ranking should hold the shard. If one of them is not a voter yet:
 //!
-//! 1. it catches up as a learner, while the group goes on with its voters;
-//! 2. the leader removes a silent voter, if there is one;
-//! 3. and makes the learner a voter;
-//! 4. if there are more than three voters now, the leader removes one that should not hold the shard.
+//! 1. That node catches up as a learner, while the group continues with its current voters.
+//! 2. The leader removes an unresponsive voter, if there is one.
+//! 3. The leader promotes the learner to a voter.
+//! 4. If there are now more than three voters, the leader removes one that should not hold the shard.
 //!
-//! A silent voter is removed before the learner is added, so that no majority ever needs it. If all
-//! voters answer, the learner is added first, so that three hold the shard at any time. A new leader
-//! goes on from the configuration that it finds. If the silent node speaks again before step 2, nothing
-//! changes; afterwards, it gets its place back when it is tried again.
+//! An unresponsive voter is removed before the learner is promoted, so that no quorum depends on that voter. If all
+//! voters respond, the learner is promoted first, so that the shard always has three replicas. A new leader
+//! continues from the current configuration. If the unresponsive node recovers before step 2, nothing changes. If
+//! it recovers later, it becomes a voter again when the leader retries it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,26 +22,26 @@ use raft::Raft;
 use crate::hardened::placement::{REPLICAS, Ranking};
 use crate::hardened::shop::Command;
 
-/// Time for which a learner may be silent before another node is tried. Longer than an election, and
-/// much longer than an answer takes.
+/// How long a learner may be unresponsive before the leader tries another node. This is longer than an election,
+/// and much longer than a round trip.
 const LEARNER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Time after which a node that did not answer is tried again. A longer one leaves a node that has
-/// returned without its shards, a shorter one sends more messages to a dead node.
+/// Time after which the leader retries an unresponsive node. A longer delay keeps a recovered node without shards
+/// for longer, and a shorter one sends more messages to a dead node.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
-/// The movement of one group.
+/// The state with which a leader moves its group.
 #[derive(Clone, Debug)]
 pub(super) struct Movement {
-    /// Time for which a voter may be silent before it loses its place; `None` if it never does. A new
-    /// leader gives every voter up to 2.4 s more.
+    /// How long a voter may be unresponsive before it is replaced, or `None` to never replace voters. A new leader
+    /// allows every voter up to 2.4 s more.
     replace_after: Option<Duration>,
     /// True if nodes may join.
     may_grow: bool,
-    /// Nodes that may hold the shard, the preferred ones first; `None` while this node does not know
-    /// which nodes have joined. The group does not move then.
+    /// The nodes that may hold the shard, in order of preference. This is `None` until the list of joined nodes
+    /// arrives, and the group does not move until then.
     ranking: Option<Ranking>,
-    /// Nodes that did not answer this leader, with the time at which they are tried again.
+    /// Nodes that did not respond to this leader, each with the time at which to retry it.
     avoided: BTreeMap<NodeId, Duration>,
 }
 
@@ -63,17 +63,15 @@ impl Movement {
         self.ranking = Some(ranking);
     }
 
-    /// Returns whether the group may move. Such a group does not sleep: it would not notice that a voter is
-    /// dead, and a node that slept through its removal would never learn of it.
+    /// Returns whether the group can move. Such a group never sleeps, because it would not notice a dead voter, and
+    /// a node that slept through its own removal would never find out.
     pub(super) fn is_possible(&self) -> bool {
         self.may_grow || self.replace_after.is_some()
     }
 
-    /// Takes the next step, if this server leads and there is one to take. Returns a note for the node's
-    /// log about a change of the voters.
+    /// Takes the next step of a move, if this server is the leader. Returns a log message if the voters changed.
     ///
-    /// A step that is refused, such as while the last change is not committed, is due again in the next
-    /// tick.
+    /// Raft may refuse a step, for example while the previous change is uncommitted. The next tick retries it.
     pub(super) fn advance(&mut self, now: Duration, raft: &mut Raft<Command>) -> Option<String> {
         if !raft.is_leader() {
             self.avoided.clear();
@@ -87,7 +85,7 @@ impl Movement {
             return remove_surplus(raft, &target, size);
         };
         if raft.learner() != Some(missing) {
-            // It is no voter and not this server, so it is not refused.
+            // This cannot fail, because the node is neither a voter nor this server.
             let _ = raft.add_learner(missing);
             return None;
         }
@@ -113,8 +111,8 @@ impl Movement {
         }
     }
 
-    /// Returns the nodes that should hold the shard: the first ones of the ranking that answer, as far
-    /// as this leader knows.
+    /// Returns the nodes that should hold the shard: the highest-ranked nodes that this leader considers
+    /// responsive.
     fn target(&self, raft: &Raft<Command>, ranking: &Ranking) -> Ranking {
         let answers =
             |node: &&NodeId| !self.avoided.contains_key(*node) && !self.is_silent(raft, node);
@@ -127,7 +125,7 @@ impl Movement {
         raft.is_voter(voter) && self.replace_after.is_some_and(|limit| silence >= limit)
     }
 
-    /// Returns the voter that has been silent for longest, if that is too long.
+    /// Returns the voter that has been silent the longest, if its silence has reached `replace_after`.
     fn silent(&self, raft: &Raft<Command>) -> Option<(NodeId, Duration)> {
         let silent = raft.voters().iter().filter(|it| self.is_silent(raft, it));
         let silence = |voter: &NodeId| raft.silence_of(voter).unwrap_or_default();
@@ -136,13 +134,13 @@ impl Movement {
     }
 }
 
-/// Number of voters that a group should have.
+/// Returns the number of voters that a group should have.
 fn size(ranking: &Ranking) -> usize {
     REPLICAS.min(ranking.len())
 }
 
-/// Removes a voter that should not hold the shard, if there are too many voters. The one that has been
-/// silent for longest goes first, and this leader last, since an election follows.
+/// Removes a voter that should not hold the shard, if there are too many voters. Prefers the voter that has been
+/// silent the longest. The leader is the last choice, because removing it causes an election.
 fn remove_surplus(raft: &mut Raft<Command>, target: &Ranking, size: usize) -> Option<String> {
     if raft.voters().len() <= size {
         return None;

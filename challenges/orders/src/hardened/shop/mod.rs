@@ -1,8 +1,8 @@
 //! The state machine of one shard: products, orders and payments.
 //!
-//! It does no I/O and depends only on the commands. Every command carries the id of what it changes,
-//! and the outcome stays with that id, so that applying a command again changes nothing and returns
-//! the same outcome. A node may therefore retry any command whose outcome it does not know.
+//! The state machine is deterministic and does no I/O. Every command carries an ID, under which its outcome is
+//! stored. Applying a command again therefore changes nothing and returns the same outcome, so a node may retry any
+//! command whose outcome it does not know.
 //!
 //! Outcomes are kept forever, but not all in memory. A shard's owner may evict a record, and must restore
 //! it before a command needs it.
@@ -19,37 +19,37 @@ use serde::{Deserialize, Serialize};
 pub use record::{Order, Record, order_key};
 pub use shard::{Product, Shard};
 
-/// Number of a shard, from 0 on.
+/// Identifies a shard. Shards are numbered from 0.
 pub type ShardId = u32;
 
-/// Items of each product. Every product occurs once.
+/// A quantity per product. No product occurs twice.
 pub type Quantities = Box<[(String, u64)]>;
 
 /// An order, with its lines grouped by shard. Any node that has it can finish the order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderForm {
-    /// Id of the order.
+    /// The ID of the order.
     pub order: String,
-    /// The shard that the id determines. It stores the decision and the payments.
+    /// The home shard, which is derived from the order ID. It stores the decision and the payments.
     pub home: ShardId,
-    /// What the order takes from each shard. Every shard occurs once. Slices and not maps, because they
-    /// take a quarter of the memory.
+    /// The quantities that the order takes from each shard. No shard occurs twice. Slices take a quarter of the
+    /// memory of maps.
     pub parts: Box<[(ShardId, Quantities)]>,
 }
 
 impl OrderForm {
-    /// Returns whether the products are in several shards, so that they are reserved before they are
+    /// Returns whether the products are in several shards, in which case they must be reserved before they are
     /// sold.
     pub fn spans_shards(&self) -> bool {
         self.parts.len() > 1
     }
 
-    /// Returns the shards from which the order takes something.
+    /// Returns the shards that hold the order's products.
     pub fn shards(&self) -> impl Iterator<Item = ShardId> {
         self.parts.iter().map(|(shard, _)| *shard)
     }
 
-    /// Returns what the order takes from a shard, if it takes something.
+    /// Returns the quantities that the order takes from a shard, if any.
     pub fn part(&self, shard: ShardId) -> Option<&Quantities> {
         let part = self.parts.iter().find(|(of, _)| *of == shard);
         part.map(|(_, quantities)| quantities)
@@ -63,44 +63,44 @@ pub enum Command {
     /// Adds items of a product, once for each restock id. A restock is refused if the product's stock
     /// and sales together would exceed `u64::MAX`.
     Restock {
-        /// Id of the restock.
+        /// The ID of the restock.
         restock: String,
-        /// Product that arrives.
+        /// The product to restock.
         product: String,
         /// Number of items.
         quantity: u64,
     },
-    /// Registers an order at its home shard, and reserves what it takes from that shard. An order
-    /// without products of other shards is decided at once.
+    /// Registers an order at its home shard, and reserves the order's products in that shard. An order with no
+    /// products in other shards is decided immediately.
     Begin(Rc<OrderForm>),
-    /// Reserves an order's products of this shard, all or none. If the order has no products of
-    /// other shards, they are sold at once.
+    /// Reserves all of an order's products in this shard, or none. If the order has no products in other shards,
+    /// they are sold immediately.
     Reserve(Rc<OrderForm>),
-    /// Turns a reservation into a sale, or gives the items back.
+    /// Turns a reservation into a sale, or releases the items.
     Settle {
-        /// Id of the order.
+        /// The ID of the order.
         order: String,
         /// True if the order is accepted.
         accepted: bool,
     },
-    /// Records the decision at the order's home shard, after all shards have settled the order. The
-    /// first decision counts.
+    /// Records the decision at the order's home shard, after all shards have settled the order. The first decision
+    /// is final.
     Decide {
-        /// Id of the order.
+        /// The ID of the order.
         order: String,
         /// True if the order is accepted.
         accepted: bool,
     },
-    /// Adds a node to the list of those that have joined, in the shard that keeps it.
+    /// Adds a node to the list of joined nodes, at the configuration shard.
     Join {
-        /// Id of the node.
+        /// The ID of the node.
         node: String,
     },
-    /// Pays an order, at its home shard.
+    /// Pays for an order, at its home shard.
     Pay {
-        /// Id of the order.
+        /// The ID of the order.
         order: String,
-        /// Id of the payment.
+        /// The ID of the payment.
         payment: String,
     },
 }
@@ -121,16 +121,16 @@ impl raft::Command for Command {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Output {
-    /// The change is made.
+    /// The command was applied.
     Done,
-    /// Whether this shard holds what the order takes from it.
+    /// The shard's vote: true if it has reserved its part of the order.
     Reserved(bool),
-    /// The decision of an order that is settled at all shards: true if it is accepted. A refused
-    /// restock is `Decided(false)`.
+    /// The decision on an order that all shards have settled: true if it is accepted. A refused restock is
+    /// `Decided(false)`.
     Decided(bool),
     /// The state of the payment.
     Payment(PaymentStatus),
-    /// The payment is stored, but its state is open until the order is decided.
+    /// The payment is stored, but its status is unknown until the order is decided.
     Undecided,
 }
 
@@ -138,10 +138,10 @@ pub enum Output {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PaymentStatus {
-    /// The payment pays the order.
+    /// The payment has paid for the order.
     Paid,
     /// The order has not arrived yet.
     Held,
-    /// The order was rejected, or another payment pays it.
+    /// The order was rejected, or another payment has paid for it.
     Refunded,
 }

@@ -1,13 +1,14 @@
-//! What a shard stores under the id of a request, and under which key.
+//! The records that a shard stores for orders and restocks, and their keys.
 
 use serde::{Deserialize, Serialize};
 
 use super::Command;
 
-/// What a shard stores under the id of a restock, which is nothing else, or of an order.
+/// The state that a shard stores for an order or a restock. The record of a restock is empty, and only marks its ID
+/// as used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
-    /// What the shard did for an order that takes products from it.
+    /// The state of this shard's part of an order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) part: Option<Part>,
     /// The order, if this is its home shard.
@@ -16,7 +17,7 @@ pub struct Record {
 }
 
 impl Record {
-    /// Returns the order, if the record is that of its home shard.
+    /// Returns the order, if this record is from the order's home shard.
     pub fn into_order(self) -> Option<Order> {
         self.order
     }
@@ -27,11 +28,11 @@ impl Record {
 pub struct Order {
     /// The decision, once the order is settled at all shards.
     pub accepted: Option<bool>,
-    /// Payments in order of arrival. The first one pays an accepted order.
+    /// Payments in order of arrival. If the order is accepted, the first payment pays for it.
     pub payments: Vec<String>,
 }
 
-/// What a shard did for an order that takes products from it.
+/// The state of this shard's part of an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Part {
@@ -42,8 +43,7 @@ pub(super) enum Part {
 }
 
 impl Command {
-    /// Returns the key of the only record that the command reads and changes. There is no record of a
-    /// node that joins.
+    /// Returns the key of the only record that the command accesses. No record exists under the key of a `Join`.
     pub fn key(&self) -> String {
         match self {
             Self::Restock { restock, .. } => restock_key(restock),
@@ -56,7 +56,7 @@ impl Command {
     }
 }
 
-/// Start of the keys of orders. Restocks have other keys, since the ids may be the same.
+/// Prefix of order keys. Restocks use another prefix, because a restock and an order may have the same ID.
 const ORDER: &str = "order/";
 
 /// Returns the key of an order.

@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 use super::record::{Part, order_key, order_of, restock_key};
 use super::{Command, Order, OrderForm, Output, PaymentStatus, Record, ShardId};
 
-/// A product: its stock and what was sold of it.
+/// The stock and sales of a product.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Product {
     /// Items restocked minus items sold.
     pub stock: u64,
-    /// Items of the stock that undecided orders hold.
+    /// Items in stock that are reserved for undecided orders.
     pub reserved: u64,
     /// Number of accepted orders.
     pub orders: u64,
@@ -26,13 +26,13 @@ pub struct Product {
 pub struct Shard {
     id: ShardId,
     products: BTreeMap<String, Product>,
-    /// What is stored under the ids of requests, by key. The owner may take records out that no
-    /// command needs ([`evict`](Self::evict)).
+    /// The records of orders and restocks, by key. The owner may [`evict`](Self::evict) records that are not in
+    /// use.
     records: BTreeMap<String, Record>,
     /// The open orders. An order is open at its home shard until it is decided, and at another shard
     /// until that shard has settled its part.
     open: BTreeMap<String, Rc<OrderForm>>,
-    /// Nodes that have joined, in the order in which they did. Empty in most shards.
+    /// The nodes that have joined, in join order. Empty except in the configuration shard.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     joined: Vec<String>,
 }
@@ -46,8 +46,8 @@ impl Shard {
         }
     }
 
-    /// Applies a command and returns its outcome. If a record of the command's [key](Command::key)
-    /// was taken out before, it must have been [restored](Self::restore).
+    /// Applies a command and returns its outcome. If the record with the command's [key](Command::key) was evicted,
+    /// the caller must [restore](Self::restore) it first.
     pub fn apply(&mut self, command: &Command) -> Output {
         match command {
             Command::Restock {
@@ -75,7 +75,7 @@ impl Shard {
         }
     }
 
-    /// Returns a product; one that was never restocked has nothing.
+    /// Returns a product. All counts are zero if it was never restocked.
     pub fn product(&self, product: &str) -> Product {
         self.products.get(product).copied().unwrap_or_default()
     }
@@ -92,12 +92,12 @@ impl Shard {
         stock.collect::<Vec<_>>().join(", ")
     }
 
-    /// Returns the nodes that have joined, in the order in which they did.
+    /// Returns the nodes that have joined, in join order.
     pub fn joined(&self) -> &[String] {
         &self.joined
     }
 
-    /// Returns an order of this home shard.
+    /// Returns an order whose home is this shard, if it is in memory.
     pub fn order(&self, order: &str) -> Option<&Order> {
         self.records.get(&order_key(order))?.order.as_ref()
     }
@@ -112,19 +112,18 @@ impl Shard {
         self.records.len()
     }
 
-    /// Returns the records in memory that may be taken out, with their keys: all but those of open
-    /// orders.
+    /// Returns the keys and records that may be evicted, which excludes the records of open orders.
     pub fn closed_records(&self) -> impl Iterator<Item = (&String, &Record)> {
         let is_open = |key: &str| order_of(key).is_some_and(|order| self.open.contains_key(order));
         self.records.iter().filter(move |(key, _)| !is_open(key))
     }
 
-    /// Takes a record out of memory. The owner keeps it and puts it back before a command needs it.
+    /// Removes a record from memory. The caller must store it, and restore it before a command needs it.
     pub fn evict(&mut self, key: &str) -> Option<Record> {
         self.records.remove(key)
     }
 
-    /// Puts a record back that was taken out.
+    /// Puts an evicted record back into memory.
     pub fn restore(&mut self, key: String, record: Record) {
         self.records.insert(key, record);
     }
@@ -139,8 +138,8 @@ impl Shard {
         self.open.values()
     }
 
-    /// Adds items of a product, unless all its restocks together would exceed 64 bits. That sum bounds
-    /// every number of a [`Product`]. It only grows, so a retry of a refused restock is refused too.
+    /// Adds items of a product, unless the sum of all its restocks would overflow 64 bits. That sum bounds every
+    /// field of a [`Product`]. It only grows, so a retry of a refused restock is refused too.
     fn restock(&mut self, id: &str, product: &str, quantity: u64) -> Output {
         let key = restock_key(id);
         if self.holds(&key) {
@@ -258,7 +257,7 @@ impl Shard {
         record.part = Some(part);
     }
 
-    /// Returns an order of this home shard, which may be new.
+    /// Returns an order whose home is this shard, and creates it if necessary.
     fn order_mut(&mut self, order: &str) -> &mut Order {
         let record = self.records.entry(order_key(order)).or_default();
         record.order.get_or_insert_default()

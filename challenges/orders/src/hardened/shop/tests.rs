@@ -1,4 +1,4 @@
-//! What commands do, alone and repeated.
+//! Tests the effect of each command, and that retries are idempotent.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ fn form(order: &str, home: ShardId, parts: &[(ShardId, u64)]) -> Rc<OrderForm> {
     })
 }
 
-/// Returns shard 1 with pieces of product `p`.
+/// Returns shard 1 with `quantity` items of product `p`.
 fn shard_with(quantity: u64) -> Shard {
     let mut shard = Shard::new(1);
     restock(&mut shard, "r0", quantity);
@@ -32,7 +32,7 @@ fn restock(shard: &mut Shard, restock: &str, quantity: u64) {
     });
 }
 
-/// Reserves for an order that also takes from shard 2; its home is shard 0.
+/// Reserves items for an order that also has a part in shard 2, and whose home is shard 0.
 fn reserve(shard: &mut Shard, order: &str, quantity: u64) -> bool {
     let form = form(order, 0, &[(1, quantity), (2, 1)]);
     shard.apply(&Command::Reserve(form)) == Output::Reserved(true)
@@ -166,12 +166,12 @@ fn first_held_payment_pays_order_once_it_is_accepted() {
     assert_eq!(pay(&mut shard, "y2"), refunded);
 }
 
-/// Draws a command for one of a few orders, restocks and payments, possible or not.
+/// Generates a random command, which need not follow the protocol, from a small set of IDs.
 fn draw(rng: &mut impl rand::Rng) -> Command {
     let mut id = |kind: char, count: u32| format!("{kind}{}", rng.random_range(0..count));
     let (order, payment, restock) = (id('o', 12), id('y', 3), id('r', 12));
     let number: u64 = order[1..].parse().expect("a number");
-    // An order is the same whenever it is repeated.
+    // The same order ID must always have the same lines.
     let parts = match number % 3 {
         0 => vec![(1, 1 + number % 2)],
         1 => vec![(1, 1), (2, 1)],

@@ -23,7 +23,7 @@ pub use self::replica::Version;
 use crate::hardened::replicas::{Replicas, known};
 use crate::hardened::shop::{Command, OrderForm, Output, Shard, ShardId};
 
-/// Period of the heartbeats from every node to every other.
+/// The interval at which every node sends heartbeats to every other node.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
 /// A node that is silent for this time is suspected. It has then missed two heartbeats.
@@ -32,7 +32,7 @@ const SUSPECT_AFTER: Duration = Duration::from_secs(1);
 /// How long the primary waits for a backup to acknowledge a command before it suspects that backup.
 const REPLICATION_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// Time for which a replica waits for the state of the primary.
+/// How long a replica waits for a copy of the primary's state.
 const COPY_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// A message between the replicas of two nodes.
@@ -61,9 +61,9 @@ pub enum Message {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
-    /// The command is executed, or stored until those before it are.
+    /// The command was executed, or is buffered until its predecessors arrive.
     Executed,
-    /// The state of a shard; none if the asked node is not its primary.
+    /// The state of a shard, or `None` if the receiver is not its primary.
     State(Option<(Version, Shard)>),
 }
 
@@ -73,7 +73,7 @@ enum Outgoing {
     Primary(Message),
 }
 
-/// An answer as it is received.
+/// The body of a `primary_ok` reply.
 #[derive(Deserialize)]
 struct PrimaryOk {
     answer: Answer,
@@ -85,17 +85,17 @@ pub(crate) trait Step: 'static {
     fn primary(&self, replicas: &PrimaryBackup, members: &[NodeId], cx: &Context)
     -> Option<NodeId>;
 
-    /// Passes a command on to the other replicas, and its output to the client.
+    /// Sends a command to the other replicas, and its output to the client.
     fn finish(&self, replicas: &PrimaryBackup, executed: Executed, cx: &Context);
 
-    /// Begins to take part in a cluster that may have run for a while.
+    /// Joins the cluster, which may have been running for some time.
     fn join(&self, replicas: &PrimaryBackup, cx: &Context);
 
     /// Handles a message of the Bully algorithm.
     fn receive_bully(&self, _cx: &Context, _message: bully::Message) {}
 }
 
-/// A command that the primary has executed, and the other replicas have not.
+/// A command that the primary has executed but not yet replicated.
 pub(crate) struct Executed {
     command: Message,
     shard: ShardId,
@@ -114,7 +114,7 @@ struct Inner {
     replicas: RefCell<BTreeMap<ShardId, Replica>>,
     /// The time at which each other node was last heard from.
     heard: RefCell<BTreeMap<NodeId, Instant>>,
-    /// True once the node takes part.
+    /// True once the node has joined the cluster.
     is_ready: Cell<bool>,
 }
 
@@ -148,7 +148,7 @@ impl PrimaryBackup {
         }
     }
 
-    /// Handles a message of another node. Returns the answer, if the message has one.
+    /// Handles a message from another node. Returns the reply, if there is one.
     pub(crate) async fn receive(&self, cx: &Context, message: Message) -> Option<Answer> {
         let sender = NodeId::from(cx.sender());
         self.note_heard(&sender);
@@ -200,8 +200,8 @@ impl PrimaryBackup {
         Some((replica.version(), replica.shard().clone()))
     }
 
-    /// Executes a command of the primary, in the primary's order. Returns false if the state of this
-    /// replica is not one of the primary's.
+    /// Executes a command from the primary, in the primary's order. Returns false if this replica is out of sync
+    /// and needs a copy of the primary's state.
     fn follow(&self, shard: ShardId, version: Version, command: Command) -> bool {
         let mut replicas = self.0.replicas.borrow_mut();
         let Some(replica) = replicas.get_mut(&shard) else {
@@ -210,7 +210,7 @@ impl PrimaryBackup {
         replica.follow(version, command)
     }
 
-    /// Replaces a replica by the state of the primary.
+    /// Replaces the local replica with a copy of the primary's state.
     async fn copy_from(&self, cx: &Context, primary: &NodeId, shard: ShardId) {
         let Some(asked_at) = self.0.replicas.borrow().get(&shard).map(Replica::version) else {
             return;
@@ -228,12 +228,12 @@ impl PrimaryBackup {
         }
     }
 
-    /// Begins to take part. Before that, this node knows no primary.
+    /// Marks this node as having joined the cluster. Until then, it recognizes no primary.
     pub(crate) fn set_ready(&self) {
         self.0.is_ready.set(true);
     }
 
-    /// Replaces all replicas by the states of their primaries, if these answer.
+    /// Replaces each local replica with a copy of its primary's state, if the primary replies.
     pub(crate) async fn copy_all(&self, cx: &Context) {
         for shard in self.0.members.keys() {
             for peer in cx.peers() {

@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::hardened::shop::{Command, Output, Shard, ShardId};
 
-/// Number of commands that arrive early, after which those before them are taken for lost.
+/// Number of buffered out-of-order commands at which their predecessors are considered lost.
 const MAX_EARLY: usize = 20;
 
-/// The version of a state: a random number for the time in which one node was primary without a
-/// break, and the number of commands since its beginning.
+/// The version of a shard's state: a random epoch that identifies one uninterrupted tenure of a primary, and the
+/// number of commands executed in that epoch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version {
     epoch: u64,
@@ -21,9 +21,9 @@ pub struct Version {
 pub(super) struct Replica {
     shard: Shard,
     version: Version,
-    /// True if this node was primary at the last command.
+    /// True if this node was the primary for the last command.
     is_primary: bool,
-    /// Commands that arrived before those that precede them.
+    /// Commands that arrived before their predecessors.
     early: BTreeMap<u64, Command>,
 }
 
@@ -45,8 +45,7 @@ impl Replica {
         self.version
     }
 
-    /// Makes this replica the primary. If it was not the primary before, its epoch gets this random
-    /// number.
+    /// Makes this replica the primary. If it was not the primary already, starts a new epoch with the given ID.
     pub(super) fn lead(&mut self, epoch: u64) {
         if !self.is_primary {
             self.is_primary = true;
@@ -61,8 +60,8 @@ impl Replica {
         self.shard.apply(command)
     }
 
-    /// Executes a command of the primary after those that precede it. Returns false if this replica
-    /// has not followed that primary before, or has missed commands.
+    /// Executes a command from the primary once its predecessors have been executed. Returns false if this replica
+    /// is in another epoch or has missed commands.
     pub(super) fn follow(&mut self, version: Version, command: Command) -> bool {
         self.is_primary = false;
         if self.version.epoch != version.epoch {
@@ -75,15 +74,15 @@ impl Replica {
         self.early.len() < MAX_EARLY
     }
 
-    /// Replaces the state by the primary's, unless it is older. `asked_at` is the version that this
-    /// replica had when it asked for the state.
+    /// Replaces the state with the primary's `state`, unless that is stale. `asked_at` is the version that this
+    /// replica had when it requested the state.
     pub(super) fn replace(&mut self, asked_at: Version, version: Version, state: Shard) {
         let is_same_epoch = self.version.epoch == version.epoch;
         let is_stale = if is_same_epoch {
             self.version.commands >= version.commands
         } else {
-            // Epochs have no order. But if this replica has entered one since it asked, as primary or
-            // as follower, the state lacks what was sold in that epoch.
+            // Epochs are unordered. But if this replica has entered a new epoch since its request, as primary or as
+            // backup, the received state lacks the sales of that epoch.
             self.version.epoch != asked_at.epoch
         };
         if is_stale {
