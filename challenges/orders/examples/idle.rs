@@ -25,7 +25,7 @@ const WINDOW: usize = 200;
 const IDLE: &str = "0.2";
 
 /// Seconds during which only the active orders are requested. Must be longer than `IDLE`.
-const REST: u64 = 10;
+const SETTLE_SECS: u64 = 10;
 
 /// A node and its pipes.
 struct Node {
@@ -57,12 +57,12 @@ impl Node {
             sent: 0,
         };
         let init = json!({"type": "init", "node_id": "n0", "node_ids": ["n0"]});
-        node.ask_all([init])?;
+        node.call_all([init])?;
         Ok(node)
     }
 
     /// Sends requests and waits for all replies, which are returned in the order of the requests.
-    fn ask_all(&mut self, requests: impl IntoIterator<Item = Value>) -> io::Result<Vec<Value>> {
+    fn call_all(&mut self, requests: impl IntoIterator<Item = Value>) -> io::Result<Vec<Value>> {
         let first = self.sent;
         for mut body in requests {
             body["msg_id"] = self.sent.into();
@@ -91,7 +91,7 @@ impl Node {
         for window in orders.chunks(WINDOW) {
             let mut open = window.to_vec();
             while !open.is_empty() {
-                let replies = self.ask_all(open.iter().map(|it| order(*it)))?;
+                let replies = self.call_all(open.iter().map(|it| order(*it)))?;
                 assert!(
                     replies.iter().all(|it| it["status"] != "rejected"),
                     "{replies:?}"
@@ -136,10 +136,10 @@ fn measure(count: u64, data_dir: &Path) -> io::Result<f64> {
         let (restock, product) = (format!("r{product}"), format!("p{product}"));
         json!({"type": "restock", "restock": restock, "product": product, "quantity": 1_000_000_000})
     };
-    node.ask_all((0..10).map(restock))?;
+    node.call_all((0..10).map(restock))?;
     node.order(0..count)?;
     let active = count - ACTIVE..count;
-    for _ in 0..REST {
+    for _ in 0..SETTLE_SECS {
         node.order(active.clone())?;
         sleep(Duration::from_secs(1));
     }
@@ -148,7 +148,7 @@ fn measure(count: u64, data_dir: &Path) -> io::Result<f64> {
     let step = (count / ACTIVE) as usize;
     node.order((0..count).step_by(step))?;
     let products = (0..10).map(|it| json!({"type": "statistics", "product": format!("p{it}")}));
-    let statistics = node.ask_all(products)?;
+    let statistics = node.call_all(products)?;
     let sold: u64 = statistics.iter().filter_map(|it| it["sold"].as_u64()).sum();
     assert_eq!(sold, (0..count).map(|it| 1 + it % 3).sum::<u64>());
     writeln!(

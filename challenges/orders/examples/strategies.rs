@@ -90,7 +90,7 @@ impl Scenario {
 
 /// The metrics of one table row.
 #[derive(Default)]
-struct Figures {
+struct Metrics {
     orders: usize,
     ok_fraction: f64,
     latencies: Vec<Duration>,
@@ -98,7 +98,7 @@ struct Figures {
     anomalies: BTreeMap<String, u64>,
 }
 
-impl Figures {
+impl Metrics {
     fn add(&mut self, run: &Run) {
         assert!(run.failure().is_none(), "{:?}", run.failure());
         self.ok_fraction += run.ok_fraction() / SEEDS as f64;
@@ -146,18 +146,18 @@ fn main() -> io::Result<()> {
     let selected = std::env::args().nth(1).unwrap_or_default();
     for scenario in SCENARIOS.iter().filter(|it| it.name.contains(&selected)) {
         for (name, strategy) in STRATEGIES {
-            let mut figures = Figures::default();
+            let mut metrics = Metrics::default();
             for seed in 0..SEEDS {
-                figures.add(&scenario.run(seed, strategy));
+                metrics.add(&scenario.run(seed, strategy));
             }
-            let [median, p99] = [0.5, 0.99].map(|quantile| figures.latency_ms(quantile));
-            let rate = figures.orders as f64 / SEEDS as f64 / DURATION.as_secs_f64();
+            let [median, p99] = [0.5, 0.99].map(|quantile| metrics.latency_ms(quantile));
+            let rate = metrics.orders as f64 / SEEDS as f64 / DURATION.as_secs_f64();
             writeln!(
                 out,
                 "| {} | `{name}` | {rate:.0} | {median} | {p99} | {:.3} | {} |",
                 scenario.name,
-                figures.ok_fraction,
-                figures.anomalies(),
+                metrics.ok_fraction,
+                metrics.anomalies(),
             )?;
         }
     }

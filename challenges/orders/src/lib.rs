@@ -173,7 +173,7 @@ pub struct Orders(Shop);
 
 enum Shop {
     OneNode(ShopNode<OneNode>),
-    PrimaryCopy(ShopNode<PrimaryBackup>),
+    PrimaryBackup(ShopNode<PrimaryBackup>),
     Consensus(ShopNode<Groups>, Registration),
     /// Like `Consensus`, but each shard sells its part of an order independently.
     InParts(ShopNode<Groups>, Registration),
@@ -223,25 +223,25 @@ impl Orders {
     /// during a partition.
     pub fn bully(cx: &Context, options: &Options) -> Self {
         let members: BTreeMap<ShardId, _> = [(0, cx.nodes().to_vec())].into();
-        Self::with_copies(cx, HighestId::new(cx), members, options)
+        Self::with_primary_backup(cx, HighestId::new(cx), members, options)
     }
 
     /// Creates a node that treats the first live replica of each shard as its primary. Oversells during a
     /// partition, and loses unreplicated commands in a crash.
     pub fn ring(cx: &Context, options: &Options) -> Self {
         let members = Placement::new(options.shards, cx.nodes(), 0).first();
-        Self::with_copies(cx, FirstLive, members, options)
+        Self::with_primary_backup(cx, FirstLive, members, options)
     }
 
-    fn with_copies(
+    fn with_primary_backup(
         cx: &Context,
         step: impl primary::Step,
         members: BTreeMap<ShardId, Vec<NodeId>>,
         options: &Options,
     ) -> Self {
-        let copies = PrimaryBackup::new(cx, step, members.clone());
-        let node = ShopNode::new(cx, copies, members, options);
-        Self(Shop::PrimaryCopy(node))
+        let primary_backup = PrimaryBackup::new(cx, step, members.clone());
+        let node = ShopNode::new(cx, primary_backup, members, options);
+        Self(Shop::PrimaryBackup(node))
     }
 }
 
@@ -269,7 +269,7 @@ impl Node for Orders {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         match &self.0 {
             Shop::OneNode(node) => handle(node, request, cx).await,
-            Shop::PrimaryCopy(node) => match request {
+            Shop::PrimaryBackup(node) => match request {
                 Request::Bully(message) => {
                     node.replicas().receive_bully(cx, message);
                     Ok(None)
@@ -302,7 +302,7 @@ impl Node for Orders {
     async fn background(&self, cx: &Context) {
         match &self.0 {
             Shop::OneNode(node) => run(node, cx).await,
-            Shop::PrimaryCopy(node) => run(node, cx).await,
+            Shop::PrimaryBackup(node) => run(node, cx).await,
             Shop::Consensus(node, registration) | Shop::InParts(node, registration) => {
                 let (joining, registration) = (node.clone(), *registration);
                 cx.spawn_with(async move |cx| joining.run_registration(&cx, registration).await);
@@ -328,9 +328,9 @@ async fn handle<R: Replicas>(
 }
 
 async fn run<R: Replicas>(node: &ShopNode<R>, cx: &Context) {
-    let (asking, recovering, telling) = (node.clone(), node.clone(), node.clone());
-    cx.spawn_with(async move |cx| asking.run_asks(&cx).await);
+    let (batching, recovering, reporting) = (node.clone(), node.clone(), node.clone());
+    cx.spawn_with(async move |cx| batching.run_asks(&cx).await);
     cx.spawn_with(async move |cx| recovering.run_recovery(&cx).await);
-    cx.spawn_with(async move |cx| telling.run_statistics(&cx).await);
+    cx.spawn_with(async move |cx| reporting.run_statistics(&cx).await);
     node.replicas().run(cx).await;
 }

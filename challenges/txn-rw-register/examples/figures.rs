@@ -64,8 +64,8 @@ fn print_row(setting: &Setting, run: &Run) {
         .into_iter()
         .map(|(name, count)| format!("{count} {name}"))
         .collect();
-    let asked = rw_register::check(run.history(), &["monotonic-atomic-view".to_owned()]);
-    let verdict = match asked.verdict() {
+    let requested = rw_register::check(run.history(), &["monotonic-atomic-view".to_owned()]);
+    let verdict = match requested.verdict() {
         Verdict::Valid => "valid",
         Verdict::Invalid => "invalid",
         Verdict::Unknown => "unknown",

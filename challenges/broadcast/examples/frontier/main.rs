@@ -40,14 +40,14 @@ fn main() -> io::Result<()> {
         "| strategy | msgs/op | median ms | max ms | with partitions |"
     )?;
     writeln!(out, "|---|---|---|---|---|")?;
-    let mut step = |name: &'static str, kind: Kind, figures: Figures, partitioned: Figures| {
-        points.push(point(name, kind, figures.messages, figures.max_ms));
+    let mut step = |name: &'static str, kind: Kind, metrics: Metrics, partitioned: Metrics| {
+        points.push(point(name, kind, metrics.messages, metrics.max_ms));
         writeln!(
             out,
             "| {name} | {:.2} | {:.0} | {:.0} | {} |",
-            figures.messages,
-            figures.median_ms,
-            figures.max_ms,
+            metrics.messages,
+            metrics.median_ms,
+            metrics.max_ms,
             partitioned.verdict_and_cost()
         )
     };
@@ -61,10 +61,12 @@ fn main() -> io::Result<()> {
         ("timed", Variant::Timed),
     ];
     for (name, strategy) in steps {
-        let (fault_free, partitioned) = both(move |cx: &Context| strategy.node(cx));
+        let (fault_free, partitioned) =
+            measure_with_and_without_partitions(move |cx: &Context| strategy.node(cx));
         step(name, Kind::Step, fault_free, partitioned)?;
     }
-    let (fault_free, partitioned) = both(|cx: &Context| Variant::Simple.node(cx));
+    let (fault_free, partitioned) =
+        measure_with_and_without_partitions(|cx: &Context| Variant::Simple.node(cx));
     step("simple", Kind::Solution, fault_free, partitioned)?;
     let profiles = [
         ("frugal", Windows::frugal()),
@@ -72,7 +74,8 @@ fn main() -> io::Result<()> {
         ("swift", Windows::swift()),
     ];
     for (name, windows) in profiles {
-        let (fault_free, partitioned) = both(move |cx: &Context| Broadcast::new(cx, windows));
+        let (fault_free, partitioned) =
+            measure_with_and_without_partitions(move |cx: &Context| Broadcast::new(cx, windows));
         step(name, Kind::Solution, fault_free, partitioned)?;
     }
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("frontier.svg");
@@ -87,11 +90,11 @@ fn main() -> io::Result<()> {
     let sizes = [3, 5, 100].map(|count| (count, constant(100)));
     for (count, latency) in networks.chain(sizes) {
         let balanced = |cx: &Context| Broadcast::new(cx, Windows::balanced());
-        let figures = measure(balanced, count, latency, false);
+        let metrics = measure(balanced, count, latency, false);
         writeln!(
             out,
             "| {count} | {latency} | {:.2} | {:.0} | {:.0} |",
-            figures.messages, figures.median_ms, figures.max_ms
+            metrics.messages, metrics.median_ms, metrics.max_ms
         )?;
     }
     Ok(())
@@ -126,7 +129,7 @@ fn chart(points: Vec<Point>) -> Frontier {
 
 /// The worst metrics of several runs.
 #[derive(Default)]
-struct Figures {
+struct Metrics {
     messages: f64,
     median_ms: f64,
     max_ms: f64,
@@ -134,7 +137,7 @@ struct Figures {
     lost: usize,
 }
 
-impl Figures {
+impl Metrics {
     fn take(&mut self, run: &Run) {
         let latency_ms = |quantile| run.stable_latency(quantile).as_secs_f64() * 1e3;
         self.messages = self.messages.max(run.messages_per_op());
@@ -153,9 +156,9 @@ impl Figures {
 }
 
 /// Measures the load of challenges 3d and 3e without faults and with partitions.
-fn both<M: IntoNode + 'static>(
+fn measure_with_and_without_partitions<M: IntoNode + 'static>(
     make: impl Fn(&Context) -> M + Clone + 'static,
-) -> (Figures, Figures) {
+) -> (Metrics, Metrics) {
     let latency = Latency::constant(ms(100));
     let fault_free = measure(make.clone(), 25, latency, false);
     (fault_free, measure(make, 25, latency, true))
@@ -166,8 +169,8 @@ fn measure<M: IntoNode + 'static>(
     count: usize,
     latency: Latency,
     partitions: bool,
-) -> Figures {
-    let mut figures = Figures::default();
+) -> Metrics {
+    let mut metrics = Metrics::default();
     for seed in 0..SEEDS {
         let mut simulation = Simulation::new(Seed(seed))
             .nodes(count, make.clone())
@@ -182,7 +185,7 @@ fn measure<M: IntoNode + 'static>(
         );
         assert!(run.failure().is_none(), "{:?}", run.failure());
         assert!(partitions || run.verdict() == Verdict::Valid);
-        figures.take(&run);
+        metrics.take(&run);
     }
-    figures
+    metrics
 }

@@ -31,7 +31,7 @@ fn delivery_takes_a_round_and_two_hops_at_any_latency() {
 }
 
 #[test]
-fn hop_of_a_second_costs_less_than_two_messages_per_operation() {
+fn one_second_latency_costs_less_than_two_messages_per_operation() {
     for_seeds(2, |seed| {
         let run = cluster(seed, 25, Windows::balanced())
             .latency(Latency::constant(secs(1)))
@@ -45,7 +45,7 @@ fn hop_of_a_second_costs_less_than_two_messages_per_operation() {
 
 /// With random latency, timing batches to the hub's rounds does not help, so no node does it.
 #[test]
-fn erratic_network_costs_little_more() {
+fn random_latency_adds_few_messages() {
     for_seeds(3, |seed| {
         let run = cluster(seed, 25, Windows::balanced())
             .latency(Latency::exponential(ms(100)))

@@ -108,7 +108,7 @@ fn partitioned_nodes_deliver_every_value_after_the_heal() {
 
 /// Challenge 3d on `balanced` and challenge 3e on `frugal`.
 #[test]
-fn rounds_meet_their_targets_from_the_first_value_on() {
+fn rounds_meet_their_targets_from_the_start() {
     for targets in [BALANCED, FRUGAL] {
         for_each_seed(|seed| {
             let run = cluster(seed, 25, targets.windows)

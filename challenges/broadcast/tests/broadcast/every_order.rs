@@ -10,7 +10,7 @@ use glomers::Context;
 
 /// After each schedule the nodes keep running, and then every node must return both values.
 #[test]
-fn values_reach_every_node_after_every_order() {
+fn values_reach_every_node_in_every_schedule() {
     let scope = Scope::new().timeouts(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let explored = explore(&scope, |order| {

@@ -9,7 +9,7 @@ use eddy_bench::simulation::{for_each_seed, for_seeds, ms, secs};
 use tokio::time::sleep;
 
 use crate::delivery::DeliveryTimes;
-use crate::rig::{acknowledged, assert_whole_after, cluster, load, reads};
+use crate::rig::{acknowledged, assert_converged_after, cluster, load, reads};
 
 const KINDS: [PartitionKind; 5] = [
     PartitionKind::One,
@@ -20,7 +20,7 @@ const KINDS: [PartitionKind; 5] = [
 ];
 
 #[test]
-fn partition_of_any_kind_is_caught_up_within_two_seconds_of_its_heal() {
+fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
     for windows in [Windows::frugal(), Windows::balanced()] {
         for kind in KINDS {
             for_seeds(2, |seed| {
@@ -45,7 +45,7 @@ fn partition_of_any_kind_is_caught_up_within_two_seconds_of_its_heal() {
 
 /// In a ring of five, nodes receive messages only from their neighbors, and some links work in only one direction.
 #[test]
-fn small_ring_converges_after_its_heal() {
+fn small_cluster_converges_after_a_ring_partition_heals() {
     for count in [3, 5] {
         for_each_seed(|seed| {
             let ring = Partition::of([PartitionKind::MajoritiesRing]);
@@ -54,7 +54,7 @@ fn small_ring_converges_after_its_heal() {
                 .run(load());
             run.assert_valid();
             assert!(run.net().dropped > 0, "the ring never cut anything");
-            assert_whole_after(&run, count, secs(12), secs(2));
+            assert_converged_after(&run, count, secs(12), secs(2));
         });
     }
 }
@@ -119,7 +119,7 @@ fn paused_hub_is_replaced_and_catches_up() {
             .run(load());
         run.assert_valid();
         assert!(run.pauses() > 0, "the hub was never paused");
-        assert_whole_after(&run, 25, secs(12), secs(2));
+        assert_converged_after(&run, 25, secs(12), secs(2));
         // During the pause, the others deliver to each other.
         let values = acknowledged(&run, 25);
         let during = values

@@ -89,7 +89,7 @@ pub fn reads(run: &Run, count: usize) -> Vec<Read> {
 }
 
 /// Asserts that every read invoked at or after `heal + within` includes every value acknowledged before `heal`.
-pub fn assert_whole_after(run: &Run, count: usize, heal: Duration, within: Duration) {
+pub fn assert_converged_after(run: &Run, count: usize, heal: Duration, within: Duration) {
     let old = acknowledged(run, count);
     let old: Vec<_> = old.into_iter().filter(|value| value.at <= heal).collect();
     assert!(!old.is_empty(), "no value was acknowledged before the heal");

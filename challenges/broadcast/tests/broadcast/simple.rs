@@ -8,7 +8,7 @@ use eddy_bench::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
 use eddy_bench::workload;
 use glomers::{AnyNode, Context};
 
-use crate::rig::{assert_whole_after, load};
+use crate::rig::{assert_converged_after, load};
 
 fn node(cx: &Context) -> AnyNode {
     Variant::Simple.node(cx)
@@ -41,7 +41,7 @@ fn every_value_is_everywhere_three_seconds_after_a_partition() {
             .run(load().rate(20.0).time_limit(secs(12)));
         run.assert_valid();
         assert!(run.net().dropped > 0, "the partition never cut anything");
-        assert_whole_after(&run, 5, secs(7), secs(3));
+        assert_converged_after(&run, 5, secs(7), secs(3));
     });
 }
 
@@ -63,8 +63,8 @@ fn random_faults_other_than_crashes_lose_no_value() {
         .nodes(1..=12)
         .latency_up_to(ms(200))
         .without(&[FaultKind::Kill]);
-    swarm.for_each(5, |drawn| {
-        let simulation = drawn.simulation().nodes(drawn.nodes, node);
-        simulation.run(drawn.load()).assert_valid();
+    swarm.for_each(5, |config| {
+        let simulation = config.simulation().nodes(config.nodes, node);
+        simulation.run(config.load()).assert_valid();
     });
 }

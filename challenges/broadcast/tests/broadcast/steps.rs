@@ -83,7 +83,7 @@ fn gossip_meets_the_latency_limits_of_3e_but_not_of_3d() {
 }
 
 #[test]
-fn each_step_from_star_on_saves_messages_within_600_ms() {
+fn star_and_later_steps_save_messages_and_deliver_within_600_ms() {
     let steps = [
         (Variant::Star, 25.0),
         (Variant::Batches, 3.6),

@@ -14,24 +14,26 @@ pub fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
-pub fn run(drawn: &Configuration) -> Run {
-    let mut rng = drawn.rng();
+pub fn run(config: &Configuration) -> Run {
+    let mut rng = config.rng();
     let windows = match rng.random_range(0..4) {
         0 => Windows::frugal(),
         1 => Windows::balanced(),
         2 => Windows::swift(),
         _ => Windows::every(ms(rng.random_range(1..1000))),
     };
-    drawn
+    config
         .simulation()
-        .nodes(drawn.nodes, move |cx: &Context| Broadcast::new(cx, windows))
+        .nodes(config.nodes, move |cx: &Context| {
+            Broadcast::new(cx, windows)
+        })
         .note(format_args!("{windows:?}"))
-        .run(drawn.load())
+        .run(config.load())
 }
 
 #[test]
 fn random_faults_lose_no_value() {
-    swarm().for_each(10, |drawn| run(drawn).assert_valid());
+    swarm().for_each(10, |config| run(config).assert_valid());
 }
 
 #[test]

@@ -9,7 +9,7 @@ use glomers::Context;
 
 /// After each schedule the nodes keep running, and then every node must return both elements.
 #[test]
-fn elements_reach_every_node_after_every_order() {
+fn elements_reach_every_node_in_every_schedule() {
     let scope = Scope::new().timeouts(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let explored = explore(&scope, |order| {

@@ -25,7 +25,7 @@ pub fn median_latencies(run: &Run) -> [Duration; 3] {
     let times = succeeded(run, "add").map(|(add, ack)| {
         let missed = missed.get(&number(&ack.value)).copied();
         let stable = missed.map_or(Duration::ZERO, |at| at.saturating_sub(ack.time));
-        let limit = cuts.everywhere(node_of(add), ack.time) - ack.time;
+        let limit = cuts.reaches_all_at(node_of(add), ack.time) - ack.time;
         [stable, limit, stable.saturating_sub(limit)]
     });
     let times: Vec<_> = times.collect();
@@ -109,7 +109,7 @@ impl Cuts {
     }
 
     /// Returns the earliest time at which every node can have an element that `origin` has at time `at`.
-    fn everywhere(&self, origin: usize, at: Duration) -> Duration {
+    fn reaches_all_at(&self, origin: usize, at: Duration) -> Duration {
         let mut reached = [Duration::MAX; NODES];
         reached[origin] = at;
         // A shortest path has at most `NODES - 1` hops.

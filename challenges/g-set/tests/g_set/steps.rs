@@ -43,7 +43,7 @@ fn longest(run: &Run) -> usize {
 }
 
 #[test]
-fn whole_saves_messages_but_they_grow_and_rounds_save_both() {
+fn simple_sends_fewer_but_larger_messages_and_rounds_sends_few_small_ones() {
     let [retry, whole, rounds] =
         [Strategy::Retry, Strategy::Simple, Strategy::Rounds].map(|step| {
             let run = cluster(Seed(1), step).record_all_messages().run(load());

@@ -15,18 +15,18 @@ pub fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
-pub fn run(drawn: &Configuration) -> Run {
-    let windows = Windows::every(ms(drawn.rng().random_range(1..1000)));
-    drawn
+pub fn run(config: &Configuration) -> Run {
+    let windows = Windows::every(ms(config.rng().random_range(1..1000)));
+    config
         .simulation()
-        .nodes(drawn.nodes, move |cx: &Context| GSet::new(cx, windows))
+        .nodes(config.nodes, move |cx: &Context| GSet::new(cx, windows))
         .note(format_args!("{windows:?}"))
-        .run(drawn.load())
+        .run(config.load())
 }
 
 #[test]
 fn random_faults_lose_no_element() {
-    swarm().for_each(10, |drawn| run(drawn).assert_valid());
+    swarm().for_each(10, |config| run(config).assert_valid());
 }
 
 #[test]

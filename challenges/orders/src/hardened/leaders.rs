@@ -153,7 +153,7 @@ impl<R: Replicas> ShopNode<R> {
                 let Some(outcome) = self.replicas().propose(cx, shard, command.clone()) else {
                     return Ok(self.not_leader(cx, shard));
                 };
-                let mut output = known_in_time(outcome, deadline).await?;
+                let mut output = wait_for_outcome(outcome, deadline).await?;
                 if let (Output::Undecided, Command::Pay { order, .. }) = (output, &command) {
                     self.finish(cx, shard, order, deadline).await?;
                     let Some(outcome) = self.replicas().propose(cx, shard, command) else {
@@ -161,7 +161,7 @@ impl<R: Replicas> ShopNode<R> {
                             "the payment is stored, but its state is open",
                         ));
                     };
-                    output = known_in_time(outcome, deadline).await?;
+                    output = wait_for_outcome(outcome, deadline).await?;
                 }
                 Ok(Answer::Output(output))
             }
@@ -169,7 +169,7 @@ impl<R: Replicas> ShopNode<R> {
                 let Some(confirmed) = self.replicas().read(cx, shard) else {
                     return Ok(self.not_leader(cx, shard));
                 };
-                known_in_time(confirmed, deadline).await?;
+                wait_for_outcome(confirmed, deadline).await?;
                 self.finish(cx, shard, &order, deadline).await?;
                 let order = self.replicas().order(shard, &order)?;
                 let (status, payment) = state_of(order.as_ref());
@@ -179,7 +179,7 @@ impl<R: Replicas> ShopNode<R> {
                 let Some(confirmed) = self.replicas().read(cx, shard) else {
                     return Ok(self.not_leader(cx, shard));
                 };
-                known_in_time(confirmed, deadline).await?;
+                wait_for_outcome(confirmed, deadline).await?;
                 let product = self.replicas().view(shard, |shard| shard.product(&product));
                 Ok(Answer::Product(product.ok_or_else(no_replica)?))
             }
@@ -187,7 +187,7 @@ impl<R: Replicas> ShopNode<R> {
                 let Some(confirmed) = self.replicas().read(cx, shard) else {
                     return Ok(self.not_leader(cx, shard));
                 };
-                known_in_time(confirmed, deadline).await?;
+                wait_for_outcome(confirmed, deadline).await?;
                 let joined = self.replicas().view(shard, |shard| shard.joined().to_vec());
                 Ok(Answer::Joined(joined.ok_or_else(no_replica)?))
             }
@@ -248,7 +248,7 @@ fn state_of(order: Option<&Order>) -> (OrderStatus, Option<String>) {
 /// # Errors
 ///
 /// Returns a timeout if `deadline` passes or this node loses its leadership. The command may still be committed.
-async fn known_in_time<T>(outcome: oneshot::Receiver<T>, deadline: Instant) -> Result<T> {
+async fn wait_for_outcome<T>(outcome: oneshot::Receiver<T>, deadline: Instant) -> Result<T> {
     match timeout_at(deadline, outcome).await {
         Ok(Ok(outcome)) => Ok(outcome),
         _ => Err(Error::timeout("the outcome is not known here")),

@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn node_that_joins_takes_places_and_nothing_else_moves() {
+    fn replicas_move_only_to_the_joining_node() {
         let nodes = nodes(8);
         let placement = Placement::new(SHARDS, &nodes, 3);
         for joined in 1..=3 {

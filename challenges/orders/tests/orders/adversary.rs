@@ -9,8 +9,8 @@ use crate::swarm::{has_sold_nothing, run, swarm};
 /// A harsh attack may prevent every order from being accepted. The verdict is then unknown, unless there is an
 /// anomaly.
 fn assert_step_survives(swarm: Swarm, step: Strategy) {
-    assert_survives_unless_vacuous(swarm, Traffic::BetweenNodes, has_sold_nothing, |drawn| {
-        run(drawn, step)
+    assert_survives_unless_vacuous(swarm, Traffic::BetweenNodes, has_sold_nothing, |config| {
+        run(config, step)
     });
 }
 
@@ -32,5 +32,5 @@ fn one_node_keeps_stock_and_orders() {
 #[test]
 fn split_brain_of_bully_is_found() {
     let swarm = swarm().without(&[FaultKind::Kill]);
-    assert_finds(swarm, |drawn| has_anomaly(&run(drawn, Strategy::Bully)));
+    assert_finds(swarm, |config| has_anomaly(&run(config, Strategy::Bully)));
 }

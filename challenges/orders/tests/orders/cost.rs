@@ -136,6 +136,6 @@ fn messages_at_rest(shards: u32) -> usize {
 }
 
 #[test]
-fn cluster_at_rest_sends_nothing_whatever_the_number_of_shards() {
+fn idle_cluster_sends_nothing_regardless_of_shard_count() {
     assert_eq!((messages_at_rest(1), messages_at_rest(32)), (0, 0));
 }

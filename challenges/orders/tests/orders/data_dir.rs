@@ -45,7 +45,7 @@ fn damage_loses_nothing_that_was_written_after_the_snapshot() {
 }
 
 #[test]
-fn remains_of_a_crash_are_removed_only_if_the_node_starts() {
+fn crash_leftovers_are_removed_only_if_the_node_starts() {
     let dir = DataDir::of_earlier_release(node);
     let mut crashed = dir.files();
     crashed.insert("archive-99".to_owned(), b"half".to_vec());

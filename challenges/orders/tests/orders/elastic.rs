@@ -91,7 +91,7 @@ fn nodes_that_die_one_after_the_other_are_replaced() {
 
 /// The control for the previous test, which shows that replacement is what keeps the shards available.
 #[test]
-fn shards_without_replacement_are_lost_with_their_second_node() {
+fn without_replacement_shards_are_lost_when_a_second_replica_dies() {
     let run = run(eddy_bench::seed::Seed(1), None);
     run.assert_safe();
     let operations = Operations::at_live_nodes(&run, &DEAD, DEAD[1].1 + secs(3));

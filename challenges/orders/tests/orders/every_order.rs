@@ -26,7 +26,7 @@ fn run(order: &Order, shards: u32, load: Load) {
 }
 
 #[test]
-fn last_piece_is_sold_once_in_every_order() {
+fn last_item_is_sold_once_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTIONS);
     let scope = scope.or_in_sim(|scope| scope.crashes(1));
     let explored = explore(&scope, |order| {
@@ -40,7 +40,7 @@ fn last_piece_is_sold_once_in_every_order() {
 
 /// The products are in two shards, so the order needs two phases. The search kills a node at every point in both.
 #[test]
-fn order_is_sold_whole_or_not_at_all_in_every_order() {
+fn order_is_atomic_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTIONS).crashes(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(1));
     let explored = explore(&scope, |order| {

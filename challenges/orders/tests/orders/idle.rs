@@ -53,7 +53,7 @@ fn orders(run: &Run) -> usize {
 /// A snapshot contains the records that were in memory when it was taken. The final phase requests every order from
 /// every node, and most orders are then only in the archive.
 #[test]
-fn idle_orders_leave_memory_and_return_when_asked_for() {
+fn idle_orders_are_archived_and_restored_on_request() {
     let storage = Storage::new();
     let run = storage
         .simulation(1, 3)
@@ -75,7 +75,7 @@ fn idle_orders_leave_memory_and_return_when_asked_for() {
 /// Nodes are killed while they write segments and rewrite logs. After a restart, they need entries that the other
 /// nodes have already compacted into snapshots and archives.
 #[test]
-fn orders_outside_memory_survive_kills() {
+fn archived_orders_survive_kills() {
     for_seeds(2, |seed| {
         let storage = Storage::new();
         let run = storage

@@ -50,7 +50,7 @@ fn pauses_preserve_stock_and_orders() {
 }
 
 #[test]
-fn lost_and_repeated_messages_preserve_stock_and_orders() {
+fn lost_and_duplicated_messages_preserve_stock_and_orders() {
     for_seeds(2, |seed| {
         let run = cluster(seed, Strategy::Sharded, Options::default())
             .nemesis(Loss::of(0.2).every(secs(2)))

@@ -125,7 +125,7 @@ fn share_of_busiest_node(strategy: Strategy) -> f64 {
 }
 
 #[test]
-fn leader_of_one_log_has_part_in_nearly_all_messages() {
+fn leader_of_one_log_handles_nearly_all_messages() {
     let shares = [Strategy::OneLog, Strategy::Sharded].map(share_of_busiest_node);
     eprintln!("{shares:?}");
     assert!(shares[0] > 0.95 && shares[1] < 0.6, "{shares:?}");
@@ -141,7 +141,7 @@ fn parts_sell_half_of_an_order() {
 
 /// Each order reserves the item that the other order needs.
 #[test]
-fn neither_of_two_orders_for_the_last_tea_and_cup_may_get_them() {
+fn two_orders_for_the_last_tea_and_cup_can_both_be_rejected() {
     let both = r#""lines": [["tea", 1], ["cup", 1]]"#;
     let commands = format!(
         r#"

@@ -19,8 +19,8 @@ pub fn swarm() -> Swarm {
 /// Runs a strategy with random options. Logs are short, so that snapshots are frequent. Orders are archived
 /// quickly, and disks lose unsynced writes. Up to two nodes join during the run. In half of the runs, unresponsive
 /// nodes are replaced, even if they are merely slow.
-pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
-    let mut rng = drawn.rng();
+pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+    let mut rng = config.rng();
     let sync = ms(rng.random_range(0..10));
     let options = Options {
         shards: rng.random_range(1..=16),
@@ -44,17 +44,17 @@ pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
         options.idle
     );
     let nodes = nodes(strategy, options, Disks::new(sync));
-    let simulation = drawn.simulation().nodes(drawn.nodes, nodes).note(note);
-    simulation.run(drawn.load())
+    let simulation = config.simulation().nodes(config.nodes, nodes).note(note);
+    simulation.run(config.load())
 }
 
 #[test]
-fn no_mixture_of_faults_makes_the_shop_lie() {
-    swarm().for_each(10, |drawn| {
-        let run = run(drawn, Strategy::Sharded);
+fn random_faults_preserve_stock_and_orders() {
+    swarm().for_each(10, |config| {
+        let run = run(config, Strategy::Sharded);
         // Two nodes that are killed twice per second may sell nothing, which leaves nothing to check.
-        let is_judged = drawn.nodes > 2 || run.failure().is_some() || !has_sold_nothing(&run);
-        if is_judged {
+        let is_checkable = config.nodes > 2 || run.failure().is_some() || !has_sold_nothing(&run);
+        if is_checkable {
             run.assert_safe();
         }
     });
@@ -67,5 +67,5 @@ pub fn has_sold_nothing(run: &Run) -> bool {
 
 #[test]
 fn same_seed_gives_the_same_run_message_for_message() {
-    swarm().assert_repeatable(1, |drawn| run(drawn, Strategy::Sharded));
+    swarm().assert_repeatable(1, |config| run(config, Strategy::Sharded));
 }

@@ -11,16 +11,16 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
 
-fn run_step(drawn: &Configuration, step: Strategy) -> Run {
-    drawn
+fn run_step(config: &Configuration, step: Strategy) -> Run {
+    config
         .simulation()
-        .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
-        .run(drawn.load())
+        .nodes(config.nodes, move |cx: &Context| step.node(cx))
+        .run(config.load())
 }
 
 fn assert_step_survives(step: Strategy) {
-    assert_survives(swarm(), Traffic::BetweenNodes, |drawn| {
-        run_step(drawn, step)
+    assert_survives(swarm(), Traffic::BetweenNodes, |config| {
+        run_step(config, step)
     });
 }
 
@@ -41,7 +41,7 @@ fn totals_keep_the_sum() {
 
 #[test]
 fn double_count_of_retry_is_found() {
-    assert_finds(swarm(), |drawn| {
-        has_anomaly(&run_step(drawn, Strategy::Retry))
+    assert_finds(swarm(), |config| {
+        has_anomaly(&run_step(config, Strategy::Retry))
     });
 }

@@ -9,7 +9,7 @@ use pn_counter::{PnCounter, ROUND};
 
 /// After each schedule the nodes keep running, and then every node must return the sum.
 #[test]
-fn adds_count_once_after_every_order() {
+fn adds_count_once_in_every_schedule() {
     let scope = Scope::new().timeouts(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let explored = explore(&scope, |order| {

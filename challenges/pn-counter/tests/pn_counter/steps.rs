@@ -34,7 +34,7 @@ fn values_after(commands: &str, strategy: Strategy) -> BTreeSet<i64> {
 }
 
 #[test]
-fn changes_lose_a_lost_message_and_retry_counts_twice_without_its_reply() {
+fn lost_message_breaks_changes_and_lost_ack_makes_retry_count_twice() {
     let add = r#"{"at": 1, "do": "request", "node": "n0", "body": {"type": "add", "delta": 3}}"#;
     let lose = |from, to| {
         format!(
@@ -89,7 +89,7 @@ fn partitions_change_the_sum_of_the_first_two_steps_only() {
 }
 
 #[test]
-fn totals_save_most_messages_of_retry_and_rounds_most_of_theirs() {
+fn messages_per_operation_of_each_step_are_in_the_expected_range() {
     let steps = [
         (Strategy::Changes, 1.8..2.2),
         (Strategy::Retry, 3.6..4.4),

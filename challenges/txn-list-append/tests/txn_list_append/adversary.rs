@@ -7,13 +7,15 @@ use crate::swarm::{run, swarm};
 
 /// These steps keep their state in lin-kv, so they survive kills too.
 fn assert_step_survives(step: Strategy) {
-    assert_survives(swarm(), Traffic::NoneBetweenNodes, |drawn| run(drawn, step));
+    assert_survives(swarm(), Traffic::NoneBetweenNodes, |config| {
+        run(config, step)
+    });
 }
 
 #[test]
 fn raft_stays_serializable_despite_kills() {
-    assert_survives(swarm(), Traffic::BetweenNodes, |drawn| {
-        run(drawn, Strategy::Raft)
+    assert_survives(swarm(), Traffic::BetweenNodes, |config| {
+        run(config, Strategy::Raft)
     });
 }
 

@@ -8,7 +8,7 @@ use crate::on_root;
 
 /// Clients send transactions to a cluster of three nodes, which compete to swap one root in lin-kv.
 #[test]
-fn transactions_are_strictly_serializable_in_every_order() {
+fn transactions_are_strictly_serializable_in_every_schedule() {
     let scope = Scope::new().or_in_sim(|scope| scope.crashes(1).timeouts(1));
     let explored = explore(&scope, |order| {
         let load = Load::of(workload::TxnListAppend)

@@ -23,7 +23,7 @@ fn run(strategy: Strategy, seed: Seed) -> Run {
 }
 
 #[test]
-fn keys_show_transactions_that_are_half_done() {
+fn keys_step_exposes_partial_transactions() {
     for_seeds(1, |seed| {
         let run = run(Strategy::Keys, seed);
         assert_eq!(run.verdict(), Verdict::Invalid);

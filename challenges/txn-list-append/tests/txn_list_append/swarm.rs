@@ -13,27 +13,27 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), secs(4))
 }
 
-pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
-    let sync_time = ms(drawn.rng().random_range(0..5));
+pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+    let sync_time = ms(config.rng().random_range(0..5));
     let disks = Disks::new(sync_time);
     let make = move |cx: &Context| {
         let disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
         strategy.node(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
     };
-    drawn
+    config
         .simulation()
-        .nodes(drawn.nodes, make)
+        .nodes(config.nodes, make)
         .note(format_args!("syncs of {sync_time:?}"))
-        .run(drawn.load())
+        .run(config.load())
 }
 
 /// Disks lose unsynced bytes. A harsh run may have no successful transaction, so only safety is checked.
 #[test]
 fn random_faults_preserve_strict_serializability() {
-    swarm().for_each(10, |drawn| run(drawn, Strategy::Raft).assert_safe());
+    swarm().for_each(10, |config| run(config, Strategy::Raft).assert_safe());
 }
 
 #[test]
 fn same_seed_gives_same_messages() {
-    swarm().assert_repeatable(2, |drawn| run(drawn, Strategy::Raft));
+    swarm().assert_repeatable(2, |config| run(config, Strategy::Raft));
 }

@@ -79,8 +79,8 @@ mod tests {
     use super::MicroOp;
 
     #[test]
-    fn micro_ops_have_the_form_of_the_protocol() {
-        let steps = [
+    fn micro_ops_match_the_wire_format() {
+        let cases = [
             (
                 r#"["r",1,null]"#,
                 MicroOp::Read {
@@ -103,7 +103,7 @@ mod tests {
                 },
             ),
         ];
-        for (json, micro_op) in steps {
+        for (json, micro_op) in cases {
             assert_eq!(from_str::<MicroOp>(json).unwrap(), micro_op);
             assert_eq!(to_string(&micro_op).unwrap(), json);
         }

@@ -91,7 +91,7 @@ mod tests {
     /// In particular, a tie between two nodes' timestamps is broken the same way on all nodes and for all
     /// registers.
     #[test]
-    fn write_sets_yield_one_state_in_any_order_and_number() {
+    fn reordered_and_duplicated_write_sets_yield_the_same_state() {
         let write_sets = [
             (timestamp(1, 0, 7), vec![(1, 10), (2, 10)]),
             (timestamp(2, 0, 7), vec![(1, 20), (3, 20)]),

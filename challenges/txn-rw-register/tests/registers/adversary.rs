@@ -17,16 +17,16 @@ fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
-fn run_step(drawn: &Configuration, step: Variant) -> Run {
-    drawn
+fn run_step(config: &Configuration, step: Variant) -> Run {
+    config
         .simulation()
-        .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
-        .run(drawn.load_like(transactions("read-committed")))
+        .nodes(config.nodes, move |cx: &Context| step.node(cx))
+        .run(config.load_like(transactions("read-committed")))
 }
 
 fn assert_stays_read_atomic(scenario: impl Fn(&Configuration) -> Run + Sync) {
-    assert_survives(swarm(), Traffic::BetweenNodes, |drawn| {
-        let run = scenario(drawn);
+    assert_survives(swarm(), Traffic::BetweenNodes, |config| {
+        let run = scenario(config);
         assert_nothing_partial(&run);
         run
     });
@@ -39,23 +39,23 @@ fn rounds_show_no_partial_transaction() {
 
 #[test]
 fn simple_shows_no_partial_transaction() {
-    assert_stays_read_atomic(|drawn| run_step(drawn, Variant::Simple));
+    assert_stays_read_atomic(|config| run_step(config, Variant::Simple));
 }
 
 #[test]
 fn clocks_show_no_partial_transaction() {
-    assert_stays_read_atomic(|drawn| run_step(drawn, Variant::Clocks));
+    assert_stays_read_atomic(|config| run_step(config, Variant::Clocks));
 }
 
 #[test]
 fn counters_show_no_partial_transaction() {
-    assert_stays_read_atomic(|drawn| run_step(drawn, Variant::Counters));
+    assert_stays_read_atomic(|config| run_step(config, Variant::Counters));
 }
 
 #[test]
 fn diverging_replicas_of_write_sets_are_found() {
-    assert_finds(swarm(), |drawn| {
-        let run = run_step(drawn, Variant::WriteSets);
+    assert_finds(swarm(), |config| {
+        let run = run_step(config, Variant::WriteSets);
         assert!(run.failure().is_none(), "{:?}", run.failure());
         final_state(&Transactions::of(run.history())).is_err()
     });

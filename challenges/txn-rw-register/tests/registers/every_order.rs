@@ -8,7 +8,7 @@ use txn_rw_register::Registers;
 
 /// A transaction writes two registers, and another one reads them.
 #[test]
-fn reads_see_all_of_a_transaction_or_nothing_in_every_order() {
+fn reads_see_all_of_a_transaction_or_nothing_in_every_schedule() {
     let scope = Scope::new().timeouts(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let explored = explore(&scope, |order| {

@@ -101,7 +101,7 @@ fn lost_messages_are_repaired() {
 }
 
 #[test]
-fn repeated_and_reordered_messages_are_tolerated() {
+fn duplicated_and_reordered_messages_are_tolerated() {
     let schedules = || {
         vec![
             Duplication::of(0.3).always(),

@@ -5,20 +5,20 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-type Steps = Vec<(String, i64, Option<i64>)>;
+type MicroOps = Vec<(String, i64, Option<i64>)>;
 
 /// A request from a client.
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
-    Txn { txn: Steps },
+    Txn { txn: MicroOps },
 }
 
 /// A reply to a client.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    TxnOk { txn: Steps },
+    TxnOk { txn: MicroOps },
 }
 
 /// A single node whose transactions write in place while others run, which allows dirty writes.

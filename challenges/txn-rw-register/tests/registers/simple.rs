@@ -50,9 +50,9 @@ fn random_faults_other_than_crashes_show_no_partial_transaction() {
         .rate(50.0..=150.0)
         .latency_up_to(ms(200))
         .without(&[FaultKind::Kill]);
-    swarm.for_each(3, |drawn| {
-        let load = drawn.load_like(transactions("monotonic-atomic-view"));
-        let simulation = drawn.simulation().nodes(drawn.nodes, node);
+    swarm.for_each(3, |config| {
+        let load = config.load_like(transactions("monotonic-atomic-view"));
+        let simulation = config.simulation().nodes(config.nodes, node);
         assert_nothing_partial(&simulation.run(load));
     });
 }

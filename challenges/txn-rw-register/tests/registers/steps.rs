@@ -28,14 +28,14 @@ fn converges(run: &Run) -> bool {
 }
 
 #[test]
-fn local_serves_one_node_and_separates_two() {
+fn local_step_is_correct_on_one_node_and_diverges_on_two() {
     let alone = run(Seed(1), 1, Variant::Local);
     assert_model(&alone, "strict-serializable");
     assert!(!converges(&run(Seed(1), 2, Variant::Local)));
 }
 
 #[test]
-fn writes_show_transactions_that_are_half_done() {
+fn writes_step_exposes_partial_transactions() {
     for_seeds(1, |seed| {
         let run = run(seed, 3, Variant::Writes);
         let types = analysis(&run, "read-committed").anomaly_types();
@@ -65,7 +65,7 @@ fn counters_let_earlier_writes_win_and_clocks_the_later_ones() {
 }
 
 #[test]
-fn rounds_save_most_messages_of_clocks() {
+fn rounds_send_less_than_a_third_of_the_messages_of_clocks() {
     let [clocks, rounds] = [Variant::Clocks, Variant::Rounds].map(|step| {
         let run = run(Seed(1), 2, step);
         assert_read_atomic(&run);

@@ -13,19 +13,19 @@ pub fn swarm() -> Swarm {
         .latency_up_to(ms(200))
 }
 
-pub fn run(drawn: &Configuration) -> Run {
-    let round = ms(drawn.rng().random_range(1..500));
-    drawn
+pub fn run(config: &Configuration) -> Run {
+    let round = ms(config.rng().random_range(1..500));
+    config
         .simulation()
-        .nodes(drawn.nodes, move |cx: &Context| Registers::new(cx, round))
+        .nodes(config.nodes, move |cx: &Context| Registers::new(cx, round))
         .note(format_args!("rounds of {round:?}"))
-        .run(drawn.load_like(transactions("monotonic-atomic-view")))
+        .run(config.load_like(transactions("monotonic-atomic-view")))
 }
 
 #[test]
 fn random_faults_show_no_partial_transaction() {
-    swarm().for_each(10, |drawn| {
-        assert_nothing_partial(&run(drawn));
+    swarm().for_each(10, |config| {
+        assert_nothing_partial(&run(config));
     });
 }
 

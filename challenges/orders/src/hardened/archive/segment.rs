@@ -54,7 +54,7 @@ impl Item {
     }
 
     /// Returns the key by which items are sorted in a segment.
-    fn place(&self) -> (u64, ShardId, &str) {
+    fn sort_key(&self) -> (u64, ShardId, &str) {
         (self.hash, self.shard, &self.key)
     }
 
@@ -133,10 +133,10 @@ impl Segment {
         };
         let footer: [u8; FOOTER_BYTES as usize] = read(&contents, footer)?;
         let [directory, count, bits] = [0, 8, 16].map(|at| number_at(&footer, at));
-        let is_whole = footer[24..] == MAGIC
+        let is_valid = footer[24..] == MAGIC
             && bits < 48
             && directory.checked_add((ENTRY_BYTES << bits) + 8 + FOOTER_BYTES) == Some(length);
-        match is_whole {
+        match is_valid {
             true => Ok(Self {
                 number,
                 contents,
@@ -178,8 +178,8 @@ impl Segment {
         let bytes = self.bucket(bucket_of(hash, self.bits))?;
         let mut rest = &bytes[..];
         while !rest.is_empty() {
-            let (of, its_key, value) = self.decode(&mut rest)?;
-            if of == shard && its_key == key.as_bytes() {
+            let (item_shard, item_key, value) = self.decode(&mut rest)?;
+            if item_shard == shard && item_key == key.as_bytes() {
                 return Ok(Some(serde_json::from_slice(value)?));
             }
         }
@@ -310,13 +310,13 @@ impl Merge {
         let firsts = self.sources.iter().enumerate();
         let firsts = firsts.filter_map(|(number, it)| Some((number, it.first.as_ref()?)));
         // `max_by_key` breaks ties in favor of the last element, which is the newest source.
-        let last = firsts.max_by_key(|(_, first)| Reverse(first.place()));
+        let last = firsts.max_by_key(|(_, first)| Reverse(first.sort_key()));
         let Some(last) = last.map(|(number, _)| number) else {
             return Ok(None);
         };
         let item = self.sources[last].take()?;
         for source in &mut self.sources {
-            if source.first.as_ref().map(Item::place) == item.as_ref().map(Item::place) {
+            if source.first.as_ref().map(Item::sort_key) == item.as_ref().map(Item::sort_key) {
                 source.take()?;
             }
         }

@@ -34,16 +34,16 @@ fn add(archive: &mut Archive, records: &Model) {
 }
 
 /// Generates up to `count` random records, from 1,000 possible keys in each of two shards.
-fn draw(rng: &mut impl rand::Rng, count: usize) -> Model {
-    let mut drawn = Model::new();
+fn random_records(rng: &mut impl rand::Rng, count: usize) -> Model {
+    let mut generated = Model::new();
     for _ in 0..rng.random_range(1..=count) {
         let key = (
             rng.random_range(0..2),
             format!("order/o{}", rng.random_range(0..1000)),
         );
-        drawn.insert(key, record(rng.random()));
+        generated.insert(key, record(rng.random()));
     }
-    drawn
+    generated
 }
 
 fn assert_same(archive: &Archive, model: &Model) {
@@ -68,7 +68,7 @@ fn archive_returns_the_last_record_of_every_key() {
         let mut archive = open(&files, &[]).expect("no files");
         let mut model = Model::new();
         for _ in 0..20 {
-            let records = draw(&mut rng, 100);
+            let records = random_records(&mut rng, 100);
             add(&mut archive, &records);
             model.extend(records);
             if rng.random_bool(0.3) {
@@ -91,7 +91,7 @@ fn archive_returns_the_last_record_of_every_key() {
 }
 
 #[test]
-fn crash_before_the_log_names_a_segment_leaves_the_archive_as_it_was() {
+fn crash_before_the_log_references_a_segment_leaves_the_archive_unchanged() {
     let records = |numbers: std::ops::Range<u64>| -> Model {
         let numbered = numbers.map(|it| ((0, format!("order/o{}", it % 500)), record(it)));
         numbered.collect()
@@ -100,18 +100,18 @@ fn crash_before_the_log_names_a_segment_leaves_the_archive_as_it_was() {
     let mut archive = open(&files, &[]).expect("no files");
     let model = records(0..300);
     add(&mut archive, &model);
-    let (named, bytes) = (archive.segments(), files.bytes("n0"));
+    let (referenced, bytes) = (archive.segments(), files.bytes("n0"));
     // The second segment is merged with the first, whose file is not removed yet.
     add(&mut archive, &records(200..700));
     assert_eq!(archive.segments().len(), 1);
-    assert_ne!(archive.segments(), named);
-    let archive = open(&files, &named).expect("intact files");
+    assert_ne!(archive.segments(), referenced);
+    let archive = open(&files, &referenced).expect("intact files");
     assert_same(&archive, &model);
     assert_eq!(files.bytes("n0"), bytes, "files without a name are gone");
 }
 
 #[test]
-fn look_up_reads_two_pieces_of_each_segment_and_segments_are_few() {
+fn lookup_takes_two_reads_per_segment_and_segments_are_few() {
     let files = MemoryFiles::default();
     let mut archive = open(&files, &[]).expect("no files");
     for batch in 0..200 {

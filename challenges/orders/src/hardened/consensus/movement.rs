@@ -114,10 +114,10 @@ impl Movement {
     /// Returns the nodes that should hold the shard: the highest-ranked nodes that this leader considers
     /// responsive.
     fn target(&self, raft: &Raft<Command>, ranking: &Ranking) -> Ranking {
-        let answers =
+        let is_responsive =
             |node: &&NodeId| !self.avoided.contains_key(*node) && !self.is_silent(raft, node);
-        let answering = ranking.iter().filter(answers);
-        answering.take(size(ranking)).cloned().collect()
+        let responsive = ranking.iter().filter(is_responsive);
+        responsive.take(size(ranking)).cloned().collect()
     }
 
     fn is_silent(&self, raft: &Raft<Command>, voter: &NodeId) -> bool {

@@ -111,7 +111,7 @@ fn reserved_order_stays_open_until_it_is_settled() {
 }
 
 #[test]
-fn order_within_one_shard_is_sold_at_once_and_open_until_its_home_knows() {
+fn single_shard_order_is_sold_immediately_and_stays_open_until_settled() {
     let mut shard = shard_with(2);
     let order = form("o1", 0, &[(1, 2)]);
     for _ in 0..2 {
@@ -167,7 +167,7 @@ fn first_held_payment_pays_order_once_it_is_accepted() {
 }
 
 /// Generates a random command, which need not follow the protocol, from a small set of IDs.
-fn draw(rng: &mut impl rand::Rng) -> Command {
+fn random_command(rng: &mut impl rand::Rng) -> Command {
     let mut id = |kind: char, count: u32| format!("{kind}{}", rng.random_range(0..count));
     let (order, payment, restock) = (id('o', 12), id('y', 3), id('r', 12));
     let number: u64 = order[1..].parse().expect("a number");
@@ -194,15 +194,15 @@ fn draw(rng: &mut impl rand::Rng) -> Command {
 }
 
 #[test]
-fn records_that_leave_memory_and_return_change_no_outcome() {
+fn evicting_and_restoring_records_changes_no_outcome() {
     for seed in 0..50 {
         let mut rng = Seed(seed).stream("commands");
         let (mut whole, mut partial) = (shard_with(3), shard_with(3));
-        let mut outside: BTreeMap<String, Record> = BTreeMap::new();
+        let mut evicted: BTreeMap<String, Record> = BTreeMap::new();
         for _ in 0..300 {
-            let command = draw(&mut rng);
+            let command = random_command(&mut rng);
             let key = command.key();
-            if let Some(record) = outside.remove(&key) {
+            if let Some(record) = evicted.remove(&key) {
                 partial.restore(key, record);
             }
             assert_eq!(
@@ -211,14 +211,14 @@ fn records_that_leave_memory_and_return_change_no_outcome() {
                 "{command:?}"
             );
             let closed = partial.closed_records().map(|(key, _)| key.clone());
-            let leaving: Vec<String> = closed.filter(|_| rng.random_bool(0.3)).collect();
-            for key in leaving {
+            let to_evict: Vec<String> = closed.filter(|_| rng.random_bool(0.3)).collect();
+            for key in to_evict {
                 let record = partial.evict(&key).expect("it is in memory");
-                outside.insert(key, record);
+                evicted.insert(key, record);
             }
         }
-        assert!(!outside.is_empty());
-        for (key, record) in outside {
+        assert!(!evicted.is_empty());
+        for (key, record) in evicted {
             partial.restore(key, record);
         }
         assert_eq!(whole, partial);
