@@ -75,7 +75,7 @@ impl Node {
         while (replies.len() as u64) < self.sent - first {
             let mut line = String::new();
             if self.output.read_line(&mut line)? == 0 {
-                return Err(io::Error::other("the node has ended"));
+                return Err(io::Error::other("the node has exited"));
             }
             let mut message: Value = serde_json::from_str(&line)?;
             let body = message["body"].take();

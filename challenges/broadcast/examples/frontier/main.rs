@@ -150,7 +150,7 @@ impl Metrics {
     fn verdict_and_cost(&self) -> String {
         match self.lost {
             0 => format!("{:.2} msgs/op", self.messages),
-            lost => format!("loses {} values a run", lost as u64 / SEEDS),
+            lost => format!("loses {} values per run", lost as u64 / SEEDS),
         }
     }
 }

@@ -4,10 +4,7 @@
 //! without faults, with a partition, and with dead hubs. `--plain` injects no faults and records no messages, so
 //! that it measures the CPU time and memory of the simulation itself.
 
-#[allow(
-    dead_code,
-    reason = "the specification needs more of the delivery times than this table"
-)]
+#[allow(dead_code, reason = "this example uses only part of the module")]
 #[path = "../../tests/broadcast/delivery.rs"]
 mod delivery;
 

@@ -132,7 +132,7 @@ fn rounds_meet_their_targets_after_a_slow_start() {
                 .record_all_messages()
                 .run(load());
             run.assert_valid();
-            assert!(run.net().delayed > 100, "hardly a message was late");
+            assert!(run.net().delayed > 100, "too few messages were delayed");
             targets.assert_cost(&run);
             targets.assert_times(&DeliveryTimes::of(&run, 25));
         });

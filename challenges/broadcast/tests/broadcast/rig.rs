@@ -55,7 +55,7 @@ fn ok_pairs<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operation
 fn node_of(operation: &Operation, count: usize) -> usize {
     match operation.process {
         Process::Client(client) => client as usize % count,
-        Process::Nemesis => panic!("the nemesis is no client of a node"),
+        Process::Nemesis => panic!("the nemesis is not a client"),
     }
 }
 

@@ -40,7 +40,7 @@ pub fn median_latencies(run: &Run) -> [Duration; 3] {
 pub fn node_of(operation: &Operation) -> usize {
     match operation.process {
         Process::Client(process) => process as usize % NODES,
-        Process::Nemesis => unreachable!("the nemesis is no client"),
+        Process::Nemesis => unreachable!("the nemesis is not a client"),
     }
 }
 

@@ -158,7 +158,7 @@ impl<R: Replicas> ShopNode<R> {
                     self.finish(cx, shard, order, deadline).await?;
                     let Some(outcome) = self.replicas().propose(cx, shard, command) else {
                         return Err(Error::timeout(
-                            "the payment is stored, but its state is open",
+                            "the payment is stored, but its status is unknown",
                         ));
                     };
                     output = wait_for_outcome(outcome, deadline).await?;
@@ -224,7 +224,7 @@ impl<R: Replicas> ShopNode<R> {
         if let Some(form) = self.replicas().view(home, open).flatten() {
             self.conclude(cx, &form, deadline).await?;
             if self.replicas().view(home, open).flatten().is_some() {
-                return Err(Error::timeout("the decision is not known here"));
+                return Err(Error::timeout("this node does not know the decision"));
             }
         }
         Ok(())
@@ -251,6 +251,6 @@ fn state_of(order: Option<&Order>) -> (OrderStatus, Option<String>) {
 async fn wait_for_outcome<T>(outcome: oneshot::Receiver<T>, deadline: Instant) -> Result<T> {
     match timeout_at(deadline, outcome).await {
         Ok(Ok(outcome)) => Ok(outcome),
-        _ => Err(Error::timeout("the outcome is not known here")),
+        _ => Err(Error::timeout("this node does not know the outcome")),
     }
 }

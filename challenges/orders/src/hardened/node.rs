@@ -152,7 +152,7 @@ impl<R: Replicas> ShopNode<R> {
                 Reply::SalesOk {}
             }
             _ => {
-                let text = "a message between nodes of another strategy";
+                let text = "this message belongs to a different strategy";
                 return Err(Error::malformed_request(text));
             }
         })
@@ -212,5 +212,5 @@ fn too_many(what: &str, product: &str) -> Error {
 }
 
 pub(crate) fn unexpected(answer: impl std::fmt::Debug) -> Error {
-    Error::crash(format!("a shard answers something else: {answer:?}"))
+    Error::crash(format!("unexpected reply from a shard: {answer:?}"))
 }

@@ -130,17 +130,17 @@ mod tests {
         let placement = Placement::new(SHARDS, &nodes, 3);
         for joined in 1..=3 {
             let joined = &nodes[5..5 + joined];
-            let (new, before) = joined.split_last().expect("one joins");
+            let (new, before) = joined.split_last().expect("a node joins");
             let (before, after) = (holders(&placement, before), holders(&placement, joined));
             let mut taken = 0;
             for (shard, holders) in &after {
                 let newcomers = holders.iter().filter(|it| !before[shard].contains(it));
                 for newcomer in newcomers {
-                    assert_eq!(newcomer, new, "a place moved between old nodes");
+                    assert_eq!(newcomer, new, "a replica moved between old nodes");
                     taken += 1;
                 }
             }
-            assert!(taken > 0, "{new} takes no place");
+            assert!(taken > 0, "{new} received no replica");
         }
     }
 

@@ -1,6 +1,6 @@
 //! Builds simulated clusters for each strategy.
 
-#![allow(dead_code, reason = "each user needs a part of this module")]
+#![allow(dead_code, reason = "each importer uses only part of this module")]
 
 use std::time::Duration;
 

@@ -38,7 +38,7 @@ fn damage_to_a_directory_of_an_earlier_release_loses_no_order() {
 fn damage_loses_nothing_that_was_written_after_the_snapshot() {
     let dir = DataDir::of_earlier_release(node);
     let restock = json!({"type": "restock", "restock": "r2", "product": "p", "quantity": 5});
-    dir.ask(&[restock]).expect("it opens");
+    dir.ask(&[restock]).expect("the node starts");
     let replies = dir.assert_damage_loses_nothing(&reads());
     assert_eq!(replies[0]["status"], "accepted");
     assert_eq!(replies[1]["stock"], 14);
@@ -86,7 +86,7 @@ fn restock(id: &str, quantity: u64) -> Value {
 #[test]
 fn changed_number_of_shards_is_refused() {
     let written = DataDir::empty(node);
-    written.ask(&[]).expect("it opens");
+    written.ask(&[]).expect("the node starts");
     let changed = DataDir::empty(with_eight_shards);
     changed.set_files(&written.files());
     let error = changed.ask(&[]).expect_err("the log has one shard");
@@ -116,7 +116,9 @@ fn counts_beyond_64_bits_are_refused_and_change_nothing() {
         restock("r1", u64::MAX),
         json!({"type": "stock", "product": "p"}),
     ];
-    let replies = DataDir::empty(node).ask(&requests).expect("it opens");
+    let replies = DataDir::empty(node)
+        .ask(&requests)
+        .expect("the node starts");
     let codes: Vec<_> = replies.iter().map(|reply| reply["code"].as_u64()).collect();
     assert_eq!(
         codes,

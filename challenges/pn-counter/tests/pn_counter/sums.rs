@@ -42,7 +42,7 @@ pub fn assert_reads_are_recent(run: &Run, span: Range<Duration>, lag: Duration) 
         let value = number(answer);
         assert!(
             (least..=most).contains(&value),
-            "{value} is not from {least} to {most}: {answer:?}"
+            "{value} is not between {least} and {most}: {answer:?}"
         );
         checked += 1;
     }

@@ -14,7 +14,7 @@ impl TryFrom<Value> for Integer {
     fn try_from(value: Value) -> Result<Self, Self::Error> {
         let signed = value.as_i64().map(i128::from);
         let integer = signed.or_else(|| value.as_u64().map(i128::from));
-        integer.map(Self).ok_or("not an integer of 64 bits")
+        integer.map(Self).ok_or("not a 64-bit integer")
     }
 }
 

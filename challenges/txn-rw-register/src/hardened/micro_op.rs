@@ -43,7 +43,7 @@ impl TryFrom<Triple> for MicroOp {
             (Function::Read, value) => Ok(Self::Read { key, value }),
             (Function::Write, Some(value)) => Ok(Self::Write { key, value }),
             // A read could not distinguish a written null from a register that was never written.
-            (Function::Write, None) => Err("a write of null"),
+            (Function::Write, None) => Err("cannot write null"),
         }
     }
 }

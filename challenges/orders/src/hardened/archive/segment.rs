@@ -238,7 +238,7 @@ impl Segment {
             *rest = after;
             Some((shard, key, value))
         };
-        parts().ok_or_else(|| damaged(self.number, "has a bucket that ends within an item"))
+        parts().ok_or_else(|| damaged(self.number, "has a bucket with a truncated item"))
     }
 }
 

@@ -16,7 +16,7 @@ fn record(number: u64) -> Record {
 fn wait(written: Written) {
     let runtime = tokio::runtime::Builder::new_current_thread().build();
     let written = runtime.expect("a runtime").block_on(written);
-    written.expect("it can be written");
+    written.expect("the file can be written");
 }
 
 /// Writes records as a segment, and merges segments if necessary.
@@ -72,7 +72,7 @@ fn archive_returns_the_last_record_of_every_key() {
             add(&mut archive, &records);
             model.extend(records);
             if rng.random_bool(0.3) {
-                archive.remove_replaced().expect("they can be removed");
+                archive.remove_replaced().expect("the files can be removed");
             }
             if rng.random_bool(0.2) {
                 archive = open(&files, &archive.segments()).expect("intact files");
@@ -107,7 +107,7 @@ fn crash_before_the_log_references_a_segment_leaves_the_archive_unchanged() {
     assert_ne!(archive.segments(), referenced);
     let archive = open(&files, &referenced).expect("intact files");
     assert_same(&archive, &model);
-    assert_eq!(files.bytes("n0"), bytes, "files without a name are gone");
+    assert_eq!(files.bytes("n0"), bytes, "unreferenced files are removed");
 }
 
 #[test]

@@ -101,12 +101,12 @@ impl Movement {
                 raft.remove_voter(&silent).ok()?;
                 self.avoided.insert(silent.clone(), now + RETRY_AFTER);
                 Some(format!(
-                    "{silent} is silent for {silence:?} and loses its place"
+                    "removing voter {silent}, unresponsive for {silence:?}"
                 ))
             }
             _ => {
                 raft.add_voter(missing).ok()?;
-                Some(format!("{missing} takes a place"))
+                Some(format!("adding voter {missing}"))
             }
         }
     }
@@ -148,5 +148,5 @@ fn remove_surplus(raft: &mut Raft<Command>, target: &Ranking, size: usize) -> Op
     let surplus = raft.voters().iter().filter(|it| !target.contains(it));
     let surplus = surplus.max_by_key(|it| raft.silence_of(it)).cloned()?;
     raft.remove_voter(&surplus).ok()?;
-    Some(format!("{surplus} gives up its place"))
+    Some(format!("removing surplus voter {surplus}"))
 }
