@@ -31,7 +31,7 @@ impl Store {
             .collect()
     }
 
-    /// Applies the writes of one transaction, except to registers that already hold a later one.
+    /// Applies the writes of one transaction, except to registers that already hold a later write.
     ///
     /// This is commutative, associative and idempotent, since timestamps are unique and the latest wins.
     pub(crate) fn apply(&mut self, timestamp: Timestamp, writes: &[Write]) {

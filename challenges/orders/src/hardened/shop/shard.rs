@@ -203,7 +203,7 @@ impl Shard {
         let form = self.open.get(order).cloned();
         match (self.part(order), &form) {
             (Some(Part::Reserved), Some(form)) => self.end_reservation(form, accepted),
-            // The rejection has overtaken the request to reserve, which must now be refused.
+            // The rejection overtook the reserve command, which must be refused when it arrives.
             (None, _) if !accepted => self.set_part(order, Part::Released),
             _ => {}
         }
