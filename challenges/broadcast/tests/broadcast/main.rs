@@ -1,4 +1,4 @@
-//! The specification of broadcast, in virtual time.
+//! Tests broadcast in simulation.
 
 mod adaptivity;
 mod adversary;

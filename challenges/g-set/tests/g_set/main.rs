@@ -1,4 +1,4 @@
-//! The specification of the grow-only set.
+//! Tests the grow-only set in simulation.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -63,8 +63,7 @@ fn elements_are_delivered_within_a_second_for_a_quarter_of_a_message() {
     });
 }
 
-/// With upstream's partitions, half of all elements are everywhere within a second of the moment at
-/// which the network allows it.
+/// Under Maelstrom's partitions, the median latency is within a second of the lower bound that the network imposes.
 #[test]
 fn partitions_lose_no_element_and_cost_little() {
     for_each_seed(|seed| {
@@ -84,7 +83,7 @@ fn partitions_lose_no_element_and_cost_little() {
     });
 }
 
-/// In a ring every node receives messages from two neighbours only, so the star becomes a chain.
+/// In a ring, every node receives messages from only two neighbors, so the star becomes a chain.
 #[test]
 fn ring_partition_delays_half_of_the_elements_by_less_than_a_second() {
     for_each_seed(|seed| {
@@ -141,7 +140,7 @@ fn paused_node_catches_up() {
     });
 }
 
-/// Returns the kills of a run: the node and the time.
+/// Returns the node and time of each kill in a run.
 fn kills(run: &Run) -> Vec<(usize, Duration)> {
     let killed = |op: &Operation| match &op.value {
         Value::Map(nodes) => nodes.keys().cloned().collect(),
@@ -157,7 +156,7 @@ fn kills(run: &Run) -> Vec<(usize, Duration)> {
         .collect()
 }
 
-/// A killed node loses what it acknowledged and has not sent yet: at most the last round.
+/// A killed node loses the elements that it has acknowledged but not sent, which are at most one round old.
 #[test]
 fn killed_node_loses_nothing_older_than_a_round() {
     for_each_seed(|seed| {

@@ -1,12 +1,11 @@
-//! Nodes that join by registering.
+//! The protocol by which spare nodes join the cluster.
 //!
-//! A new node asks any node to add it, and is passed on to the leader of the
-//! [configuration shard](CONFIGURATION_SHARD), whose group keeps the list of the nodes that have joined.
-//! Its leader sends the list to all nodes until they have acknowledged it. A node that restarts asks for
-//! it.
+//! A new node sends a join request to the leader of the [configuration shard](CONFIGURATION_SHARD), which stores
+//! the list of joined nodes. That leader sends the list to every node until the node acknowledges it. A restarted
+//! node requests the list.
 //!
-//! The list only grows, so the longer one is the newer. It says where shards should be and not where they
-//! are, which the configuration of each Raft group does. No harm comes from nodes with different lists.
+//! The list only grows, so a longer list is newer. It determines only where shards should be. Where they are is
+//! determined by the configuration of each Raft group, so it is safe for nodes to have different lists.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -28,7 +27,7 @@ use crate::hardened::statistics::ACK_TIMEOUT;
 /// Period at which the list is sent to nodes that have not acknowledged it.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The part of a node in registrations.
+/// A node's registration settings.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Registration {
     /// True if nodes may join.
@@ -37,7 +36,8 @@ pub(crate) struct Registration {
     after: Option<Duration>,
 }
 
-/// The message of the configuration's leader: `{"type": "joined", "joined": ["n5", "n6"]}`.
+/// The list of joined nodes, sent by the leader of the configuration shard:
+/// `{"type": "joined", "joined": ["n5", "n6"]}`.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename = "joined")]
 pub struct JoinedMessage {
@@ -48,7 +48,7 @@ pub struct JoinedMessage {
 #[derive(Deserialize)]
 struct JoinedOk {}
 
-/// Number of nodes that had joined in the last list that each node has acknowledged.
+/// The length of the last list that each node has acknowledged.
 type Acknowledged = Rc<RefCell<BTreeMap<NodeId, usize>>>;
 
 impl Registration {
@@ -62,7 +62,7 @@ impl Registration {
 }
 
 impl ShopNode<Groups> {
-    /// Registers this node, if it is to join, and spreads the list of the nodes that have joined.
+    /// Registers this node if it is a spare, and distributes the list of joined nodes.
     pub(crate) async fn run_registration(&self, cx: &Context, registration: Registration) {
         if !registration.is_possible {
             return;
@@ -84,11 +84,11 @@ impl ShopNode<Groups> {
         }
     }
 
-    /// Asks the leader of the configuration until it answers.
+    /// Retries a request to the leader of the configuration shard until it succeeds.
     async fn repeat(&self, cx: &Context, ask: impl Fn() -> Ask) -> Answer {
         loop {
             let answer = self.ask(cx, CONFIGURATION_SHARD, ask(), self.deadline());
-            // An error may have come at once.
+            // The request may fail immediately, so pause before retrying.
             match answer.await {
                 Ok(answer) => return answer,
                 Err(_) => sleep(ROUND_INTERVAL).await,
@@ -96,13 +96,13 @@ impl ShopNode<Groups> {
         }
     }
 
-    /// Notes which nodes have joined.
+    /// Records the list of joined nodes.
     pub(crate) fn receive_joined(&self, message: JoinedMessage) {
         let joined = message.joined.into_iter().map(NodeId::from);
         self.replicas().learn_joined(joined.collect());
     }
 
-    /// Sends the list to all nodes that have not acknowledged it, if this node leads the configuration.
+    /// Sends the list to all nodes that have not acknowledged it, if this node leads the configuration shard.
     fn announce(&self, cx: &Context, acknowledged: &Acknowledged) {
         let leader = self.replicas().leader(cx, CONFIGURATION_SHARD);
         if leader.is_none_or(|leader| *leader != *cx.id()) {

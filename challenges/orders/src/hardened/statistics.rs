@@ -1,8 +1,8 @@
-//! Statistics of products at nodes that have no replica of them.
+//! Distributes sales statistics to the nodes that have no replica of a product.
 //!
-//! Once per round, the leader of a shard sends the other nodes what was sold since they last
-//! acknowledged. Both numbers only grow, so a node keeps the larger ones, and messages may be lost,
-//! repeated and reordered. A node that does not know a product asks the product's leader once.
+//! Once per round, the leader of a shard sends each other node the sales that it has not acknowledged. Both
+//! counters only grow, so the receiver keeps the larger values, and messages may be lost, duplicated or reordered.
+//! A node that has no statistics for a product requests them from the product's leader once.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -22,7 +22,7 @@ const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 /// repeat the previous one. A longer time only keeps more calls open during a partition.
 pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// What was sold of a product.
+/// The sales of a product.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Sales {
     /// Number of accepted orders.
@@ -34,7 +34,7 @@ pub struct Sales {
 /// Sales by product.
 type SalesByProduct = BTreeMap<String, Sales>;
 
-/// A message of a round: `{"type": "sales", "sales": {"p3": {"orders": 5, "sold": 9}}}`.
+/// A sales update: `{"type": "sales", "sales": {"p3": {"orders": 5, "sold": 9}}}`.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename = "sales")]
 pub struct SalesMessage {
@@ -45,16 +45,16 @@ pub struct SalesMessage {
 #[derive(Deserialize)]
 struct SalesOk {}
 
-/// What a node knows about sales elsewhere, and what others know about sales here.
+/// The sales that this node has received from other nodes, and the sales that they have acknowledged.
 #[derive(Debug, Default)]
 pub(crate) struct Statistics {
     known: RefCell<SalesByProduct>,
-    /// What each other node has acknowledged of a shard that this node leads.
+    /// The sales that each other node has acknowledged, for each shard that this node leads.
     acknowledged: RefCell<BTreeMap<(ShardId, NodeId), SalesByProduct>>,
 }
 
 impl Statistics {
-    /// Returns what was sold of a product without a replica here, if this node knows the product.
+    /// Returns the latest sales received for a product that has no replica on this node.
     pub(crate) fn sales(&self, product: &str) -> Option<Sales> {
         self.known.borrow().get(product).copied()
     }
@@ -71,7 +71,7 @@ impl Statistics {
         }
     }
 
-    /// Returns what another node has not acknowledged of the sales of a shard.
+    /// Returns the entries of `sales` that `node` has not acknowledged.
     fn unknown_to(&self, node: &NodeId, shard: ShardId, sales: SalesByProduct) -> SalesByProduct {
         let mut sales = sales;
         if let Some(known) = self.acknowledged.borrow().get(&(shard, node.clone())) {
@@ -86,8 +86,8 @@ impl Statistics {
         known.extend(sales);
     }
 
-    /// Forgets what other nodes know of a shard that this node does not lead. If it leads the shard
-    /// again, it sends everything again.
+    /// Clears the acknowledgements for a shard that this node does not lead. If this node becomes the leader again,
+    /// it resends all sales.
     fn forget(&self, shard: ShardId) {
         let mut acknowledged = self.acknowledged.borrow_mut();
         acknowledged.retain(|(of, _), _| *of != shard);
@@ -104,7 +104,7 @@ impl From<&Product> for Sales {
 }
 
 impl<R: Replicas> ShopNode<R> {
-    /// Sends what was sold, in rounds.
+    /// Sends sales updates to the other nodes, once per round.
     pub(crate) async fn run_statistics(&self, cx: &Context) {
         loop {
             sleep(ROUND_INTERVAL).await;
@@ -127,7 +127,7 @@ impl<R: Replicas> ShopNode<R> {
         led
     }
 
-    /// Sends a node what it does not know of these shards, if there is anything.
+    /// Sends `peer` the sales in the `led` shards that it has not acknowledged, if there are any.
     fn send_sales(&self, cx: &Context, peer: &NodeId, led: &[ShardId]) {
         let mut by_shard = Vec::new();
         let has_replica = |shard: ShardId| self.replicas().members(shard).contains(peer);
@@ -154,7 +154,7 @@ impl<R: Replicas> ShopNode<R> {
         let call = cx.call_within::<SalesOk>(ACK_TIMEOUT, peer, &message);
         let (node, peer) = (self.clone(), peer.clone());
         cx.spawn(async move {
-            // Without an acknowledgement, the next round sends the same again.
+            // If no acknowledgement arrives, the next round resends these sales.
             if call.await.is_ok() {
                 for (shard, sales) in by_shard {
                     node.statistics().acknowledge(&peer, shard, sales);

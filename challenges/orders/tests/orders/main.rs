@@ -1,4 +1,4 @@
-//! The shop in virtual time.
+//! Tests the shop in simulation.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]

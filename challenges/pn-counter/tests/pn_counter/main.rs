@@ -1,4 +1,4 @@
-//! The specification of the counter that goes up and down.
+//! Tests the PN-Counter in simulation.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -104,7 +104,7 @@ fn paused_node_catches_up() {
     });
 }
 
-/// The adds that a killed node has sent count once, independently of its adds after the restart.
+/// Adds that a node sent before it was killed count exactly once, regardless of its adds after the restart.
 #[test]
 fn killed_node_loses_at_most_a_round_and_counts_nothing_twice() {
     for_each_seed(|seed| {

@@ -1,5 +1,5 @@
-//! Specification of both implementations of txn-list-append: strict serializability under faults, and
-//! the cost of transactions.
+//! Tests both solutions to txn-list-append for strict serializability under faults, and for the cost of a
+//! transaction.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -118,7 +118,7 @@ fn transaction_on_log_of_five_nodes_takes_at_most_ten_messages() {
     });
 }
 
-/// All messages are those to and from the service.
+/// The nodes exchange messages only with lin-kv.
 #[test]
 fn transaction_on_root_of_two_nodes_takes_at_most_ten_messages() {
     for_each_seed(|seed| {
@@ -145,7 +145,7 @@ fn concurrent_transactions_on_root_share_a_swap() {
     });
 }
 
-/// A partition between nodes does not cut off the service, the only peer of these nodes.
+/// These nodes communicate only with lin-kv, which a partition between nodes does not cut off.
 #[test]
 fn partition_between_nodes_has_no_effect_on_root() {
     for_seeds(3, |seed| {

@@ -1,6 +1,6 @@
-//! The specification of the registers: the challenges' options and targets ([`official`]), every
-//! kind of fault ([`faults`], [`swarm`]), and checks for anomalies that the workload's checker
-//! cannot see ([`checks`], [`unseen`]), also in the steps of the lesson ([`steps`]).
+//! Tests the transactional registers. [`official`] checks the challenges' options and targets, and [`faults`] and
+//! [`swarm`] inject every kind of fault. [`checks`] and [`unseen`] cover anomalies that the workload's checker
+//! cannot see, and [`steps`] applies those checks to the steps of the lesson.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]

@@ -1,9 +1,9 @@
 //! One Raft group: the replica of a shard on one node.
 //!
-//! A group that is not used goes to sleep. Its leader asks all followers, with its heartbeats, to
-//! sleep, and sleeps itself once all have agreed. Followers agree only if they have committed the whole
-//! log. A sleeping group sends nothing and checks no deadlines, until a request or a message with news
-//! wakes it up. Each node falls asleep and wakes up for itself, and no correctness depends on it.
+//! An idle group goes to sleep. The leader attaches a sleep request to its heartbeats, and sleeps once all
+//! followers have agreed. A follower agrees only if it has committed the whole log. A sleeping group sends nothing
+//! and checks no deadlines, until a request or a message with new information wakes it. Each replica sleeps and
+//! wakes independently, and correctness does not depend on sleep.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -22,8 +22,8 @@ use crate::hardened::archive::Archive;
 use crate::hardened::placement::Ranking;
 use crate::hardened::shop::{self, Command, Order, Output, Shard, ShardId, order_key};
 
-/// Time without requests after which a group goes to sleep. Failover takes longer in a sleeping
-/// group, since nothing notices that its leader is dead before a request waits for it.
+/// Time without requests after which a group goes to sleep. Failover takes longer in a sleeping group, because a
+/// dead leader goes unnoticed until a request needs it.
 const SLEEP_AFTER: Duration = Duration::from_secs(2);
 
 /// The leader's request to sleep, or a follower's consent.
@@ -37,9 +37,9 @@ pub(super) struct Sleep {
 
 /// Numbers of records in memory.
 pub(super) struct Counts {
-    /// Records that may leave memory, approximately.
+    /// Approximate number of records that can be evicted.
     pub(super) idle: usize,
-    /// Records that a command has used lately, or that must stay.
+    /// Number of records that were used recently or cannot be evicted.
     pub(super) in_use: usize,
 }
 
@@ -50,21 +50,21 @@ pub(super) struct Group {
     admission: Admission<Raft<Command>>,
     shard: Shard,
     applied: Index,
-    /// Time of the last command for each key. Records that were not used for long are missing.
+    /// The time of the last command for each recently used key.
     used: BTreeMap<String, Duration>,
-    /// Commands that this node proposed, with the term in which it led.
+    /// Pending commands that this node proposed, each with the term in which it was proposed.
     proposed: BTreeMap<Index, (Term, oneshot::Sender<Output>)>,
     reads: BTreeMap<ReadId, oneshot::Sender<()>>,
     /// Reads that wait until this index is applied.
     confirmed: Vec<(ReadId, Index)>,
     /// True if the group has work for the next turn.
     has_input: bool,
-    /// Time of the last request or message with news.
+    /// The time of the last request, or of the last message with new information.
     used_at: Duration,
     is_asleep: bool,
-    /// Followers that sleep, as the leader knows.
+    /// On the leader, the followers that are known to be asleep.
     sleeping: BTreeSet<NodeId>,
-    /// How the group moves to other nodes. One that may move does not sleep.
+    /// Moves the group to other nodes. A group that can move never sleeps.
     movement: Movement,
 }
 
@@ -131,7 +131,7 @@ impl Group {
         Some(outcome)
     }
 
-    /// Begins a read; `None` if this node does not lead the group.
+    /// Starts a linearizable read. Returns `None` if this node is not the leader.
     pub(super) fn read(&mut self, now: Duration, id: ReadId) -> Option<oneshot::Receiver<()>> {
         self.wake(now);
         if !self.raft.is_leader() {
@@ -143,8 +143,8 @@ impl Group {
         Some(confirmed)
     }
 
-    /// Handles a packet from another member. Heartbeats and replies do not wake a sleeping group
-    /// unless they are of another term, since some may still be on their way when it falls asleep.
+    /// Handles a packet from another member. Heartbeats and replies wake a sleeping group only if they are from
+    /// another term, because some may still be in flight when the group falls asleep.
     pub(super) fn receive(&mut self, now: Duration, from: &NodeId, envelope: Envelope<Command>) {
         let (packet, note) = envelope.open();
         let has_news = match &packet.rpc {
@@ -172,12 +172,11 @@ impl Group {
         }
     }
 
-    /// Returns what is to be done in this turn, if there is anything. Passes notes for the node's log
-    /// to `log`.
+    /// Returns the work for this turn, if there is any. Passes log messages to `log`.
     ///
     /// # Errors
     ///
-    /// The archive cannot be read.
+    /// Returns an error if the archive cannot be read.
     pub(super) fn turn(
         &mut self,
         now: Duration,
@@ -221,7 +220,7 @@ impl Group {
         self.raft.is_sending_snapshot() || has_snapshot && self.raft.has_lagging_follower()
     }
 
-    /// Adds to a snapshot of this replica what the archive has of the shard.
+    /// Returns the snapshot `data` with the shard's archived records added.
     fn whole_state(&self, data: &str, archive: &Archive) -> io::Result<String> {
         let mut shard: Shard = serde_json::from_str(data)?;
         for (key, record) in archive.records_of(self.id)? {
@@ -232,15 +231,15 @@ impl Group {
         Ok(serde_json::to_string(&shard)?)
     }
 
-    /// Returns the leader's request to sleep, with which it accompanies its messages.
+    /// Returns the sleep request that the leader attaches to its messages, if the group may sleep.
     pub(super) fn ask_to_sleep(&self, now: Duration) -> Option<Sleep> {
         let is_unused = now >= self.used_at + SLEEP_AFTER && !self.movement.is_possible();
-        // The leader brings open orders to their end, so it must be missed if it fails.
+        // The leader recovers open orders, so the followers must stay awake to detect its failure.
         let may_sleep = is_unused && self.raft.is_leader() && self.raft.is_quiet();
         (may_sleep && self.shard.open_orders().next().is_none()).then(|| self.sleep())
     }
 
-    /// Falls asleep if the leader asks for it and this replica agrees. Returns whether it does.
+    /// Handles the leader's sleep request. Returns whether this replica agrees and has gone to sleep.
     pub(super) fn consents_to_sleep(&mut self, leader: &NodeId, asked: Sleep) -> bool {
         let follows = self.raft.leader_id() == Some(leader) && !self.raft.is_leader();
         let is_same = self.sleep() == asked && self.applied == asked.index;
@@ -249,7 +248,7 @@ impl Group {
         consents
     }
 
-    /// Notes that a follower sleeps. The leader sleeps once all of them do.
+    /// Records that a follower is asleep. The leader sleeps once all followers do.
     pub(super) fn note_sleeping(&mut self, now: Duration, follower: &NodeId, consent: Sleep) {
         if self.ask_to_sleep(now) == Some(consent) {
             self.sleeping.insert(follower.clone());
@@ -272,9 +271,8 @@ impl Group {
         self.admission.filter(self.raft.prompt_messages(now))
     }
 
-    /// Removes records without use from memory, which the archive must have, and replaces the applied
-    /// entries by a snapshot. Does neither if `keeps_snapshot`. Returns the records that replace the
-    /// log.
+    /// Evicts idle records, which must already be archived, and replaces the applied entries with a snapshot. Does
+    /// neither if `keeps_snapshot` is true. Returns the log records that replace the current log.
     pub(super) fn compact(&mut self, keeps_snapshot: bool) -> io::Result<Vec<Record<Command>>> {
         let snapshot = self.raft.persistent().snapshot.clone();
         if let Some(snapshot) = snapshot.filter(|_| keeps_snapshot) {
@@ -289,7 +287,7 @@ impl Group {
         Ok(self.raft.compact(self.applied, data.into()))
     }
 
-    /// Forgets when records were used for the last time, if that was `idle` ago or longer.
+    /// Removes the keys from `used` that have not been used for at least `idle`.
     pub(super) fn forget_use_before(&mut self, now: Duration, idle: Duration) {
         self.used.retain(|_, at| now < *at + idle);
     }
@@ -314,11 +312,11 @@ impl Group {
         }
     }
 
-    /// Returns an order of this home shard.
+    /// Returns an order whose home is this shard, from memory or from the archive.
     ///
     /// # Errors
     ///
-    /// The archive cannot be read.
+    /// Returns an error if the archive cannot be read.
     pub(super) fn order(&self, archive: &Archive, order: &str) -> io::Result<Option<Order>> {
         let key = order_key(order);
         if self.shard.holds(&key) {
@@ -328,7 +326,7 @@ impl Group {
         Ok(record.and_then(shop::Record::into_order))
     }
 
-    /// Executes a command, for which its record comes back from the archive.
+    /// Executes a command, after restoring its record from the archive if necessary.
     fn execute(
         &mut self,
         now: Duration,
@@ -345,11 +343,11 @@ impl Group {
         Ok(self.shard.apply(command))
     }
 
-    /// Applies what is committed, and answers requests.
+    /// Applies committed entries, and completes the requests that are waiting for them.
     ///
     /// # Errors
     ///
-    /// The archive cannot be read, or a snapshot is not one of a shard.
+    /// Returns an error if the archive cannot be read or a snapshot cannot be parsed.
     pub(super) fn apply(
         &mut self,
         now: Duration,
@@ -360,7 +358,7 @@ impl Group {
             self.shard = serde_json::from_str(&snapshot.data)?;
             self.applied = snapshot.last_included_index;
             self.used.clear();
-            // The outcomes of these commands are not known here; their clients ask again.
+            // The snapshot does not include the outputs of these commands, so their clients must retry.
             self.proposed = self.proposed.split_off(&(self.applied + 1));
         }
         for entry in work.committed {
@@ -372,7 +370,7 @@ impl Group {
             if let (Some(output), Some((term, client))) = (output, proposed)
                 && term == entry.term
             {
-                // The client may have given up.
+                // The client may have timed out.
                 let _ = client.send(output);
             }
         }

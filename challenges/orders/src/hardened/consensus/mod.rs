@@ -1,5 +1,7 @@
-//! The Raft groups of one node. They share the log file, its syncs, and the messages to each other
-//! node: everything that happens in one turn is one frame on disk and one message per destination.
+//! The Raft groups of one node.
+//!
+//! The groups share a log file, its syncs, and the messages to other nodes. Each turn of the event loop writes one
+//! frame to disk and sends at most one message per destination.
 
 mod group;
 mod layout;
@@ -34,9 +36,9 @@ use crate::hardened::placement::{Placement, Ranking};
 use crate::hardened::replicas::{Replicas, no_replica};
 use crate::hardened::shop::{Command, Order, OrderForm, Output, Shard, ShardId};
 
-/// Period at which all groups check their deadlines. They do so together, so that the heartbeats of
-/// all groups to a node share a message. Half of Raft's heartbeat interval; a longer one delays
-/// heartbeats, a shorter one spreads them over more messages.
+/// The interval at which all groups check their deadlines, which is half of Raft's heartbeat interval. The groups
+/// tick together, so that their heartbeats to a node share one message. A longer interval delays heartbeats, and a
+/// shorter one spreads them over more messages.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A message from one node to another, for all groups that they have in common. On the wire:
@@ -45,10 +47,10 @@ const TICK_INTERVAL: Duration = Duration::from_millis(50);
 #[serde(default)]
 pub struct Message {
     packets: Vec<(ShardId, Envelope<Command>)>,
-    /// Groups whose leader, the sender, asks the receiver to sleep.
+    /// Sleep requests from groups that the sender leads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sleep: Vec<Sleep>,
-    /// Groups whose leader, the receiver, learns that the sender sleeps.
+    /// The sender's consents to sleep, for groups that the receiver leads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sleeping: Vec<Sleep>,
 }
@@ -69,32 +71,31 @@ enum Outgoing<'a> {
 pub(crate) struct Groups {
     groups: RefCell<BTreeMap<ShardId, Group>>,
     placement: Placement,
-    /// The nodes that hold each shard at first.
+    /// The initial replicas of each shard.
     first: BTreeMap<ShardId, Ranking>,
-    /// The nodes that have joined; `None` while this node does not know.
+    /// The nodes that have joined, or `None` until this node has received the list.
     joined: RefCell<Option<Vec<NodeId>>>,
     replace_after: Option<Duration>,
     wal: Cell<Option<Wal>>,
     archive: RefCell<Archive>,
     merged: Merged,
-    /// Time without commands after which a record leaves memory.
+    /// Time without commands after which a record is evicted from memory.
     idle: Duration,
-    /// Time at which records without use are counted next.
+    /// The time of the next count of idle records.
     idle_check_at: Cell<Duration>,
     last_read: Cell<ReadId>,
-    /// Requests to sleep that this node has followed and not yet answered.
+    /// Sleep requests that this node has accepted but not yet acknowledged.
     consents: RefCell<BTreeMap<NodeId, Vec<Sleep>>>,
     arrived: Notify,
     start: Instant,
 }
 
 impl Groups {
-    /// Creates the groups of this node: those that it holds at first, and those on its disk, which it
-    /// has joined.
+    /// Creates the groups of this node: its initial groups, and any others on its disk, which it joined later.
     ///
     /// # Errors
     ///
-    /// The disk cannot be read, its contents are damaged, or they were written with another placement.
+    /// Returns an error if the disk is unreadable or corrupt, or was written with a different placement.
     pub(crate) fn new(
         cx: &Context,
         disk: impl Disk,
@@ -137,7 +138,7 @@ impl Groups {
         Ok(groups)
     }
 
-    /// Creates the replica of a shard on this node. Shards that no node should hold are ignored.
+    /// Creates the replica of a shard on this node. Ignores unknown shards.
     fn add(
         &self,
         cx: &Context,
@@ -165,7 +166,7 @@ impl Groups {
         self.groups.borrow_mut().insert(shard, group);
     }
 
-    /// Creates the replicas of shards whose leader, the sender of a message, makes this node a learner.
+    /// Creates a replica of each shard whose leader sent `message` to add this node as a learner.
     fn join(&self, cx: &Context, message: &Message) {
         for (shard, packet) in &message.packets {
             let is_known = self.groups.borrow().contains_key(shard);
@@ -179,7 +180,7 @@ impl Groups {
         }
     }
 
-    /// Learns which nodes have joined, in the order in which they did. Earlier lists change nothing.
+    /// Updates the list of nodes that have joined, which is in join order. Ignores an outdated list.
     pub(crate) fn learn_joined(&self, joined: Vec<NodeId>) {
         let is_news = |known: &Vec<NodeId>| known.len() < joined.len();
         if !self.joined.borrow().as_ref().is_none_or(is_news) {
@@ -226,8 +227,8 @@ impl Groups {
         loop {
             let is_tick = tick_at <= Instant::now();
             if is_tick {
-                // The node may have been suspended. Messages that have arrived meanwhile are handled
-                // before deadlines are acted on.
+                // The node may have been paused. Handle the messages that arrived meanwhile before acting on
+                // deadlines.
                 yield_now().await;
                 tick_at = Instant::now() + TICK_INTERVAL;
             }
@@ -266,8 +267,8 @@ impl Groups {
         json!({ "shards": shards.collect::<BTreeMap<_, _>>() })
     }
 
-    /// Waits for a write and meanwhile sends heartbeats and their answers, so that a slow disk does
-    /// not depose leaders.
+    /// Waits for a write while still sending heartbeats and heartbeat replies, so that a slow disk does not depose
+    /// leaders.
     async fn during_write(
         &self,
         cx: &Context,
@@ -305,8 +306,8 @@ impl Groups {
         messages
     }
 
-    /// Sends the packets of all groups. Requests to sleep accompany the packets to their followers,
-    /// so that they are repeated as often as heartbeats.
+    /// Sends the packets of all groups. Sleep requests are piggybacked on the packets to followers, so they are
+    /// retried with every heartbeat.
     fn send(&self, cx: &Context, packets: Vec<(ShardId, Packets)>) {
         let now = self.start.elapsed();
         let groups = self.groups.borrow();
@@ -407,7 +408,7 @@ impl Replicas for Groups {
             .collect()
     }
 
-    /// Runs the groups. Ends the node if its disk fails.
+    /// Runs the groups. Stops the node if its disk fails.
     async fn run(&self, cx: &Context) {
         let mut wal = self.wal.take().expect("groups are run once");
         if let Err(e) = self.turns(cx, &mut wal).await {

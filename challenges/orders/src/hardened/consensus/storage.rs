@@ -1,9 +1,9 @@
-//! What the groups of a node have on disk: a log and an archive, of which both serve all groups.
+//! The durable state of a node: one log and one archive, both shared by all its groups.
 //!
-//! When the log is long, snapshots of all groups replace it. Before that, records that no command has
-//! used for a while move to the archive, so neither memory nor snapshots contain them. Which records
-//! these are differs between replicas. That has no consequences: a command's record is back in memory
-//! before the command is executed, and another node is sent the whole state.
+//! When the log grows long, it is replaced with snapshots of all groups. Idle records first move to the archive, so
+//! that neither memory nor the snapshots contain them. Replicas may archive different records. This is harmless,
+//! because a record is restored before any command uses it, and a snapshot sent to another node includes the
+//! archived records.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,11 +20,11 @@ use super::layout::Layout;
 use crate::hardened::archive::{Archive, FileNumber, Files, Plan};
 use crate::hardened::shop::{Command, ShardId};
 
-/// Number of records without use up to which they stay in memory while the log is short. Fewer write
-/// the log more often, more make a difference to the memory of a node that does little.
+/// Number of idle records that may stay in memory while the log is short. A lower limit rewrites the log more
+/// often, and a higher one noticeably increases the memory use of a lightly loaded node.
 const MAX_IDLE_RECORDS: usize = 1000;
 
-/// Period at which records without use are counted. A longer one leaves more of them in memory.
+/// The interval at which idle records are counted. A longer interval leaves more of them in memory.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A record of the log on disk.
@@ -37,19 +37,19 @@ pub(super) enum NodeRecord {
     Group(ShardId, Record<Command>),
 }
 
-/// What a node finds on its disk.
+/// The state that a node recovers from its disk.
 pub(super) struct Recovered {
     pub(super) wal: Wal,
     pub(super) archive: Archive,
     pub(super) groups: BTreeMap<ShardId, Persistent<Command>>,
 }
 
-/// Reads the log and opens the archive that it names. Logs on a node's console if the log was torn.
+/// Reads the log and opens the archive segments that it lists. Logs a message if the last write was torn.
 ///
 /// # Errors
 ///
-/// The disk cannot be read, its contents are damaged, or they were written with another layout. No file
-/// is changed in the last two cases.
+/// Returns an error if the disk is unreadable, is corrupt, or was written with a different layout. No file is
+/// changed in the last two cases.
 pub(super) fn recover(
     cx: &Context,
     disk: impl Disk,
@@ -95,10 +95,10 @@ pub(super) fn recover(
     })
 }
 
-/// A merged segment, once it is written or that has failed.
+/// The result of a background merge, once it has finished.
 pub(super) type Merged = Rc<Cell<Option<(FileNumber, io::Result<()>)>>>;
 
-/// Takes the records of all groups out of their work.
+/// Removes the log records from each group's work, and returns them.
 pub(super) fn take_records(work: &mut [(ShardId, Work<Command>)]) -> Vec<NodeRecord> {
     let mut all = Vec::new();
     for (shard, work) in work {
@@ -109,8 +109,8 @@ pub(super) fn take_records(work: &mut [(ShardId, Work<Command>)]) -> Vec<NodeRec
 }
 
 impl Groups {
-    /// Returns whether so many records in memory are not used that they should leave it: more than
-    /// those in use, which are written again whenever others leave.
+    /// Returns whether enough records are idle to justify evicting them. There must be at least as many idle
+    /// records as records in use, because every eviction rewrites the records in use.
     pub(super) fn has_many_idle_records(&self) -> bool {
         let now = self.start.elapsed();
         if now < self.idle_check_at.get() {
@@ -126,10 +126,10 @@ impl Groups {
         idle >= in_use.max(MAX_IDLE_RECORDS)
     }
 
-    /// Moves records without use to the archive, and replaces the log by snapshots of all groups.
+    /// Moves idle records to the archive, and replaces the log with snapshots of all groups.
     ///
-    /// The state of a group does not change meanwhile, since only the caller applies commands. A group
-    /// whose snapshot is being sent to another node keeps it, with the entries that came after.
+    /// No shard changes meanwhile, because only the caller applies commands. A group that is sending its snapshot
+    /// to another node keeps that snapshot and all later entries.
     pub(super) async fn compact(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
         if let Some((number, outcome)) = self.merged.take() {
             outcome?;
@@ -157,7 +157,7 @@ impl Groups {
         Ok(())
     }
 
-    /// Begins to merge segments, if that is due. The merged segment is adopted with the next snapshots.
+    /// Starts merging segments in the background, if necessary. The next compaction adopts the merged segment.
     fn begin_merge(&self, cx: &Context) {
         let plan = self.archive.borrow_mut().plan_merge();
         if let Some(Plan { number, fill }) = plan {

@@ -68,7 +68,7 @@ pub(super) fn restock_key(restock: &str) -> String {
     ["restock/", restock].concat()
 }
 
-/// Returns the id of the order that has this key.
+/// Returns the ID of the order that has this key.
 pub(super) fn order_of(key: &str) -> Option<&str> {
     key.strip_prefix(ORDER)
 }
