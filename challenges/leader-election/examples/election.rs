@@ -11,8 +11,8 @@ use eddy_bench::simulation::{Run, secs};
 
 use cluster::{LeaderFault, OfLeader, Strategy, analysis, cluster, load, messages_per_node_second};
 
-/// Number of seeds. Every figure is the worst of the runs from these seeds, except that the median
-/// failover is the median of all failovers of these runs.
+/// The number of seeds. Every metric is the worst value over these seeds, except for the median failover
+/// time, which covers all failovers of all runs.
 const SEEDS: u64 = 20;
 
 /// The faults that hit the leader every 3 s on average, for 3 s on average.
@@ -30,7 +30,7 @@ const STRATEGIES: [(&str, Strategy); 4] = [
     ("lease", Strategy::Lease),
 ];
 
-/// The figures of one line of the table.
+/// The metrics in one row of the table.
 #[derive(Default)]
 struct Figures {
     split_brain: Duration,

@@ -1,4 +1,4 @@
-//! The steps of the lesson by name.
+//! Selects a step of the lesson by name.
 
 use clap::ValueEnum;
 use glomers::{Context, Result};
@@ -20,11 +20,11 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the last one uses a disk, times and a clock.
+    /// Creates a node that follows this strategy. Only the lease strategy uses `disk`, `timing` and `clock`.
     ///
     /// # Errors
     ///
-    /// The disk cannot be read, or its contents are damaged.
+    /// Returns an error if the disk cannot be read or its contents are damaged.
     pub fn node<D: Disk>(
         self,
         cx: &Context,

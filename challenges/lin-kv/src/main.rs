@@ -1,4 +1,4 @@
-//! The binary of the challenge `lin-kv`: the solution and the strategies that lead to it.
+//! The `lin-kv` binary: the solution and the strategies that lead to it.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

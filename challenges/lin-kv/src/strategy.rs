@@ -1,4 +1,4 @@
-//! The steps of the lesson by name.
+//! Selects a step of the lesson by name.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
@@ -30,11 +30,11 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Another name of [`Simple`](Self::Simple).
+    /// An alias for [`Simple`](Self::Simple).
     #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
     pub const SmallRaft: Self = Self::Simple;
 
-    /// Creates a node that follows this strategy. Only the last one opens its disk.
+    /// Creates a node that follows this strategy. Only the `Raft` strategy opens the disk.
     pub fn node<D: Disk>(
         self,
         cx: &Context,

@@ -1,8 +1,8 @@
 //! JSON values that pass through a log unchanged, with integers of any size.
 //!
-//! `serde_json::Value` turns an integer beyond 64 bits into a float and so changes its digits. A
-//! store must return the value it was given and must compare it exactly. [`ExactJson`] therefore
-//! keeps the text of each number, in a canonical form for the rest of the value.
+//! `serde_json::Value` converts an integer beyond 64 bits to a float, which changes its digits. A store must
+//! return and compare values exactly. [`ExactJson`] therefore stores a value as canonical JSON text, in which
+//! integers keep all their digits.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,8 +18,8 @@ const MAX_DEPTH: usize = 128;
 
 /// A JSON value with integers of any size.
 ///
-/// Two values are equal if they are the same JSON: whitespace, the order of an object's fields and
-/// the spelling of strings do not matter. `1`, `1.0` and `"1"` are three different values.
+/// Equality ignores whitespace, the order of an object's fields, and string escapes. `1`, `1.0` and `"1"` are
+/// three different values.
 #[derive(Clone, Debug, Serialize)]
 #[serde(transparent)]
 pub struct ExactJson(Rc<RawValue>);
@@ -92,8 +92,8 @@ fn canonical(text: &str, depth: usize) -> serde_json::Result<String> {
     }
 }
 
-/// Returns an integer as it is, and the shortest text of any other number. A number beyond the range
-/// of a float stays as it is.
+/// Returns the canonical text of a number. Integers and numbers beyond the range of a float are unchanged.
+/// Any other number gets its shortest representation.
 fn canonical_number(text: &str) -> String {
     match text {
         "-0" => "0".to_owned(),

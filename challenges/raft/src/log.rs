@@ -1,4 +1,4 @@
-//! The replicated log in memory: consecutive entries, the first of which a snapshot may replace.
+//! The in-memory replicated log. A snapshot may replace a prefix of its entries.
 
 use crate::message::{Appended, Command, Entry, Index, Term, Voters};
 
@@ -62,15 +62,14 @@ impl<C: Clone> Log<C> {
         self.get(index).map(|entry| entry.term)
     }
 
-    /// Returns the last configuration at or before an index, with its index, if an entry after the
-    /// snapshot holds it.
+    /// Returns the last configuration at or before `index`, and the index of its entry. Ignores the snapshot.
     pub fn configuration_at(&self, index: Index) -> Option<&(Index, Voters)> {
         let mut latest_first = self.configurations.iter().rev();
         latest_first.find(|(at, _)| *at <= index)
     }
 
-    /// Returns entries from `index` on, as many as fit in `bytes_max` bytes, but at least one if
-    /// there is one.
+    /// Returns as many entries from `index` on as fit in `bytes_max` bytes. The first entry is included
+    /// whatever its size.
     pub fn from(&self, index: Index, bytes_max: usize) -> Vec<Entry<C>>
     where
         C: Command,
@@ -130,8 +129,9 @@ impl<C: Clone> Log<C> {
     ///
     /// # Errors
     ///
-    /// The conflict, if the log differs there. It names the first index of the conflicting term, so
-    /// that a leader needs one rejection for each term, not for each entry (end of §5.3).
+    /// Returns a conflict if the log has no such entry. The conflict contains the first index of the
+    /// conflicting term, so that the leader backs up by one term per rejection instead of one entry (end of
+    /// §5.3).
     pub fn check(&self, prev_log_index: Index, prev_log_term: Term) -> Result<(), Appended> {
         let (term, index) = match self.term_at(prev_log_index) {
             Some(term) if term == prev_log_term => return Ok(()),

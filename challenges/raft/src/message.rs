@@ -1,9 +1,8 @@
 //! Messages between servers: the remote procedure calls of the paper's Figures 2 and 13 as one-way
 //! messages that may be lost, duplicated and reordered.
 //!
-//! Every message carries its sender's term. The rule that all of Raft rests on ("if a message
-//! contains a higher term, become a follower of that term") is therefore applied in one place,
-//! before the content of the message is looked at.
+//! Every message carries its sender's term. Raft's central rule ("if a message contains a higher term, become
+//! a follower of that term") is therefore applied in one place, before the message is dispatched.
 
 use std::rc::Rc;
 
@@ -16,11 +15,10 @@ pub type Term = u64;
 /// Position in the log. The first entry has index 1; 0 is the position before it.
 pub type Index = u64;
 
-/// Identifier of a read that waits for its index; unique among all reads of the server that asks.
+/// The ID of a read that is waiting for its read index. It is unique among the reads of the requesting server.
 pub type ReadId = u64;
 
-/// The configuration of a cluster: the servers that vote, of which a majority elects leaders and
-/// commits entries. The order has no meaning.
+/// A cluster configuration: the voting servers, in any order. A majority of them elects leaders and commits entries.
 pub type Voters = Rc<[NodeId]>;
 
 /// A message from one server to another.
@@ -39,8 +37,7 @@ pub struct Entry<C> {
     pub index: Index,
     /// Term of the leader that appended the entry.
     pub term: Term,
-    /// Command for the state machine; `None` for the entry that each new leader appends and for a
-    /// configuration.
+    /// The command for the state machine. It is `None` in a new leader's no-op entry and in a configuration entry.
     pub command: Option<C>,
     /// The configuration from this entry on; `None` if the entry does not change it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -51,8 +48,7 @@ pub struct Entry<C> {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Rpc<C> {
-    /// Asks whether the receiver would vote for the sender in the term after this one. The reply
-    /// commits the receiver to nothing.
+    /// Asks whether the receiver would vote for the sender in the next term. The reply is not binding.
     PreVote {
         /// Index of the candidate's last log entry.
         last_log_index: Index,
@@ -63,7 +59,7 @@ pub enum Rpc<C> {
     PreVoteReply {
         /// True means that the candidate may hold its election.
         granted: bool,
-        /// The configuration of the sender, if the candidate does not vote in it.
+        /// The sender's configuration, if the candidate is not a voter in it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         voters: Option<Voters>,
     },
@@ -89,15 +85,15 @@ pub enum Rpc<C> {
         entries: Vec<Entry<C>>,
         /// The leader's `commit_index`.
         leader_commit: Index,
-        /// Number that the reply repeats. The reply proves that the sender was still the leader
-        /// after it had begun this round (§8, reads).
+        /// A number that the reply echoes. The reply proves that the sender was still the leader after it
+        /// began this round (§8, reads).
         round: u64,
     },
     /// The reply to [`AppendEntries`](Self::AppendEntries).
     AppendEntriesReply {
         /// Whether the follower's log contained the preceding entry.
         outcome: Appended,
-        /// The round of the request, or 0, which confirms no read, if the request was of an earlier term.
+        /// The request's round. If the request had a stale term, this is 0, which confirms no read.
         round: u64,
     },
     /// Invoked by the leader to send chunks of a snapshot to a follower that is too far behind
@@ -107,7 +103,7 @@ pub enum Rpc<C> {
         last_included_index: Index,
         /// Term of that entry.
         last_included_term: Term,
-        /// The configuration at that entry; `None` if it is still the first one.
+        /// The configuration at that entry, or `None` if it is still the initial configuration.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         voters: Option<Voters>,
         /// Where this chunk is positioned in the snapshot, in bytes.
@@ -133,7 +129,7 @@ pub enum Rpc<C> {
     },
     /// Asks the leader how far a follower must have applied the log to serve a read.
     ///
-    /// The request also states that its sender knew of no later term when it sent the request.
+    /// The request also proves that its sender had seen no later term when it was sent.
     ReadIndex {
         /// Identifier of the read.
         id: ReadId,
@@ -155,9 +151,9 @@ pub enum Appended {
     Matched(Index),
     /// The logs differ at the preceding entry.
     Conflict {
-        /// The preceding index of the request.
+        /// The request's `prev_log_index`.
         prev_log_index: Index,
-        /// The term of the follower's entry there; none if its log is too short.
+        /// The term of the follower's entry at that index, or `None` if its log is too short.
         term: Option<Term>,
         /// The first index that the follower stores for that term; if its log is too short, the
         /// index after its last entry.
@@ -172,16 +168,15 @@ pub struct Snapshot {
     pub last_included_index: Index,
     /// Term of that entry.
     pub last_included_term: Term,
-    /// The configuration at that entry; `None` if it is still the first one.
+    /// The configuration at that entry, or `None` if it is still the initial configuration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub voters: Option<Voters>,
-    /// The state as the state machine serialises it.
+    /// The serialized state machine.
     pub data: Rc<str>,
 }
 
 /// A command that a log can carry.
 pub trait Command: Clone {
-    /// Returns the approximate size of the command on the wire, in bytes. Messages are filled up to
-    /// a limit by it.
+    /// Returns the approximate size of the command on the wire, in bytes. It is used to limit the size of messages.
     fn size_bytes(&self) -> usize;
 }

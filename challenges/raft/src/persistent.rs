@@ -51,7 +51,7 @@ impl<C> Default for Persistent<C> {
 }
 
 impl<C: Clone> Persistent<C> {
-    /// Applies a record. An entry that the snapshot includes has no effect.
+    /// Applies a record. Entries that the snapshot already covers are ignored.
     pub fn replay(&mut self, record: Record<C>) {
         match record {
             Record::Term {
@@ -71,9 +71,9 @@ impl<C: Clone> Persistent<C> {
         }
     }
 
-    /// Returns the last configuration at or before an index, with the index of its entry, or the
-    /// index of the snapshot that includes it. `None` means the first configuration of the cluster.
-    /// The index must not lie before the end of the snapshot.
+    /// Returns the last configuration at or before `index`, with the index of the entry or snapshot that
+    /// contains it. Returns `None` for the cluster's initial configuration. `index` must not precede the end
+    /// of the snapshot.
     pub fn configuration_at(&self, index: Index) -> Option<(Index, Voters)> {
         let in_log = self.log.configuration_at(index).cloned();
         in_log.or_else(|| {

@@ -1,4 +1,4 @@
-//! The monotonic clock of a node, at a rate that may be wrong.
+//! A node's monotonic clock, which tests can make drift.
 
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ impl Clock {
     /// Sleeps until the clock shows `until`, or for an hour if that is sooner.
     pub async fn sleep_until(&self, until: Duration) {
         let until = until.min(self.now() + Duration::from_secs(3600));
-        // Rounded up, so that the clock shows `until` at least when the sleep ends.
+        // Round up, so that the clock has reached `until` when the sleep ends.
         let real = until.div_f64(self.rate) + Duration::from_micros(1);
         sleep_until(self.start + real).await;
     }

@@ -1,42 +1,41 @@
-//! The times of the protocol, all derived from the length of a lease.
+//! The protocol's timeouts and intervals, all derived from the lease duration.
 
 use std::time::Duration;
 
-/// The largest difference between the rates of two monotonic clocks that leases survive: 1%.
+/// The maximum clock drift between two nodes at which leases are safe: 1%.
 ///
 /// Ordinary crystals differ by at most 0.02%, and ntpd adjusts the rate by at most 0.05%. chrony may adjust it by 8.3%
 /// unless its `maxslewrate` is lowered.
 pub const CLOCK_RATE_ERROR: f64 = 0.01;
 
-/// The times of the protocol.
+/// The protocol's timeouts and intervals.
 #[derive(Clone, Debug)]
 pub struct Timing {
-    /// Time for which a leader leads after it sent a renewal that a majority acknowledged, by the
-    /// leader's own clock.
+    /// How long a leader may lead after sending a renewal that a majority acknowledged. Measured on the leader's clock.
     pub lease: Duration,
-    /// Time for which a voter votes for no other node after it received a renewal, by the voter's
-    /// own clock. Longer than the lease by [`CLOCK_RATE_ERROR`].
+    /// How long a voter refuses to vote for another node after receiving a renewal. Measured on the voter's
+    /// clock. It exceeds the lease by [`CLOCK_RATE_ERROR`].
     pub promise: Duration,
-    /// Period of renewals. Shorter costs messages; longer leaves less time for a round trip before
-    /// the lease runs out.
+    /// The interval between renewals. A shorter interval costs more messages, and a longer one leaves less
+    /// time for a round trip before the lease expires.
     pub renew_interval: Duration,
-    /// Time after which the leader retries a renewal to every voter that has not acknowledged it,
-    /// if no majority has.
+    /// How long the leader waits for a majority to acknowledge a renewal. It then resends the renewal to
+    /// every voter that has not replied.
     pub retry_interval: Duration,
-    /// Shortest time for which a candidate waits for a majority, and for which a voter gives way to
-    /// a candidate. A random time of up to the same length is added.
+    /// The minimum time that a candidate waits for a majority, and that a voter defers to a candidate. Random
+    /// jitter of up to the same duration is added.
     pub election_timeout: Duration,
-    /// Time by which the candidacies of successive nodes are staggered. Longer than the time that a
-    /// message takes, so that only one node becomes a candidate.
+    /// The delay between the candidacies of successive nodes. It exceeds the network latency, so that only
+    /// one node becomes a candidate.
     pub stagger: Duration,
 }
 
 impl Timing {
-    /// Returns the times that follow from a lease of this length.
+    /// Derives all timeouts and intervals from a lease duration.
     ///
-    /// At 1 s, renewals every 0.7 s cost less than two messages per node and second in a cluster
-    /// of five, and leave 0.3 s for two attempts, so that a lease survives the loss of a message
-    /// on networks with round trips of up to about 0.15 s.
+    /// With a 1 s lease, renewals every 0.7 s cost less than two messages per node per second in a five-node
+    /// cluster. The remaining 0.3 s allow two attempts, so a lease survives a lost message if round trips
+    /// take up to about 0.15 s.
     pub fn of_lease(lease: Duration) -> Self {
         Self {
             lease,
@@ -50,7 +49,7 @@ impl Timing {
 }
 
 impl Default for Timing {
-    /// Returns the times that follow from a lease of one second.
+    /// Returns the timing for a one-second lease.
     fn default() -> Self {
         Self::of_lease(Duration::from_secs(1))
     }

@@ -19,16 +19,15 @@ use crate::{Term, positions, term_without_disk};
 /// The period of the coordinator's heartbeats.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// The time without a heartbeat after which a node suspects its coordinator: two heartbeats in a
-/// row are missing. It equals the lease of [`Lease`](crate::Lease), so that both strategies detect
-/// a crash after about the same time.
+/// The time without a heartbeat after which a node suspects its coordinator. It covers two missed heartbeats.
+/// It also equals the lease duration of [`Lease`](crate::Lease), so that both strategies detect a crash about
+/// equally fast.
 pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
 /// The time without an OK after which a node suspects all higher nodes.
 pub const OK_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// The time after an OK within which a coordinator must announce itself; after that the node begins
-/// another election.
+/// How long a node waits for a coordinator to announce itself after an OK. The node then starts another election.
 pub const COORDINATOR_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The messages of the algorithm.
@@ -60,7 +59,7 @@ enum Outgoing {
 /// The phase of a node, and the time at which it ends.
 #[derive(Debug)]
 enum Phase {
-    /// The node coordinates, and sends its next heartbeat at `until`.
+    /// The node is the coordinator, and sends its next heartbeat at `until`.
     Coordinating { term: Term, until: Instant },
     /// The node follows a coordinator, and suspects it at `until`.
     Following {
@@ -147,7 +146,7 @@ impl Bully {
                     state.follow(sender, term);
                 }
             }
-            // A lower node coordinates, so this node deposes it with an election.
+            // A lower node claims to be the coordinator, so this node deposes it with an election.
             (
                 Message::Coordinator { term } | Message::Heartbeat { term },
                 Phase::Coordinating { .. } | Phase::Following { .. },

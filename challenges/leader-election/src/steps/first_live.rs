@@ -14,13 +14,13 @@ use tokio::time::{Instant, sleep};
 
 use crate::{Term, term_without_disk};
 
-/// The period of the heartbeats from every node to every other.
+/// The interval at which every node sends heartbeats to all other nodes.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
 /// The time without a heartbeat after which a node suspects another node.
 pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
-/// The message by which a node shows that it is alive.
+/// A periodic message that shows that its sender is alive.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Heartbeat {
     /// The sender's term, if it leads.
@@ -33,13 +33,13 @@ enum Outgoing {
     FirstLive(Heartbeat),
 }
 
-/// A node that considers the first live node of the list the leader.
+/// A node that treats the first live node in the list as the leader.
 pub struct FirstLive {
     state: RefCell<State>,
 }
 
 struct State {
-    /// The number of live nodes, including this one, that it needs to recognize a leader.
+    /// The number of live nodes, including this one, that is required to recognize a leader.
     quorum: usize,
     /// The last heartbeat of every other node, and the time at which it arrived.
     heard: BTreeMap<NodeId, (Instant, Heartbeat)>,
@@ -72,8 +72,8 @@ impl FirstLive {
         }
     }
 
-    /// Returns the first live node and its term, or `None` while the first live node does not yet
-    /// know that it leads, or too few are live.
+    /// Returns the first live node and its term. Returns `None` if that node has not started a term yet, or
+    /// if too few nodes are live.
     pub(crate) fn leader(&self, cx: &Context) -> Option<(NodeId, Term)> {
         let state = &mut *self.state.borrow_mut();
         state.take_over_or_step_down(cx);

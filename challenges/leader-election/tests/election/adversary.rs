@@ -1,4 +1,4 @@
-//! The solution and the steps of the lesson against the adversary.
+//! Tests the solution and the steps of the lesson against the adversary.
 
 use eddy_bench::simulation::{FaultKind, ms};
 

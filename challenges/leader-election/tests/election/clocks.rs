@@ -1,5 +1,4 @@
-//! Tests with monotonic clocks at different rates: up to 1 % apart there is one leader; far beyond,
-//! there are two.
+//! Tests of clock drift. A drift of up to 1% is safe, and a much larger drift causes split brain.
 
 use eddy_bench::nemesis::Fault;
 use eddy_bench::net::Latency;
@@ -11,8 +10,9 @@ use crate::cluster::{
     LatestClaim, LeaderFault, LeaseOptions, OfLeader, Strategy, analysis, load, nodes,
 };
 
-/// Runs nodes of which the first has a clock that is slow by this factor, so its leases are too
-/// long. It leads first and is cut off later. Elections take no time, so nothing hides an overlap.
+/// Runs a cluster in which the first node's clock is slow by `factor`, so that its leases last too long. That
+/// node is elected first and partitioned later. Elections are instant, so they cannot hide an overlap of
+/// leases.
 fn run(seed: Seed, factor: f64) -> Run {
     let claim = LatestClaim::default();
     let timing = Timing {

@@ -1,4 +1,4 @@
-//! Clusters of each strategy, and faults that hit the leader.
+//! Test clusters for each strategy, and faults that target the leader.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -61,7 +61,7 @@ fn position(cx: &Context) -> usize {
 pub struct LeaseOptions {
     pub timing: Timing,
     pub disks: Disks,
-    /// The rate of each node's monotonic clock; 1 if there is none.
+    /// The rate of each node's monotonic clock. Unlisted nodes have rate 1.
     pub clock_rates: Vec<f64>,
 }
 
@@ -92,7 +92,7 @@ pub fn nodes(
     }
 }
 
-/// Creates a cluster of `count` nodes, [`LATENCY`] apart.
+/// Creates a cluster of `count` nodes with a network latency of [`LATENCY`].
 pub fn cluster(seed: Seed, strategy: Strategy, count: usize) -> (Simulation, LatestClaim) {
     let claim = LatestClaim::default();
     let nodes = nodes(strategy, LeaseOptions::default(), &claim);
@@ -102,8 +102,7 @@ pub fn cluster(seed: Seed, strategy: Strategy, count: usize) -> (Simulation, Lat
     (simulation, claim)
 }
 
-/// Returns a load that asks every node 20 times a second for 20 s, of which the last 5 are without
-/// faults.
+/// Returns a load of 20 requests per node per second for 20 s. The last 5 s have no faults.
 pub fn load(count: usize) -> Load {
     Load::of(workload::LeaderElection)
         .rate(20.0 * count as f64)
@@ -117,7 +116,7 @@ pub fn analysis(run: &Run) -> &LeaderElectionAnalysis {
     analysis.expect("the workload is leader-election")
 }
 
-/// Returns the number of messages between nodes, per node and second.
+/// Returns the number of messages between nodes, per node per second.
 pub fn messages_per_node_second(run: &Run, count: usize) -> f64 {
     run.journal().servers.sent as f64 / count as f64 / run.virtual_time().as_secs_f64()
 }

@@ -1,4 +1,4 @@
-//! The data directory: damage, earlier releases, and the lock.
+//! Tests of the data directory: corruption, compatibility with earlier releases, and locking.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     )?))
 }
 
-/// The stored log has the vote of term 1. Every start begins another term.
+/// The stored log contains a vote in term 1. Each restart begins a new term.
 #[test]
 fn damage_never_makes_a_node_reuse_a_term() {
     let dir = DataDir::of_earlier_release(node);

@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! An exhaustive search of all schedules of a few events in a small cluster.
 
 use eddy_bench::simulation::explore::{Scope, explore};
 use eddy_bench::simulation::{Load, secs};
@@ -7,7 +7,7 @@ use raft::Disks;
 
 use crate::cluster::{LatestClaim, LeaseOptions, Strategy, nodes};
 
-/// Leases rely on time that passes alike at all nodes, so the nodes share a clock.
+/// Leases require time to pass at the same rate on all nodes, so the nodes share a clock.
 #[test]
 fn at_most_one_node_leads_in_every_order() {
     let scope = Scope::new().shared_clock().warm_up(secs(2)).timeouts(2);

@@ -1,4 +1,4 @@
-//! Tests of the lease strategy under each fault: never two leaders, and one in the end.
+//! Tests the lease strategy under each fault. There must never be two leaders, and a leader must eventually emerge.
 
 use eddy_bench::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Schedule,

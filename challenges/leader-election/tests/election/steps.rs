@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails. The last one has tests of its own.
+//! Tests what each step of the lesson achieves and how it fails. The final step is tested separately.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::Fault;
@@ -10,8 +10,8 @@ use crate::cluster::{LeaderFault, OfLeader, Strategy, analysis, cluster, load};
 /// The steps that have two leaders under some fault.
 const WRONG: [Strategy; 3] = [Strategy::FirstLive, Strategy::Bully, Strategy::Majority];
 
-/// Returns whether a run from one of a few seeds has two leaders at once when this fault hits the
-/// leader of three nodes for three seconds. Prints the checker's explanation.
+/// Returns whether the fault causes split brain for any of a few seeds. The fault hits the leader of a
+/// three-node cluster for three seconds. Prints the checker's explanation.
 fn splits(strategy: Strategy, fault: LeaderFault) -> bool {
     (0..5).any(|seed| {
         let (simulation, claim) = cluster(seed.into(), strategy, 3);
@@ -71,7 +71,7 @@ fn majority_stops_a_leader_that_is_cut_off_but_not_one_that_is_paused() {
     assert!(splits(Strategy::Majority, LeaderFault::Pause));
 }
 
-/// The picture of the README.
+/// This is the scenario that the README illustrates.
 #[test]
 fn majority_has_two_leaders_when_its_leader_hears_the_others_but_they_do_not_hear_it() {
     let split_brain = |strategy| {

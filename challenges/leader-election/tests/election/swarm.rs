@@ -1,4 +1,4 @@
-//! The lease strategy under faults drawn from a seed.
+//! Tests the lease strategy under randomly generated faults.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_bench::workload;
@@ -15,7 +15,7 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), secs(4))
 }
 
-/// Runs a drawn configuration. Disks lose unsynced bytes, and clock rates differ by up to 1 %.
+/// Runs a generated configuration. Disks lose unsynced bytes, and clock rates differ by up to 1%.
 pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
     let mut rng = drawn.rng();
     let sync = ms(rng.random_range(0..10));

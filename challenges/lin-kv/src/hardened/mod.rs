@@ -56,13 +56,13 @@ impl LinKv {
     ///
     /// # Errors
     ///
-    /// The disk cannot be read or its contents are damaged.
+    /// Returns an error if the disk cannot be read or its contents are damaged.
     pub fn new(cx: &Context, disk: impl Disk, options: Options) -> Result<Self> {
         Ok(Self(Replica::new(cx, disk, options)?))
     }
 
-    /// Makes a change, once. The node must not retry a change of unknown outcome, so the client
-    /// receives that error unchanged.
+    /// Applies a change at most once. A change with an unknown outcome must not be retried, so the indefinite
+    /// error is passed on to the client.
     async fn change(&self, change: Change) -> Result<()> {
         Ok(self.0.execute(change).await??)
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use glomers::prelude::*;
 use raft::{ExactJson, StateMachine};
 
-/// The state machine: a register for each key, by the key's JSON text, so that `1` and `"1"` differ.
+/// The state machine, with one register per key. Keys are stored as JSON text, so that `1` and `"1"` differ.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Registers(BTreeMap<String, ExactJson>);
 
@@ -24,7 +24,7 @@ pub enum Change {
     },
 }
 
-/// The reason why a register refuses an operation.
+/// The reason why a register rejects an operation.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Refusal {

@@ -1,4 +1,4 @@
-//! The steps of the lesson, in its order.
+//! The steps of the lesson.
 
 pub mod copies;
 pub mod node;

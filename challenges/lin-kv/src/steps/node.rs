@@ -76,9 +76,9 @@ pub enum Request<M> {
         from: ExactJson,
         to: ExactJson,
     },
-    /// An operation that a client has sent to another node.
+    /// A client's operation, forwarded by another node.
     Forward(Operation),
-    /// A message of the step.
+    /// A message of the step's replication protocol.
     Peer(M),
 }
 
@@ -133,7 +133,7 @@ pub fn deliver(node: &str, message: impl Serialize + 'static, cx: &Context) {
     cx.deliver(node, Sent::<(), _>::Peer(message));
 }
 
-/// A node that replicates its store with a step.
+/// A node that replicates its store with the protocol `S`.
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

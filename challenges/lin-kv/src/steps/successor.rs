@@ -41,7 +41,7 @@ pub struct Successor {
     last_heard: Cell<Instant>,
 }
 
-/// A replica of the registers. Of two replicas, the one with the greater view and version is later.
+/// A replica of the registers. Replicas are ordered by view, and then by version.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Copy {
     view: u64,
@@ -66,7 +66,7 @@ pub enum Message {
 /// A backup's reply.
 #[derive(Serialize, Deserialize)]
 pub struct Answer {
-    /// The latest view that the node knows. If it is later than that of the message, the message was rejected.
+    /// The backup's latest view. If it is greater than the request's view, the request was rejected.
     view: u64,
     /// The backup's replica, in a reply to `TakeOver`.
     copy: Option<Copy>,
@@ -80,7 +80,7 @@ impl Successor {
 
     /// Creates a node of step 4.
     pub fn with_majority(cx: &Context) -> Self {
-        // With the primary itself, these are a quorum.
+        // Together with the primary, this many backups form a quorum.
         Self::requiring(cx.nodes().len() / 2)
     }
 

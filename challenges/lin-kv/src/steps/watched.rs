@@ -1,5 +1,5 @@
-//! Runs the one-file Raft for the lesson, which needs two things that a solution does not: the state of each node for
-//! its pictures, and a variant with the bug of Figure 8.
+//! Wraps the one-file Raft for the lesson. The wrapper reports each node's state for the pictures, and can
+//! reproduce the bug in Figure 8 of the Raft paper.
 
 use std::future::poll_fn;
 use std::pin::pin;

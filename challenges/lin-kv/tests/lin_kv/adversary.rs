@@ -1,4 +1,4 @@
-//! The solution and the steps of the lesson against the adversary.
+//! Tests the solution and the steps of the lesson against the adversary.
 
 use eddy_bench::simulation::FaultKind;
 use lin_kv::Strategy;
@@ -6,7 +6,7 @@ use lin_kv::Strategy;
 use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
 use crate::swarm::{run, swarm};
 
-/// The steps have no disk, and execute a forwarded request again if it arrives twice.
+/// Excludes kills and duplication, because the steps have no disk and do not deduplicate forwarded requests.
 fn assert_step_survives(step: Strategy) {
     let swarm = swarm().without(&[FaultKind::Kill, FaultKind::Duplication]);
     assert_survives(swarm, Traffic::BetweenNodes, |drawn| run(drawn, step));

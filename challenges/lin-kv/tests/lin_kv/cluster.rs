@@ -1,8 +1,8 @@
 //! Clusters, loads and measurements that the tests share.
 //!
-//! A compare-and-set that finds another value correctly fails, and with random values most do.
-//! Availability is therefore measured as the fraction of operations that the register *answered*,
-//! with a value or a refusal, not as the workload's ok-fraction.
+//! A compare-and-set correctly fails if the register holds another value, which is the usual case with random
+//! values. Availability is therefore not measured as the workload's ok-fraction. It is the fraction of
+//! operations that the register *answered*, with a value or a rejection.
 
 use std::time::Duration;
 
@@ -25,14 +25,14 @@ pub const SYNC: Duration = ms(2);
 /// Time without faults at the end of a run.
 pub const FAULT_FREE_TAIL: Duration = secs(6);
 
-/// Time after the last fault within which the cluster recovers: an election timeout, another one
-/// after a split vote, and the round trips.
+/// The maximum recovery time after the last fault. It allows for an election timeout, a second timeout after
+/// a split vote, and the round trips.
 pub const RECOVERY: Duration = secs(2);
 
 /// Duration of a run.
 pub const TIME_LIMIT: Duration = secs(20);
 
-/// Returns the options of the binary.
+/// Returns the binary's default options.
 pub fn options() -> Options {
     Options::with_request_timeout(REQUEST_TIMEOUT)
 }
@@ -112,7 +112,7 @@ pub fn is_answered(completion: &Operation) -> bool {
     }
 }
 
-/// Returns the fraction of operations, of those that began at `from` or later, that were answered.
+/// Returns the answered fraction of the operations that began at `from` or later.
 pub fn answered(run: &Run, from: Duration) -> f64 {
     let (mut all, mut answered) = (0_u32, 0_u32);
     for (_, completion) in operations(run).filter(|(invocation, _)| invocation.time >= from) {
@@ -131,8 +131,8 @@ pub fn node_of(invocation: &Operation, count: usize) -> usize {
     }
 }
 
-/// Returns the latencies of answered operations `f` that began at `from` or later and for which `of`
-/// is true, in ascending order.
+/// Returns the sorted latencies of the answered operations of type `f` that began at `from` or later and
+/// match the predicate `of`.
 pub fn latencies(
     run: &Run,
     f: &str,
@@ -149,7 +149,7 @@ pub fn latencies(
     latencies
 }
 
-/// Prints one line about a run for the README.
+/// Prints a run's metrics on one line, for the README.
 pub fn print_figures(scenario: &str, run: &Run) {
     eprintln!(
         "{scenario}: answered {:.3}, read {:?}/{:?}, write {:?}/{:?} (median/p99), {:.2} msgs/op",

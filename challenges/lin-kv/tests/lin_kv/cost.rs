@@ -9,7 +9,7 @@ use raft::Disks;
 
 use crate::cluster::{answered, latencies, load, node_of, nodes, options};
 
-/// Latency of a message, so long that other delays do not matter.
+/// The network latency. It is high enough to make other delays negligible.
 const LATENCY: Duration = ms(50);
 
 /// Latency of a request and its reply.
@@ -18,8 +18,8 @@ const ROUND_TRIP: Duration = ms(100);
 /// Times have a resolution of 1 ms, and each of up to four messages may arrive a fraction early.
 const TOLERANCE: Duration = ms(4);
 
-/// Maximum delay of a client's request by the bench. One queue per node delivers its messages and
-/// waits for the earliest one, so a request may wait for a message between servers.
+/// The maximum delay that the harness adds to a client's request. Each node has one delivery queue, which
+/// waits for its earliest message, so a request may be stuck behind a message between servers.
 const QUEUE_DELAY: Duration = LATENCY;
 
 /// The leader: in a new cluster the first node has the shortest election timeout.
@@ -28,12 +28,12 @@ const LEADER: usize = 0;
 /// Time by which a leader is elected.
 const ELECTED: Duration = secs(2);
 
-/// Runs so few operations that most do not overlap, with disks that take no time.
+/// Runs a load so light that most operations do not overlap. Disk writes are instant.
 fn run_quietly(seed: Seed, count: usize) -> Run {
     let run = Simulation::new(seed)
         .nodes(count, nodes(&Disks::default(), options()))
         .latency(Latency::constant(LATENCY))
-        // All clients share one key, so that reads come in at every node.
+        // All clients share one key, so that every node receives reads.
         .run(
             load(count)
                 .rate(4.0)
@@ -45,8 +45,8 @@ fn run_quietly(seed: Seed, count: usize) -> Run {
     run
 }
 
-/// Asserts that operations `f` at the chosen nodes take at least `expected`, and that `share` of them
-/// take at most that long plus the queue delay.
+/// Asserts that operations of type `f` at the chosen nodes take at least `expected`. The fraction `share` of
+/// them must take at most `expected` plus the queue delay.
 #[track_caller]
 fn assert_takes(
     run: &Run,
@@ -86,9 +86,8 @@ fn operation_at_leader_takes_one_round_trip() {
     });
 }
 
-/// A follower of three nodes forwards a command and learns from the entry itself that it is
-/// committed. Its request for a read index confirms the leader. A read waits longer while a write is
-/// in progress.
+/// In a three-node cluster, a follower that forwards a command can commit the entry as soon as it stores it.
+/// Its request for a read index also confirms the leader. A read takes longer while a write is in progress.
 #[test]
 fn operation_at_follower_of_three_nodes_takes_one_round_trip() {
     for_each_seed(|seed| {
@@ -99,7 +98,7 @@ fn operation_at_follower_of_three_nodes_takes_one_round_trip() {
     });
 }
 
-/// With five nodes the leader needs an answer of a second follower before it replies.
+/// With five nodes, the leader needs an acknowledgement from a second follower before it replies.
 #[test]
 fn operation_at_follower_of_five_nodes_takes_two_round_trips() {
     for_each_seed(|seed| {

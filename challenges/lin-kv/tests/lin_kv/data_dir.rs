@@ -1,4 +1,4 @@
-//! The data directory: damage, earlier releases, and the lock.
+//! Tests of the data directory: corruption, compatibility with earlier releases, and locking.
 
 use glomers::{AnyNode, Context, Result};
 use lin_kv::Strategy;

@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! An exhaustive search of all schedules of a few events in a small cluster.
 
 use eddy_bench::simulation::explore::{Scope, explore};
 use eddy_bench::simulation::{Load, ms};
@@ -10,7 +10,7 @@ use crate::cluster::{nodes, options};
 /// The time in which three nodes elect their first leader, with timeouts that are a tenth of the usual ones.
 const ELECTION: std::time::Duration = ms(90);
 
-/// In `make sim` time may also pass at any node.
+/// Under `make sim`, the search also duplicates a message.
 #[test]
 fn write_and_read_are_linearizable_in_every_order() {
     let scope = Scope::new().warm_up(ELECTION).crashes(1);

@@ -123,7 +123,7 @@ fn all_faults_at_once_preserve_linearizability() {
         print_figures("everything", &run);
         assert_recovered(&run);
     });
-    // In a few runs no fault of a kind may have had an effect.
+    // With only a few runs, some kind of fault may never take effect.
     if total.runs >= 5 {
         let of_network = [total.dropped, total.lost, total.duplicated, total.delayed];
         let counts = of_network.into_iter().chain([total.kills, total.pauses]);
@@ -148,7 +148,7 @@ fn isolated_node_fails_operations_definitely_and_in_time() {
             })
             .run(load(3));
         run.assert_valid();
-        // Before that, requests to its leader may or may not have arrived.
+        // Until this time, requests that the node forwarded to the leader have an unknown outcome.
         let noticed = cut_at + REQUEST_TIMEOUT;
         let mut refused = 0;
         for (invocation, completion) in operations(&run) {

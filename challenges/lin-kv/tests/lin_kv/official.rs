@@ -1,4 +1,4 @@
-//! Figures under the load that others publish: rate 100, ten clients for each node.
+//! Performance under the load that published results use: 100 ops/s and ten clients per node.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::cluster::{
 
 #[test]
 fn operations_without_faults_take_little_more_than_a_round_trip() {
-    // A sync of the leader and of a follower; each may first wait for the sync of the turn before.
+    // The leader and a follower each sync once, and each may first wait for its previous sync.
     let slack = 4 * SYNC;
     for (count, round_trips, messages_per_op) in [(3, 1, 4.0), (5, 2, 8.0)] {
         for_each_seed(|seed| {
@@ -25,17 +25,16 @@ fn operations_without_faults_take_little_more_than_a_round_trip() {
                 let latencies = latencies(&run, f, RECOVERY, |_| true);
                 let at = |quantile: f64| latencies[(latencies.len() as f64 * quantile) as usize];
                 let expected = 2 * round_trips * LATENCY + slack;
-                // One queue per node delivers all messages, so a request may wait for a message that
-                // is in transit,
+                // One queue per node delivers all messages, so a request may wait for a message in transit.
                 assert!(at(0.5) <= expected + LATENCY, "{f}: {:?}", at(0.5));
-                // and for another operation that is in progress.
+                // In the tail, it may also wait for another operation that is in progress.
                 assert!(at(0.99) <= 2 * expected + LATENCY, "{f}: {:?}", at(0.99));
             }
         });
     }
 }
 
-/// Returns upstream's partitions without the kind that cuts no node off in a cluster of three.
+/// Returns Maelstrom's partitions, except for the kind that isolates no node in a three-node cluster.
 fn partitions() -> Schedule {
     let kinds = [
         PartitionKind::One,
@@ -62,7 +61,7 @@ fn majority_stays_available_under_partitions() {
     }
 }
 
-/// Clients of the workload wait for one second; a longer operation has no known outcome.
+/// The workload's clients time out after one second, so a slower operation would have an unknown outcome.
 #[test]
 fn every_operation_completes_within_a_second() {
     for_each_seed(|seed| {

@@ -1,4 +1,4 @@
-//! Tests of the binary, started as a workbench starts it.
+//! Tests of the binary, started the way a test harness starts it.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -6,8 +6,8 @@ use std::process::{Command, Stdio};
 
 use eddy_bench::time_limit::TimeLimit;
 
-/// Runs the binary as a single node in an environment without a data directory but with `data_dir`
-/// as EDDY_DATA_DIR, if given. Returns the replies to `init` and to each request.
+/// Runs the binary as a single node, with `EDDY_DATA_DIR` set to `data_dir` or unset. Returns the replies to
+/// `init` and to each request.
 fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lin-kv"));
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -37,7 +37,7 @@ fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
 const WRITE: &str = r#""type":"write","key":1,"value":5"#;
 const READ: &str = r#""type":"read","key":1"#;
 
-/// Two tests that one process starts are independent, as with upstream's `--test-count 2`.
+/// Successive tests of one harness process must be independent, as with Maelstrom's `--test-count 2`.
 #[test]
 fn second_process_without_data_dir_finds_no_earlier_log() {
     assert!(run(None, &[WRITE])[1].contains("write_ok"));

@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails.
+//! Tests what each step of the lesson achieves and how it fails.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ const PARTITION: &str = r#"
     {"at": 7, "do": "heal"}
 "#;
 
-/// Two nodes store the value 2 while n2 is cut off, and restart. One is back later, so the others elect n2.
+/// Two nodes store the value 2 while n2 is partitioned, and then crash. n1 restarts late, so n0 and n2 elect n2.
 const DEATH_OF_A_MAJORITY: &str = r#"
     {"at": 2, "do": "request", "node": "n0", "body": {"type": "write", "key": "x", "value": 1}}
     {"at": 3, "do": "cut", "groups": [["n0", "n1"], ["n2"]]}
@@ -59,7 +59,7 @@ fn assert_wrong(run: &Run) {
     assert!(explanation.contains("linearizable"), "{explanation}");
 }
 
-/// Returns the fraction of operations that n1 and n2 answered, of those that began between two times.
+/// Returns the fraction of operations at n1 and n2 that were answered, among those that began in `from..to`.
 fn answered(run: &Run, from: Duration, to: Duration) -> f64 {
     let asked = operations(run).filter(|(invocation, _)| {
         (from..to).contains(&invocation.time) && node_of(invocation, 3) > 0

@@ -1,4 +1,4 @@
-//! Values on the wire: what a client stores comes back unchanged, whatever its size.
+//! Tests that a client reads back exactly the value that it stored, whatever its size.
 
 use glomers::{Context, Link, Seams, serve};
 use lin_kv::LinKv;

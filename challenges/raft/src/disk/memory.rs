@@ -1,4 +1,4 @@
-//! Disks of simulated nodes: they survive the node but lose unsynced bytes in a crash.
+//! Disks for simulated nodes. They survive a crash, but may lose unsynced bytes.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ pub struct Disks {
     losses: Rc<RefCell<Losses>>,
 }
 
-/// The effects of crashes on disks. A test about torn writes asserts that there were some.
+/// Counts of the effects of crashes on disks. Tests use them to assert that torn writes occurred.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Losses {
     /// Number of times a disk was opened again after a crash.
@@ -49,12 +49,12 @@ impl Disks {
         disks
     }
 
-    /// Changes how long syncs take, from the next one on.
+    /// Sets the duration of future syncs.
     pub fn set_sync_time(&self, sync_time: Duration) {
         self.sync_time.set(sync_time);
     }
 
-    /// Opens the disk of a node as a crash leaves it: a random prefix of the unsynced bytes is kept.
+    /// Opens a node's disk as if after a crash, keeping a random prefix of the unsynced bytes.
     pub fn open(&self, node: &str, rng: &mut impl Rng) -> MemoryDisk {
         let mut disks = self.disks.borrow_mut();
         let contents = Rc::clone(disks.entry(node.to_owned()).or_default());
@@ -115,8 +115,8 @@ impl Disk for MemoryDisk {
         Ok(self.contents.borrow().durable.clone())
     }
 
-    /// Counts only what [`replace`](Self::replace) wrote and [`Disks::damage`] has left. A test can therefore still tear the
-    /// last write by shortening the disk, and lose the disk by clearing it.
+    /// Counts only the bytes that [`replace`](Self::replace) wrote and [`Disks::damage`] did not remove. A
+    /// test can therefore still simulate a torn write by truncating the disk, and a lost disk by clearing it.
     fn synced_length(&self) -> io::Result<u64> {
         let contents = self.contents.borrow();
         Ok(contents.replaced.min(contents.durable.len()) as u64)

@@ -1,8 +1,9 @@
 //! The directory of one node: its lock, and the record of how much of its log is durable.
 //!
-//! A log that was cut short looks like a log whose last write was torn. To tell them apart, the file `raft.synced` holds a
-//! length that the log is known to have reached durably. It is written only after the log has been synced, so it is a lower
-//! bound whichever of its versions survives a crash, and needs no sync of its own.
+//! A truncated log looks like a log whose last write was torn. To distinguish the two, the file `raft.synced`
+//! records how many bytes of the log are known to be durable. It is written only after the log has been
+//! synced. Any version that survives a crash is therefore a valid lower bound, and the file itself needs no
+//! sync.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
@@ -23,7 +24,7 @@ impl NodeDir {
     ///
     /// # Errors
     ///
-    /// [`ErrorKind::ResourceBusy`] if the directory is locked already.
+    /// Returns [`ErrorKind::ResourceBusy`] if the directory is already locked.
     pub(super) fn lock(path: PathBuf) -> io::Result<Self> {
         create_dir_durably(&path)?;
         let handle = File::open(&path).map_err(|e| about(&path, &e))?;
@@ -52,8 +53,8 @@ impl NodeDir {
         Ok(None)
     }
 
-    /// Returns the synced length of the log in bytes, or `None` if its record is missing or damaged. Earlier releases kept
-    /// no record, and a power loss can tear it.
+    /// Returns the synced length of the log in bytes, or `None` if `raft.synced` is missing or damaged.
+    /// Earlier releases did not write that file, and a power loss can tear it.
     pub(super) fn synced_length(&self) -> io::Result<Option<u64>> {
         let path = self.path.join(SYNCED);
         match fs::read(&path) {
@@ -63,13 +64,13 @@ impl NodeDir {
         }
     }
 
-    /// Records that the first `length` bytes of the log are durable. A power loss may bring back an earlier record, so
-    /// `length` must not be less than the last one.
+    /// Records that the first `length` bytes of the log are durable. A power loss may restore the previous
+    /// value, so `length` must not be less than that value.
     pub(super) fn raise_synced_length(&self, length: u64) -> io::Result<()> {
         self.write_synced_length(length).map(drop)
     }
 
-    /// Records any synced length, and makes the record durable.
+    /// Durably records a synced length, which may be less than the previous one.
     pub(super) fn reset_synced_length(&self, length: u64) -> io::Result<()> {
         self.write_synced_length(length)?.sync_all()?;
         self.sync()
@@ -101,7 +102,7 @@ fn decode(bytes: &[u8]) -> Option<u64> {
     bytes.starts_with(&encode(length)).then_some(length)
 }
 
-/// Locks the directory itself. A lock file would change a directory that the node then refuses to use.
+/// Locks the directory itself. Creating a lock file would modify the directory even if the node then refuses to start.
 #[cfg(unix)]
 fn lock(dir: &File) -> io::Result<()> {
     use std::time::Duration;
@@ -130,8 +131,8 @@ fn lock(dir: &File) -> io::Result<()> {
     }
 }
 
-/// Creates a directory and the missing ones above it, and makes their names durable. The parent is
-/// synced even if the directory exists, since a crash may have come between creation and sync.
+/// Creates a directory and any missing parents, and makes their names durable. The parent is synced even if
+/// the directory exists, because an earlier process may have crashed between creating and syncing it.
 fn create_dir_durably(dir: &Path) -> io::Result<()> {
     let parent = parent(dir);
     if !parent.is_dir() {
@@ -145,7 +146,7 @@ fn create_dir_durably(dir: &Path) -> io::Result<()> {
     synced.map_err(|e| about(parent, &e))
 }
 
-/// Returns the directory that contains a path; the current one for a single name.
+/// Returns the parent of a path, or `.` for a bare file name.
 fn parent(path: &Path) -> &Path {
     let parent = path.parent().filter(|parent| *parent != Path::new(""));
     parent.unwrap_or(Path::new("."))

@@ -42,8 +42,8 @@ impl<M: StateMachine> Replicated<M> {
         &self.sessions
     }
 
-    /// Applies the next entry of the log. Returns the output of its command, or `None` if the entry
-    /// has no command or one that must not be executed again.
+    /// Applies the next log entry and returns the output of its command. Returns `None` if the entry has no
+    /// command, or if the command is a duplicate or has been abandoned.
     pub(super) fn apply(
         &mut self,
         index: Index,
@@ -55,7 +55,7 @@ impl<M: StateMachine> Replicated<M> {
             .execute(command?, |command| machine.apply(command))
     }
 
-    /// Serialises the state for a snapshot.
+    /// Serializes the state for a snapshot.
     pub(super) fn snapshot(&self) -> io::Result<String> {
         Ok(serde_json::to_string(self)?)
     }

@@ -1,9 +1,9 @@
-//! Who leads: pre-vote, votes, and the ways in and out of each role (§5.2, §5.4.1).
+//! Leader election: pre-votes, votes and role transitions (§5.2, §5.4.1).
 //!
-//! A server that misses its leader first asks whether it could win: the *pre-vote* (dissertation,
-//! §9.6). It changes no term, so a server that was cut off does not depose a working leader when it
-//! returns. Only with the pre-votes of a majority does the server enter the next term and request
-//! votes.
+//! A server whose election timeout expires first asks whether it could win. This is the *pre-vote*
+//! (dissertation, §9.6). It does not increment the term, so a server that returns from a partition does not
+//! depose a working leader. The server enters the next term and requests votes only after a majority has
+//! granted the pre-vote.
 //!
 //! A candidate whose election timeout passes starts another pre-vote for the next term, but still
 //! counts the votes of the current one. An election therefore succeeds even if messages take longer
@@ -23,9 +23,9 @@ use crate::message::{Command, Index, Rpc, Term, Voters};
 pub(super) struct Candidate {
     /// Servers that were asked for a pre-vote since the last election timeout.
     asked: BTreeSet<NodeId>,
-    /// Servers that would vote for it in the next term.
+    /// Servers that would vote for the candidate in the next term.
     pre_votes: BTreeSet<NodeId>,
-    /// Servers that voted for it in the current term. Empty if it has requested no votes in this
+    /// Servers that voted for the candidate in the current term. Empty if it has not requested votes in this
     /// term since it became a candidate.
     votes: BTreeSet<NodeId>,
 }
@@ -51,7 +51,7 @@ impl<C: Command> Raft<C> {
         self.count_pre_votes();
     }
 
-    /// Asks servers for a pre-vote that were not asked since the last election timeout.
+    /// Requests a pre-vote from each of `servers` that has not been asked since the last election timeout.
     fn ask_for_pre_votes(&mut self, servers: &[NodeId]) {
         let (last_log_index, last_log_term) = (self.log().last_index(), self.log().last_term());
         for server in servers {
@@ -79,9 +79,9 @@ impl<C: Command> Raft<C> {
         self.inform_removed(from);
     }
 
-    /// Counts a pre-vote. A server that has missed its removal learns where its leader may be: it asks
-    /// the voters of other configurations, too, and the leader among them [informs](Self::inform_removed)
-    /// it.
+    /// Counts a pre-vote. If the reply contains a configuration, the candidate also asks the voters in it.
+    /// This lets a server that missed its own removal reach the leader, which then
+    /// [informs](Self::inform_removed) it.
     pub(super) fn pre_vote_reply(&mut self, from: &NodeId, granted: bool, voters: Option<Voters>) {
         self.ask_for_pre_votes(voters.as_deref().unwrap_or_default());
         if let (Role::Candidate(candidate), true) = (&mut self.role, granted) {
@@ -138,10 +138,10 @@ impl<C: Command> Raft<C> {
         self.send(from, Rpc::RequestVoteReply { vote_granted });
     }
 
-    /// Counts a vote, unless this server has requested none since it became a candidate. A former
-    /// leader of the current term that resigned or restarted may receive late copies of the votes
-    /// that elected it. They must not make it leader of the same term again, because it would then
-    /// take late answers to its former heartbeats as confirmation of new reads.
+    /// Counts a vote, unless this server has not requested votes since it became a candidate. A leader that
+    /// resigned or restarted may receive late duplicates of the votes that elected it. These must not reelect
+    /// it in the same term, because it would then mistake late replies to its old heartbeats for
+    /// confirmations of new reads.
     pub(super) fn request_vote_reply(&mut self, from: &NodeId, vote_granted: bool) {
         match &mut self.role {
             Role::Candidate(candidate) if vote_granted && candidate.votes.contains(&self.id) => {
@@ -168,8 +168,8 @@ impl<C: Command> Raft<C> {
         (last_log_term, last_log_index) >= (self.log().last_term(), self.log().last_index())
     }
 
-    /// Becomes leader and appends an entry of the new term: only through such an entry does a leader
-    /// learn which entries are committed (§8).
+    /// Becomes the leader and appends a no-op entry. A leader learns which entries are committed only by
+    /// committing an entry of its own term (§8).
     fn become_leader(&mut self) {
         // The first replies may take long on a slow network, so followers get extra time for them.
         let heard_at = self.now + self.config.election_timeout.end * 3;
@@ -179,7 +179,7 @@ impl<C: Command> Raft<C> {
         self.append(None);
     }
 
-    /// Enters a term without a role in it, or gives up the role in the current term.
+    /// Becomes a follower with no known leader, in the current term or a later one.
     pub(super) fn become_follower(&mut self, term: Term) {
         if term > self.current_term() {
             self.persist_term(term, None);
@@ -208,8 +208,8 @@ impl<C: Command> Raft<C> {
         self.reset_election_deadline();
     }
 
-    /// Resigns if fewer than a majority have answered for an election timeout. Such a leader must
-    /// not accept commands that it cannot commit (dissertation, §6.2).
+    /// Steps down if no majority has responded within an election timeout. A leader must not keep accepting
+    /// commands that it cannot commit (dissertation, §6.2).
     pub(super) fn check_quorum(&mut self) {
         let Role::Leader(leader) = &self.role else {
             return;

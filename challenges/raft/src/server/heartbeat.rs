@@ -1,13 +1,13 @@
-//! Heartbeats and their answers while the disk is busy.
+//! Sends heartbeats and their replies while the disk is busy.
 //!
-//! All other messages wait until the records of their output are durable. If heartbeats waited too,
-//! an fsync that takes longer than an election timeout would depose a leader. A heartbeat needs no
-//! new records, so the driver sends it during the write: a leader vouches only for entries that the
-//! follower has acknowledged or that a snapshot includes, and a follower acknowledges only what it
-//! has acknowledged durably before. Both require that the current term is durable.
+//! All other messages wait until the records of their output are durable. If heartbeats waited too, an fsync
+//! that takes longer than an election timeout would depose a leader. A heartbeat needs no new records, so the
+//! driver sends it during the write. Such a heartbeat refers only to entries that the follower has
+//! acknowledged or that a snapshot includes. The reply acknowledges only entries that are already durable.
+//! Both require the current term to be durable.
 //!
-//! A leader whose disk has stopped must not stay leader, since it could commit nothing.
-//! [`slow_write_limit`](super::Config::slow_write_limit) bounds the time for which it does.
+//! A leader whose disk hangs cannot commit anything, so it must be replaced. It stops sending heartbeats
+//! after [`slow_write_limit`](super::Config::slow_write_limit).
 
 use std::time::Duration;
 
@@ -16,12 +16,12 @@ use glomers::NodeId;
 use super::{Raft, Role};
 use crate::message::{Appended, Command, Index, Packet, Rpc, Term};
 
-/// Durable facts that an answer to a heartbeat may state.
+/// The durable state on which a heartbeat reply may depend.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Stable {
     term: Term,
-    /// Index up to which the durable log is identical to that of the leader of `term`. It stays so
-    /// for the whole term, since a leader only appends to its log.
+    /// The index up to which the durable log matches the log of the leader of `term`. This holds for the
+    /// whole term, because a leader only appends to its log.
     matched: Index,
 }
 
@@ -48,7 +48,7 @@ impl<C: Command> Raft<C> {
         (self.is_term_stable() && due < self.write_limit()).then_some(due)
     }
 
-    /// Notes that the last output is durable and that the next one contains the current state.
+    /// Records that the previous output is durable, and that the current state is about to be written.
     pub(super) fn begin_write(&mut self) {
         self.output_at = self.now;
         self.delayed = None;
@@ -59,7 +59,7 @@ impl<C: Command> Raft<C> {
         self.stable = std::mem::replace(&mut self.being_written, next);
     }
 
-    /// Answers an AppendEntries request, at once if the answer states only durable facts.
+    /// Replies to an AppendEntries request. The reply is sent immediately if it depends only on durable state.
     pub(super) fn answer_append_entries(&mut self, to: &NodeId, outcome: Appended, round: u64) {
         let is_stable = match outcome {
             Appended::Matched(index) => self.is_term_stable() && index <= self.stable.matched,
@@ -74,9 +74,9 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Answers the last request whose proper answer has to wait for a write that is already longer
-    /// than a heartbeat interval. The answer acknowledges only what is durable, but shows the leader
-    /// that this server still follows.
+    /// Sends an interim reply to the last delayed request, once the write has taken longer than a heartbeat
+    /// interval. The reply acknowledges only durable entries, but shows the leader that this follower is
+    /// alive.
     fn push_delayed_answer(&mut self) {
         let is_slow = self.now >= self.output_at + self.config.heartbeat_interval;
         if !(is_slow && self.is_term_stable() && self.now < self.write_limit()) {

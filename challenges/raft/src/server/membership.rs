@@ -1,23 +1,23 @@
-//! Which servers vote, and how that changes (dissertation, chapter 4; its section numbers below).
+//! Cluster membership changes. Section numbers in this file refer to chapter 4 of the dissertation.
 //!
-//! A configuration is an entry of the log. It is in force at a server as soon as the server stores
-//! it, committed or not, and it differs from the one before by a single server. Any majority of the
-//! one then shares a server with any majority of the other (§4.1). Three rules keep it so:
+//! A configuration is a log entry. It takes effect on a server as soon as the server stores it, even before
+//! it is committed. Consecutive configurations differ by a single server, so their majorities always overlap
+//! (§4.1). Three rules keep changes safe:
 //!
 //! - A leader appends a configuration only after the one before is committed, and after it has
 //!   committed an entry of its own term. Without the latter, two leaders could each change the same
 //!   configuration in a different way (Ongaro, "Bug in single-server membership changes", raft-dev,
 //!   July 2015).
-//! - A server answers requests of any sender, whatever its own configuration is, because a new one
-//!   may be needed before it is known here. Only answers of voters are counted.
-//! - A server that is not a voter does not ask for elections. While its own removal is not committed,
-//!   it does: the others may be unable to elect a leader without it (§4.2.2).
+//! - A server handles requests from any sender, because it may be needed in a configuration that it has not received
+//!   yet. Only replies from voters are counted.
+//! - A server that is not a voter starts no elections, unless its own removal is still uncommitted. The other servers
+//!   may then be unable to elect a leader without it (§4.2.2).
 //!
-//! A new server first catches up as a *learner*, which stores the log and does not vote (§4.2.1). A
-//! leader that removes itself leads until that is committed (§4.2.2). A removed server does not
-//! disturb the others, because they do not grant its pre-vote while they hear a leader (§4.2.3). The
-//! leader sends it the log up to its removal, also if it asks for an election much later. If it does
-//! not know the leader, the answers to its pre-vote lead it there.
+//! A new server first catches up as a *learner*, which stores the log and does not vote (§4.2.1). A leader
+//! that removes itself keeps leading until the removal is committed (§4.2.2). A removed server cannot disrupt
+//! the others, because they deny its pre-vote while they have a leader (§4.2.3). The leader sends a removed
+//! server the log up to its removal, even if that server starts a pre-vote much later. If the removed server
+//! does not know the leader, it finds the leader through the configuration in the pre-vote replies.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -29,27 +29,27 @@ use super::{Raft, Role};
 use crate::message::{Command, Index, Voters};
 use crate::persistent::Record;
 
-/// The reason for which a server does not change the configuration. Nothing was done.
+/// The reason why a configuration change was rejected. The change had no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeRefused {
     /// This server is not the leader.
     NotLeader,
-    /// The last change is not committed, or no entry of the leader's term is.
+    /// The previous change is not committed, or the leader has not committed an entry in its term yet.
     TooEarly,
     /// The server is not a learner that has caught up.
     NotCaughtUp,
-    /// The server votes already, or it does not vote, or it is the only voter.
+    /// The server to add is already a voter, or the server to remove is not a voter or is the only one.
     NoChange,
 }
 
-/// Changes by the leader.
+/// Membership changes on the leader.
 impl<C: Command> Raft<C> {
-    /// Begins to send the log to a server that does not vote, in place of the last learner. The
-    /// learner is forgotten when this server stops leading.
+    /// Starts replicating the log to a non-voting server, which replaces any previous learner. The learner is
+    /// dropped when this server stops leading.
     ///
     /// # Errors
     ///
-    /// This server is not the leader, or the other one is a voter, or both are the same.
+    /// Returns an error if this server is not the leader, or if `id` is a voter or this server itself.
     pub fn add_learner(&mut self, id: &NodeId) -> Result<(), ChangeRefused> {
         if self.is_voter(id) || *id == self.id {
             return Err(ChangeRefused::NoChange);
@@ -87,8 +87,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns whether the learner has caught up: it needed less than an election timeout to store
-    /// the entries that were new when it began, so commits will not wait for it much longer (§4.2.1).
+    /// Returns whether the learner has caught up, which means that its last round of replication took less
+    /// than an election timeout. As a voter, it would then not delay commits for long (§4.2.1).
     pub fn is_learner_caught_up(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
             return false;
@@ -104,7 +104,7 @@ impl<C: Command> Raft<C> {
     ///
     /// # Errors
     ///
-    /// See [`ChangeRefused`].
+    /// Returns a [`ChangeRefused`] if the change is not allowed now.
     pub fn add_voter(&mut self, id: &NodeId) -> Result<Index, ChangeRefused> {
         self.check_change()?;
         if self.is_voter(id) {
@@ -124,7 +124,7 @@ impl<C: Command> Raft<C> {
     ///
     /// # Errors
     ///
-    /// See [`ChangeRefused`].
+    /// Returns a [`ChangeRefused`] if the change is not allowed now.
     pub fn remove_voter(&mut self, id: &NodeId) -> Result<Index, ChangeRefused> {
         self.check_change()?;
         if !self.is_voter(id) || self.voters.len() == 1 {
@@ -146,9 +146,9 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns the time since the leader heard from another voter or the learner. A new leader counts
-    /// from a moment that gives the others time for their first answer. Returns `None` if this server
-    /// does not lead or sends nothing to the other.
+    /// Returns the time since the leader last heard from a voter or the learner. A new leader allows a grace
+    /// period for the first reply. Returns `None` if this server is not the leader or does not replicate to
+    /// `id`.
     pub fn silence_of(&self, id: &NodeId) -> Option<Duration> {
         match &self.role {
             Role::Leader(leader) => {
@@ -160,7 +160,7 @@ impl<C: Command> Raft<C> {
     }
 }
 
-/// The configuration in force.
+/// The current configuration.
 impl<C: Command> Raft<C> {
     /// Returns the servers that vote.
     pub fn voters(&self) -> &Voters {
@@ -172,7 +172,7 @@ impl<C: Command> Raft<C> {
         self.voters.contains(id)
     }
 
-    /// Returns whether this server votes in the configuration of its log.
+    /// Returns whether this server is a voter in its current configuration.
     pub fn is_member(&self) -> bool {
         self.is_voter(&self.id)
     }
@@ -196,7 +196,7 @@ impl<C: Command> Raft<C> {
         ids.into_iter().filter(|id| self.is_voter(id)).count()
     }
 
-    /// Returns whether this server may ask for an election.
+    /// Returns whether this server may start an election.
     pub(super) fn may_campaign(&self) -> bool {
         let was_voter = || {
             let before = self
@@ -208,7 +208,7 @@ impl<C: Command> Raft<C> {
         self.is_member() || !self.is_configuration_committed() && was_voter()
     }
 
-    /// Returns whether a record may change the configuration in force.
+    /// Returns whether a record may change the current configuration.
     pub(super) fn affects_configuration(&self, record: &Record<C>) -> bool {
         match record {
             Record::Term { .. } => false,
@@ -219,7 +219,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Puts the last configuration of the log into force.
+    /// Adopts the last configuration in the log.
     pub(super) fn adopt_configuration(&mut self) {
         let latest = self.persistent.configuration_at(Index::MAX);
         let (index, voters) = latest.unwrap_or_else(|| (0, Rc::clone(&self.first_voters)));
@@ -232,8 +232,7 @@ impl<C: Command> Raft<C> {
 
 /// Servers that receive the log and do not vote.
 impl<C: Command> Raft<C> {
-    /// Begins another round of catching up once the learner has everything that was in the log when
-    /// the last one began.
+    /// Starts another catch-up round once the learner has all entries that existed at the start of the previous round.
     pub(super) fn note_learner_progress(&mut self, from: &NodeId) {
         let (now, last_index) = (self.now, self.log().last_index());
         let Role::Leader(leader) = &mut self.role else {
@@ -251,15 +250,15 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Sends the log to a removed server that asks for an election, so that it learns of its removal.
+    /// Replicates the log to a removed server that requested a pre-vote, so that it learns of its removal.
     pub(super) fn inform_removed(&mut self, id: &NodeId) {
         let (now, last_index) = (self.now, self.log().last_index());
         if self.is_voter(id) {
             return;
         }
         if let Role::Leader(leader) = &mut self.role {
-            // Its log may also hold a configuration that was never committed. The leader's entry of the
-            // current term replaces that.
+            // The removed server's log may also hold a configuration that was never committed. The leader's
+            // entry of the current term overwrites it.
             let progress = || Progress {
                 informed_at: last_index,
                 ..Progress::new(last_index + 1, now)
@@ -279,8 +278,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Stops sending the log to removed servers that have stored it up to their removal, after a last
-    /// message with the commit index, and to those that do not answer.
+    /// Stops replicating to removed servers that are unresponsive or have stored the log up to their removal.
+    /// The latter receive a final message with the commit index.
     pub(super) fn dismiss_removed(&mut self) {
         for id in self.nonvoters() {
             let Role::Leader(leader) = &self.role else {

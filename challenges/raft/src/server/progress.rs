@@ -1,4 +1,4 @@
-//! What a leader knows about each follower (Figure 2, "volatile state on leaders").
+//! The leader's replication state for each follower (Figure 2, "volatile state on leaders").
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -12,14 +12,14 @@ use crate::message::Index;
 /// Volatile state on leaders.
 #[derive(Debug, Default)]
 pub(super) struct Leader {
-    /// The servers that receive the log: all other voters, the learner, and servers that are to learn
-    /// of their removal.
+    /// The servers that receive the log: all other voters, the learner, and removed servers that have yet to
+    /// learn of their removal.
     pub(super) followers: BTreeMap<NodeId, Progress>,
     pub(super) learner: Option<Learner>,
     /// Number of the latest round of AppendEntries requests.
     pub(super) round: u64,
     pub(super) reads: VecDeque<PendingRead>,
-    /// Uncommitted entries that a follower forwarded, with that follower.
+    /// The follower that forwarded each uncommitted entry, by index.
     pub(super) forwarded: BTreeMap<Index, NodeId>,
     /// Time of the last heartbeats that were sent during a write.
     pub(super) heartbeat_at: Duration,
@@ -29,14 +29,14 @@ pub(super) struct Leader {
 #[derive(Debug)]
 pub(super) struct Learner {
     pub(super) id: NodeId,
-    /// Index of the last entry when the present round of catching up began.
+    /// The index of the last entry when the current catch-up round began.
     pub(super) round_end: Index,
     pub(super) round_began_at: Duration,
     /// True if the last round took less than an election timeout.
     pub(super) is_caught_up: bool,
 }
 
-/// A follower as its leader sees it.
+/// The leader's view of a follower.
 #[derive(Debug)]
 pub(super) struct Progress {
     /// Index of the next log entry to send.
@@ -45,26 +45,26 @@ pub(super) struct Progress {
     pub(super) match_index: Index,
     /// True while the leader searches for the index where the logs agree, one message at a time.
     pub(super) probing: bool,
-    /// Last included index of the snapshot being sent, and the number of its bytes that arrived.
+    /// The last included index of the snapshot being sent, and the number of bytes that the follower has received.
     pub(super) transfer: (Index, usize),
-    /// Time of the last message that the follower has to answer; `None` makes the next one due.
+    /// The send time of the last request. `None` makes the next request due immediately.
     pub(super) sent_at: Option<Duration>,
-    /// Time of the last answer.
+    /// The time of the last reply.
     pub(super) heard_at: Duration,
     /// The latest round that the follower has answered.
     pub(super) answered_round: u64,
     /// The latest round that the follower was sent.
     pub(super) sent_round: u64,
-    /// True if an entry that the follower forwarded is committed and it was not yet sent the new
-    /// commit index.
+    /// True if the follower must be sent the new commit index, for example because an entry that it forwarded
+    /// has been committed.
     pub(super) owed_commit: bool,
-    /// Index up to which a server that does not vote must store the log to know that it does not.
+    /// The index up to which a removed server must store the log to learn of its removal.
     pub(super) informed_at: Index,
 }
 
 impl Leader {
-    /// Creates the state of a new leader. `next_index` is the index after its last entry; a follower
-    /// counts as heard from until `heard_at`.
+    /// Creates the state of a new leader. `next_index` is the index after its last entry. `heard_at` stands
+    /// in for the time of each follower's last reply.
     pub(super) fn new(peers: &[NodeId], next_index: Index, heard_at: Duration) -> Self {
         let follower = |peer: &NodeId| (peer.clone(), Progress::new(next_index, heard_at));
         Self {
@@ -85,8 +85,7 @@ impl Leader {
 }
 
 impl Progress {
-    /// Creates the state of a follower of which nothing is known. It counts as heard from until
-    /// `heard_at`.
+    /// Creates the state of a follower that has not replied yet. `heard_at` stands in for the time of its last reply.
     pub(super) fn new(next_index: Index, heard_at: Duration) -> Self {
         Self {
             next_index,

@@ -1,10 +1,10 @@
-//! Groups that have nothing to do and send nothing.
+//! Lets idle Raft groups suspend their timers.
 //!
-//! A driver that runs many groups may stop to [tick](Raft::tick) a group and to take its
-//! [output](Raft::output) while all its servers are [quiet](Raft::is_quiet). Such a group sends no
-//! heartbeats and holds no elections. That concerns only timers, so it cannot harm safety. Before the
-//! driver goes on, it [resumes](Raft::resume) the server, so that the time that has passed counts
-//! neither as a missing leader nor as missing followers.
+//! A driver that runs many groups may stop calling [tick](Raft::tick) and [output](Raft::output) for a group
+//! while all its servers are [quiet](Raft::is_quiet). Such a group sends no heartbeats and holds no
+//! elections. This affects only timers, so it cannot violate safety. Before the driver continues, it
+//! [resumes](Raft::resume) the server, so that the elapsed time triggers neither an election nor the leader's
+//! resignation.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ use super::{Raft, Role};
 use crate::message::Command;
 
 impl<C: Command> Raft<C> {
-    /// Returns whether the server has nothing to do: it knows the leader, and its log is committed
-    /// and, as far as it knows, identical to the logs of the others.
+    /// Returns whether the server is idle: it has a leader, its whole log is committed, and it knows of no
+    /// difference between its log and the other logs.
     pub fn is_quiet(&self) -> bool {
         let last_index = self.log().last_index();
         let is_identical = match &self.role {
@@ -27,8 +27,7 @@ impl<C: Command> Raft<C> {
         is_identical && self.commit_index == last_index
     }
 
-    /// Continues after a time in which the server was not ticked: it waits for the others as if it
-    /// had just heard from them.
+    /// Resumes after a period without ticks. Resets the timers as if the server had just heard from its peers.
     pub fn resume(&mut self, now: Duration) {
         self.advance_clock(now);
         self.reset_election_deadline();

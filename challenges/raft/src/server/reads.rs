@@ -1,17 +1,18 @@
 //! Linearizable reads without log entries: the read index (§8; dissertation, §6.4).
 //!
-//! A leader may serve a read from its state machine once two facts are established: it was still
-//! the leader *after* the read arrived, and it has applied everything that was committed before.
-//! A *round* of AppendEntries requests that a majority answers establishes the first; one round
-//! serves all reads that arrived before it. For the second, the leader notes an index of its log.
+//! A leader may serve a read from its state machine under two conditions. First, it was still the leader
+//! *after* the read arrived. Second, it has applied everything that was committed before the read. The first
+//! condition holds once a majority has replied to a *round* of AppendEntries requests, and one round confirms
+//! all reads that arrived before it. For the second condition, the leader records a log index and waits until
+//! it is applied.
 //!
-//! The paper notes `commit_index`. This leader notes the index of its last entry, because in a small
-//! cluster a follower may know of a commit before the leader does (see `commit_with_leader`).
-//! Waiting for that entry costs no message, since it is already being replicated.
+//! The paper records `commit_index`. This implementation records the index of the last entry, because in a
+//! small cluster a follower may learn of a commit before the leader does (see `commit_with_leader`). Waiting
+//! for that entry costs no extra messages, since it is already being replicated.
 //!
-//! A follower asks its leader for the index and reads from its own state machine. Its request also
-//! confirms the leader: when it was sent, its sender knew of no later term. In a cluster of two or
-//! three these two servers are a majority, so the leader needs no round.
+//! A follower requests the index from its leader and reads from its own state machine. The request also
+//! confirms the leader, because the follower had seen no later term when it sent the request. In a cluster of
+//! two or three, these two servers are a majority, so the leader needs no round.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -25,7 +26,7 @@ use crate::message::{Command, Index, ReadId, Rpc};
 #[derive(Debug)]
 pub(super) struct PendingRead {
     id: ReadId,
-    /// The follower that asked; `None` for a read of the leader's own client.
+    /// The requesting follower, or `None` for a read from the leader's own client.
     from: Option<NodeId>,
     /// Index up to which the log must be applied.
     index: Index,
@@ -34,12 +35,13 @@ pub(super) struct PendingRead {
 }
 
 impl<C: Command> Raft<C> {
-    /// Asks how far the log must be applied to serve a read. The answer appears in
-    /// [`Output::reads`](super::Output::reads), or never if the leader changes or a message is lost.
+    /// Requests the read index: the index up to which the log must be applied before a read is served. The
+    /// result appears in [`Output::reads`](super::Output::reads). It may never appear if the leader changes
+    /// or a message is lost.
     ///
     /// # Errors
     ///
-    /// No leader is known; nothing was done.
+    /// Returns an error if no leader is known. The call then has no effect.
     pub fn read(&mut self, id: ReadId) -> Result<(), NotLeader> {
         match &self.leader_id {
             None => return Err(NotLeader(None)),
@@ -65,8 +67,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Takes the leader's answer: everything up to `index` is committed. This server's log is
-    /// identical to the leader's up to `matched`.
+    /// Handles the leader's reply, which implies that everything up to `index` is committed. This server's
+    /// log is known to match the leader's only up to `matched`.
     pub(super) fn read_index_reply(&mut self, id: ReadId, index: Index) {
         if !self.is_leader() {
             self.commit_to(index.min(self.matched));

@@ -1,11 +1,11 @@
-//! What a server says of itself to people who watch it; see [`Context::show`](glomers::Context::show).
+//! The state that a server reports for visualization. See [`Context::show`](glomers::Context::show).
 
 use serde::Serialize;
 
 use super::{Raft, Role};
 use crate::message::{Command, Entry, Index, Term};
 
-/// Number of the last entries that are said. People compare the ends of logs.
+/// The maximum number of reported entries. They come from the tail of the log, which is the part that viewers compare.
 const ENTRIES_MAX: usize = 16;
 
 /// The role of a server, its term, and the end of its log.
@@ -28,7 +28,7 @@ struct ShownEntry {
 }
 
 impl<C: Command> Raft<C> {
-    /// Returns what people see of this server. `word` describes a command in a few characters.
+    /// Returns this server's state for visualization. `word` returns a short label for a command.
     pub fn shown(&self, word: impl Fn(&C) -> String) -> ShownState {
         let entries = self.log().entries();
         let shown = &entries[entries.len().saturating_sub(ENTRIES_MAX)..];

@@ -1,8 +1,8 @@
-//! What a message does, by its term and type (§5.1; Figure 2, "rules for all servers").
+//! Dispatches messages by term and type (§5.1; Figure 2, "rules for all servers").
 //!
-//! The rule that everything else rests on is applied here before the content of a message is looked
-//! at: a higher term makes the receiver a follower of that term, and a message of a lower term is
-//! refused. All other files therefore deal with messages of the current term only.
+//! Raft's central rule is applied before a message is dispatched: a higher term makes the receiver a follower
+//! in that term, and a message with a lower term is rejected. All other files therefore handle only messages
+//! of the current term.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ impl<C: Command> Raft<C> {
     /// started.
     pub fn step(&mut self, now: Duration, from: &NodeId, packet: Packet<C>) {
         self.advance_clock(now);
-        // Rules for all servers (§5.1): a higher term makes a follower.
+        // Rules for all servers (§5.1): convert to follower on seeing a higher term.
         if packet.term > self.current_term() {
             self.become_follower(packet.term);
         }
@@ -83,8 +83,8 @@ impl<C: Command> Raft<C> {
     /// sender learns that its term is over. Forwarded commands are accepted from any term, because
     /// they do not depend on one.
     ///
-    /// The sender may since have been elected again, and then takes the refusal for a reply of its
-    /// new term. A refusal must therefore confirm nothing.
+    /// The sender may have been reelected in the meantime, and would then mistake the rejection for a reply
+    /// in its new term. A rejection must therefore not confirm anything.
     fn refuse_old_term(&mut self, from: &NodeId, rpc: Rpc<C>) {
         match rpc {
             Rpc::PreVote { .. } => {

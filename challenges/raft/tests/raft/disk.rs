@@ -255,7 +255,7 @@ fn real_file_keeps_records_and_is_replaced_atomically() {
     });
 }
 
-/// Returns where frames begin: at their magic, which occurs nowhere else in these tests.
+/// Returns the offsets of all frames. It searches for the magic bytes, which occur nowhere else in these tests.
 fn frame_starts(bytes: &[u8]) -> Vec<usize> {
     let starts = bytes.windows(4).enumerate();
     starts

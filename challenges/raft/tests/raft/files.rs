@@ -1,4 +1,4 @@
-//! The log in a real directory: what is known to be synced, logs of earlier releases, and the lock.
+//! Tests of the log in a real directory: the synced length, logs from earlier releases, and locking.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -46,7 +46,8 @@ impl Dir {
         Ok((wal, records))
     }
 
-    /// Asserts that a flip in any byte of the log is refused, and a cut at any length from `shortest` on.
+    /// Asserts that recovery rejects a bit flip in any byte of the log, and a truncation to any length from
+    /// `shortest` up.
     fn assert_damage_is_refused(&self, shortest: usize) {
         let log = self.read("raft.log");
         let cuts = (shortest..log.len()).map(|length| log[..length].to_vec());
@@ -69,7 +70,7 @@ fn damaged_snapshot_is_not_taken_for_a_torn_write() {
     Dir::with_snapshot().assert_damage_is_refused(0);
 }
 
-/// Without the record, an empty log cannot be told from a new one.
+/// Without `raft.synced`, a log that was truncated to zero bytes is indistinguishable from a new log.
 #[test]
 fn damaged_snapshot_is_refused_without_a_synced_length() {
     let dir = Dir::with_snapshot();
@@ -101,7 +102,7 @@ fn frame_that_was_never_synced_is_dropped() {
     }
 }
 
-/// The rename is made to fail, which leaves the files of a crash just before it.
+/// The test makes the rename fail, which leaves the same files as a crash just before the rename.
 #[test]
 fn crash_during_a_rewrite_leaves_a_log_that_opens() {
     let old = vec![1; 10];

@@ -1,4 +1,4 @@
-//! Snapshots whose data names files of their server, so that the driver provides what is sent.
+//! Tests of snapshots that refer to local files. The driver must provide their data before they can be sent.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Rules of timing and of single messages, each tested on a server whose peers the test plays.
+//! Tests of timing rules and individual messages. Each test runs one server and simulates its peers.
 
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ impl Server {
         let mut server = Self::follower(0);
         server.receive("n1", 1, append(0, vec![entry(1)]));
         server.raft.output();
-        // Taking an output tells the server that the previous one is durable.
+        // Taking an output implies that the previous output is durable.
         server.raft.output();
         server
     }
@@ -128,7 +128,7 @@ fn new_entry_is_answered_with_the_durable_index_until_the_write_limit() {
     assert_eq!(sent_after(limit), []);
 }
 
-/// The durable index describes the log of the previous leader. The new one may have other entries there.
+/// The durable match index refers to the previous leader's log. The new leader may have different entries there.
 #[test]
 fn new_leader_gets_no_answer_before_its_term_is_durable() {
     let mut follower = Server::acknowledging_follower();

@@ -1,4 +1,4 @@
-//! Servers that were not ticked for a while.
+//! Tests of servers that resume after a period without ticks.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ impl Command for Op {
 
 const TICK: Duration = Duration::from_millis(50);
 
-/// A time in which every election timeout passes.
+/// A duration that exceeds every election timeout.
 const LONG: Duration = Duration::from_secs(60);
 
 /// Three servers on a network without latency.
@@ -55,7 +55,7 @@ impl Cluster {
         leader.expect("there is a leader")
     }
 
-    /// Ticks all servers for a time and delivers all messages. Returns their number.
+    /// Ticks all servers for `time` and delivers all messages. Returns the number of messages.
     fn run(&mut self, time: Duration) -> usize {
         let end = self.now + time;
         let mut count = 0;

@@ -1,7 +1,7 @@
 //! Raft as transcripts: each file in `transcripts/` is a scenario to be read beside the paper.
 //!
-//! `REWRITE=1 cargo test -p raft transcripts` replaces the transcripts by the present
-//! behaviour. Review the difference before committing it.
+//! `REWRITE=1 cargo test -p raft transcripts` regenerates the transcripts from the current behavior. Review
+//! the diff before committing it.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -37,7 +37,7 @@ impl Scenario {
         writeln!(self.transcript, "{text}").expect("writing to a string cannot fail");
     }
 
-    /// Performs a server's output and writes it into the transcript.
+    /// Processes a server's output and records it in the transcript.
     fn put_out(&mut self, i: usize) {
         let name = self.cluster.names[i].clone();
         let before = self.cluster.network.len();
@@ -124,7 +124,8 @@ impl Scenario {
         }
     }
 
-    /// Puts out what a message has caused; only prompt messages while a write is in progress.
+    /// Processes a server's output after a delivery. During a write, sends only the messages that need not
+    /// wait for the disk.
     fn react(&mut self, i: usize) {
         if self.cluster.servers[i].writing.is_none() {
             return self.put_out(i);
@@ -184,7 +185,7 @@ impl Scenario {
         self.note(&text);
     }
 
-    /// Delivers all messages to a server, whose write of the result then takes long.
+    /// Delivers all messages addressed to a server, and leaves the resulting write in progress.
     fn deliver_slowly(&mut self, to: usize) {
         for message in std::mem::take(&mut self.cluster.network) {
             if message.to == to {
@@ -218,7 +219,7 @@ impl Scenario {
         self.put_out(i);
     }
 
-    /// Changes the configuration at a server, by the servers named.
+    /// Applies a membership directive on server `i` for each server named in `values`.
     fn change_voters(&mut self, i: usize, directive: &str, values: &[String]) {
         for value in values {
             let id = value.as_str().into();
@@ -258,7 +259,7 @@ impl Scenario {
         }
     }
 
-    /// Performs a directive of the whole cluster. The others are performed for each server named.
+    /// Runs a directive, either on the whole cluster or on each server that it names.
     fn run(&mut self, case: &mut TestCase) -> String {
         self.transcript.clear();
         let mut args: Vec<(String, Vec<String>)> = case.args.drain().collect();
@@ -288,7 +289,7 @@ impl Scenario {
         self.transcript.clone()
     }
 
-    /// Performs a directive on one server.
+    /// Runs a directive on one server.
     fn run_on(&mut self, i: usize, directive: &str, values: Vec<String>) {
         let numbers = || values.iter().map(|value| value.parse().expect("a number"));
         match directive {

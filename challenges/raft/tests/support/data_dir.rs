@@ -64,7 +64,7 @@ impl DataDir {
     ///
     /// # Errors
     ///
-    /// The reason for which the node refused to start.
+    /// Returns the error text if the node refuses to start.
     pub fn ask(&self, requests: &[Value]) -> Result<Vec<Value>, String> {
         let (path, make) = (self.temp.path().to_owned(), self.make);
         let mut node = Driven::start("n0", &["n0"], move |cx| {
@@ -81,8 +81,9 @@ impl DataDir {
         Ok(requests.iter().map(ask).collect())
     }
 
-    /// Damages the directory in every single way. Asserts that the node either gives the same replies to `reads` as without
-    /// damage, or refuses to start, names the directory, and changes no file. Returns the replies.
+    /// Applies each possible single corruption to the directory in turn. Asserts that the node either replies
+    /// to `reads` as it does without corruption, or refuses to start. A refusal must name the directory and
+    /// leave all files unchanged. Returns the replies.
     pub fn assert_damage_loses_nothing(&self, reads: &[Value]) -> Vec<Value> {
         let intact = self.files();
         let expected = self.ask(reads).expect("the directory is intact");
@@ -145,7 +146,7 @@ pub fn assert_second_process_exits(program: &str) {
 
     let mut second = start("n0");
     assert!(!second.is_initialized());
-    // Its input stays open, so that only the lock can end it.
+    // Keep stdin open, so that the lock is the only reason for the process to exit.
     let _input = second.child.stdin.take();
     assert_eq!(second.child.wait().expect("it ends").code(), Some(1));
     let stderr = second.child.stderr.take().expect("a pipe");

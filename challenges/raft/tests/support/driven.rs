@@ -10,13 +10,13 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::task::LocalSet;
 
-/// A node on a runtime of its own. Its clock stands still between calls, and during writes to a real disk. Dropping the value
-/// kills the node.
+/// A node with its own tokio runtime. Its clock is paused between calls and during writes to a real disk.
+/// Dropping the value kills the node.
 pub struct Driven {
     id: String,
     input: UnboundedSender<Vec<u8>>,
     output: UnboundedReceiver<String>,
-    /// What the node last passed to `Context::show`, if that has not been taken.
+    /// The last state that the node passed to `Context::show`, until it is taken.
     state: Rc<RefCell<Option<String>>>,
     tasks: LocalSet,
     runtime: Runtime,
@@ -27,7 +27,7 @@ impl Driven {
     ///
     /// # Errors
     ///
-    /// The text of the error with which the node answered `init`.
+    /// Returns the error text if the node replies to `init` with an error.
     pub fn start<M: IntoNode + 'static>(
         id: &str,
         nodes: &[&str],

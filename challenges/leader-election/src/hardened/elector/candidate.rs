@@ -1,7 +1,7 @@
 //! How a leader is elected: a pre-vote, then a vote.
 //!
-//! As in `raft`, a node first asks whether a quorum would vote for it. No term changes by that, so
-//! a node that was partitioned away does not depose a working leader when it returns.
+//! As in `raft`, a node first asks whether a quorum would vote for it. This pre-vote does not increment the
+//! term, so a node that returns from a partition does not depose a working leader.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -37,15 +37,15 @@ impl Candidate {
 }
 
 impl Elector {
-    /// Begins a pre-vote, after this node heard of no leader or an election failed.
+    /// Starts a pre-vote, after a leader timeout or a failed election.
     pub(super) fn ask_for_pre_votes(&mut self, now: Duration) {
         let was_ignored = matches!(&self.role, Role::Candidate(candidate) if candidate.is_asking());
         self.leader = None;
         self.deferred = false;
         self.stand(now, Stage::PreVote, self.term + 1);
         if was_ignored {
-            // The node is probably partitioned from a quorum. Once it is connected again it hears
-            // from a leader, if there is one, so it need not ask often.
+            // The node is probably partitioned from a quorum. Once it reconnects, it will hear from any
+            // existing leader, so it can retry less often.
             self.election_at += self.timing.election_timeout * 2;
         }
     }
@@ -67,7 +67,7 @@ impl Elector {
         }
     }
 
-    /// Begins a stage by asking all other nodes.
+    /// Starts the pre-vote or the vote by sending a request to all other nodes.
     fn stand(&mut self, now: Duration, stage: Stage, term: Term) {
         self.election_at = self.candidacy_later(now);
         self.role = Role::Candidate(Candidate {

@@ -1,8 +1,9 @@
 //! How a leader keeps its lease, and how it gives it up.
 //!
-//! A renewal carries the time at which it was sent, and the reply carries it back. A quorum that
-//! acknowledged renewals sent at time *t* or later promised, after *t*, to vote for no other node for longer
-//! than a lease. So the leader leads until *t* plus the lease, however late the replies come.
+//! A renewal carries its send time, which the reply echoes. Suppose that a quorum has acknowledged renewals
+//! sent at time *t* or later. Each of its members then promised, after *t*, not to vote for another node for
+//! a period that exceeds the lease. The lease is therefore valid until *t* plus the lease duration, however
+//! late the replies arrive.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,7 +22,7 @@ pub(super) struct Leader {
     round_at: Option<Duration>,
     /// When the next renewals are sent: a new round, or a retry.
     pub(super) renew_at: Duration,
-    /// The latest renewal that each voter has acknowledged, by the time at which it was sent.
+    /// The send time of the latest renewal that each voter has acknowledged.
     acknowledged: BTreeMap<NodeId, Duration>,
 }
 
@@ -35,8 +36,7 @@ impl Leader {
         }
     }
 
-    /// Returns the latest time such that this number of voters acknowledged renewals sent then or
-    /// later.
+    /// Returns the latest time *t* such that `voters` voters have acknowledged a renewal sent at *t* or later.
     fn acknowledged_since(&self, voters: usize) -> Option<Duration> {
         let mut latest: Vec<Duration> = self.acknowledged.values().copied().collect();
         latest.sort_unstable_by(|a, b| b.cmp(a));
@@ -64,11 +64,12 @@ impl Elector {
         self.lease_until(leader).max(first)
     }
 
-    /// Sends renewals: begins a round, or retries the unacknowledged ones of the current round
-    /// if it has no quorum yet.
+    /// Starts a new round of renewals. If the current round has no quorum yet, retries its unacknowledged
+    /// renewals instead.
     ///
-    /// All voters receive the first renewals of a round, so that all know the leader, but only as
-    /// many as the leader needs for a quorum are asked to reply: those that replied last.
+    /// The first renewal of a round goes to all voters, so that all of them know the leader. To save
+    /// messages, the leader requests only enough replies for a quorum, from the voters that replied most
+    /// recently.
     pub(super) fn renew(&mut self, now: Duration) {
         // Round to the precision of renewals, so that the times in their replies compare equal.
         let sent_at_micros = now.as_micros() as u64;
@@ -92,7 +93,7 @@ impl Elector {
             None => {
                 let is_first = leader.round_at.replace(now).is_none();
                 let mut peers = peers;
-                // The sort is stable: with equal times the order of the list decides.
+                // The sort is stable, so ties keep the order of the node list.
                 peers.sort_by_key(|peer| std::cmp::Reverse(leader.acknowledged.get(peer).copied()));
                 let ranked = peers.into_iter().zip(1..);
                 ranked

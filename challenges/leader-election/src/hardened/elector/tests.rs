@@ -1,4 +1,4 @@
-//! Tests of three electors whose messages and clocks the test moves.
+//! Tests of three electors, in which the test controls message delivery and clocks.
 
 use super::*;
 use crate::hardened::timing::CLOCK_RATE_ERROR;
@@ -37,7 +37,7 @@ fn settle(electors: &mut [Elector; 3], now: Duration, cut: Option<usize>) {
     }
 }
 
-/// Creates three nodes, of which the first leads from 1 s on.
+/// Creates three nodes. The first node becomes the leader at 1 s.
 fn cluster() -> [Elector; 3] {
     let mut electors = [0, 1, 2].map(|position| elector(position, (0, None), ms(0)));
     electors[0].tick(ms(1000));
@@ -76,15 +76,15 @@ fn lease_counts_from_the_sending_of_the_renewal() {
     let mut electors = cluster();
     let renew_at = electors[0].deadline();
     electors[0].tick(renew_at);
-    // The answers come half a second late.
+    // The replies arrive half a second late.
     settle(&mut electors, renew_at + ms(500), None);
     let lease = Timing::default().lease;
     assert!(electors[0].leader(renew_at + lease - ms(1)).is_some());
     assert!(electors[0].leader(renew_at + lease).is_none());
 }
 
-/// Checks both sides of the limit on clock rates. The leader's clock is slow and the voter's is
-/// right. The worst schedule asks for a vote at the moment when the promise ends.
+/// Checks both sides of the clock drift limit. The leader's clock is slow and the voter's clock is accurate.
+/// In the worst case, a vote request arrives just as the promise expires.
 #[test]
 fn vote_follows_the_lease_if_and_only_if_clock_rates_differ_by_at_most_one_percent() {
     let overlaps = |ratio: f64| {

@@ -1,16 +1,16 @@
-//! Raft's safety properties (Figure 3 of the paper), as assertions on the states that nodes show.
+//! Raft's safety properties (Figure 3 of the paper), as assertions on the states that nodes report.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::Value;
 
-/// What a node shows. Both Rafts use these names.
+/// The state that a node reports. Both Raft implementations use these field names.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 pub struct State {
     role: String,
     term: u64,
-    /// The end of the log. Every write has a value of its own, so equal entries are the same entry.
+    /// The tail of the log. Every write has a unique value, so entries that compare equal are the same entry.
     log: Vec<Value>,
     /// Number of entries before `log`.
     before: usize,
@@ -26,11 +26,11 @@ impl State {
 /// An entry that some node has considered committed.
 struct Committed {
     entry: Value,
-    /// The term of the first such node at that moment.
+    /// The current term of the node that first reported the commit.
     term: u64,
 }
 
-/// The states of all nodes, and what earlier states have established.
+/// The current states of all nodes, and the leaders and commits observed so far.
 pub struct Invariants {
     states: Vec<State>,
     leaders: BTreeMap<u64, usize>,
@@ -61,11 +61,11 @@ impl Invariants {
         !self.committed.is_empty()
     }
 
-    /// Takes the new state of a node.
+    /// Records the new state of a node and checks the invariants.
     ///
     /// # Panics
     ///
-    /// If the cluster now violates a property.
+    /// Panics if the cluster now violates a safety property.
     pub fn observe(&mut self, node: usize, state: State) {
         assert_eq!(state.before, 0, "the log is too long to be shown whole");
         self.has_truncations |= !state.log.starts_with(&self.states[node].log);

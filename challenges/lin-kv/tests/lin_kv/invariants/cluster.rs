@@ -1,4 +1,5 @@
-//! Five nodes in which nothing happens unless a turn says so. Each node has its own clock, so a late reply need not time out.
+//! A five-node cluster whose messages and timeouts the test controls. Each node has its own clock, so a reply
+//! can be delayed without causing a timeout.
 
 use eddy_bench::simulation::ms;
 use lin_kv::Strategy;
@@ -10,7 +11,7 @@ use super::check::Invariants;
 use super::{Reach, Turn};
 use crate::support::driven::Driven;
 
-/// With three nodes, a leader and any follower are a quorum, which hides wrong counts.
+/// With only three nodes, the leader and any follower would be a quorum, which would hide counting bugs.
 const NODES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
 
 /// The followers that complete the quorums of the two rivals, n0 and n1.
@@ -31,7 +32,7 @@ pub struct Cluster {
     rival: usize,
     /// Undelivered messages of this turn, the oldest first.
     in_flight: Vec<Message>,
-    /// Undelivered messages of the turn before.
+    /// Undelivered messages of the previous turn.
     delayed: Vec<Message>,
     writes: usize,
 }
@@ -41,8 +42,8 @@ impl Cluster {
         let start = |id: &&str| {
             let node = Driven::start(id, &NODES, move |cx| {
                 let disk = || Ok(Disks::default().open(cx.id(), &mut cx.rng()));
-                // Writes time out within their turn. Otherwise the package would propose them again to every new leader, and the
-                // logs would outgrow what a node shows.
+                // Writes time out within their turn. Otherwise the `raft` crate would propose them again to
+                // every new leader, and the logs would outgrow the tail that a node reports.
                 strategy.node(cx, disk, Options::with_request_timeout(ms(100)))
             });
             node.expect("the node starts")
@@ -64,7 +65,7 @@ impl Cluster {
     /// Lets the next rival hold an election that reaches all nodes. Returns whether it wins.
     pub fn elect(&mut self) -> bool {
         if self.strategy == Strategy::Raft {
-            // The package denies pre-votes for an election timeout after it has heard from a leader.
+            // The `raft` crate denies pre-votes for one election timeout after a message from a leader.
             for node in 0..NODES.len() {
                 self.nodes[node].run_for(Config::default().election_timeout.start);
                 self.observe(node);
@@ -81,7 +82,7 @@ impl Cluster {
         false
     }
 
-    /// Plays the turn of the rival that has just been elected, and then delivers what is left of the turn before.
+    /// Plays the turn of the newly elected rival, and then delivers the remaining messages of the previous turn.
     pub fn play(&mut self, turn: Turn) {
         let (leader, other) = (self.rival, 1 - self.rival);
         for _ in 0..turn.writes {

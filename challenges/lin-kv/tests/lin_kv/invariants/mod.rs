@@ -1,9 +1,10 @@
 //! An exhaustive search of short terms, with Raft's invariants checked on the nodes' states after every message.
 //!
-//! Runs under a nemesis rarely reach the hard cases of Raft. There, a leader always has writes of its own term, replies arrive
-//! long before the next election ends, and a wrong commit counts only if a client later reads it. Here, two rivals among five
-//! nodes take turns as leader, and every sequence of turns is tried. What is not delivered in one turn arrives at the end of
-//! the next, in a later term.
+//! Runs under a nemesis rarely reach the hard cases of Raft. In those runs, a leader always has writes in its
+//! own term, replies arrive long before the next election ends, and a wrong commit is detected only if a
+//! client later reads it. In this search, two rivals among five nodes take turns as leader, and every
+//! sequence of turns is tried. Messages that are not delivered in one turn arrive at the end of the next
+//! turn, in a later term.
 
 mod check;
 mod cluster;
@@ -18,7 +19,8 @@ use self::cluster::Cluster;
 /// What a leader does in its term.
 #[derive(Clone, Copy, Debug)]
 struct Turn {
-    /// Number of writes that it accepts. With zero to two, a term can add no entry, or fewer or more than the rival's.
+    /// The number of writes that the leader accepts. Zero to two is enough to add no entries, or fewer or
+    /// more than the rival.
     writes: usize,
     reach: Reach,
 }
@@ -37,7 +39,7 @@ struct Search {
     strategy: Strategy,
     /// Maximum number of turns in a run.
     depth: usize,
-    /// The situations whose continuations have been tried: the nodes' states, and whether acknowledgements are delayed.
+    /// The states that have been explored. Each consists of the nodes' states and whether acknowledgements are delayed.
     seen: Vec<(Vec<State>, bool)>,
     runs: usize,
     runs_with_commits: usize,
@@ -106,7 +108,8 @@ fn one_file_raft_keeps_the_invariants_in_every_sequence_of_turns() {
 
 #[test]
 fn raft_package_keeps_the_invariants_in_every_sequence_of_turns() {
-    // Four turns of the package take three times as long as those of the one-file Raft, so they are left to `make sim`.
+    // Four turns take three times as long with the `raft` crate as with the one-file Raft, so only `make sim`
+    // runs them.
     let in_sim = std::env::var_os("EDDY_SIM_REPORT").is_some();
     assert_invariants_hold(Strategy::Raft, if in_sim { 4 } else { 3 });
 }

@@ -1,4 +1,4 @@
-//! Messages and records as transcripts show them.
+//! Formats messages and records for transcripts.
 
 use raft::{Entry, Packet, Record, Rpc, Voters};
 
@@ -75,7 +75,7 @@ pub fn describe(packet: &Packet<Op>) -> String {
     format!("term {}, {what}", packet.term)
 }
 
-/// Describes a configuration, after a space; the text is empty if there is none.
+/// Describes a configuration, with a leading space. Returns an empty string for `None`.
 fn describe_voters(voters: Option<&Voters>) -> String {
     voters.map_or(String::new(), |voters| {
         format!(" voters({})", voters.join(", "))
@@ -86,7 +86,7 @@ fn yes(it: bool) -> &'static str {
     if it { "yes" } else { "no" }
 }
 
-/// Describes a record in one line, as what a server does.
+/// Describes a record in one line, as an action of the server.
 pub fn describe_record(record: &Record<Op>) -> String {
     match record {
         Record::Term {
