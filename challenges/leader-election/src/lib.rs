@@ -26,8 +26,7 @@ pub use steps::bully::Bully;
 pub use steps::first_live::FirstLive;
 pub use strategy::Strategy;
 
-/// The number of a period in which one node leads. Each time a node begins to lead, it takes a
-/// higher term than any before.
+/// The number of a period with a single leader. Every new leader takes a term that is higher than all previous terms.
 pub type Term = u64;
 
 /// The requests of clients, and the messages between nodes.
@@ -79,7 +78,8 @@ impl LeaderElection {
         Self::FirstLive(FirstLive::new(cx))
     }
 
-    /// Creates a node that does the same, but knows no leader unless it hears from a majority.
+    /// Creates a node like [`first_live`](Self::first_live) that recognizes a leader only while it hears from
+    /// a majority.
     pub fn majority(cx: &Context) -> Self {
         Self::FirstLive(FirstLive::with_majority(cx))
     }
@@ -88,7 +88,7 @@ impl LeaderElection {
     ///
     /// # Errors
     ///
-    /// The disk cannot be read, or its contents are damaged.
+    /// Returns an error if the disk cannot be read or its contents are damaged.
     pub fn lease(cx: &Context, disk: impl Disk, timing: Timing, clock: Clock) -> Result<Self> {
         Ok(Self::Lease(Lease::new(cx, disk, timing, clock)?))
     }
@@ -137,7 +137,7 @@ impl Node for LeaderElection {
     }
 }
 
-/// Reports this node's role and the leader that it knows to the player and the book.
+/// Reports this node's role and its current leader, for display in the player and the book.
 fn show(cx: &Context, leader: Option<(NodeId, Term)>, term: Term, is_electing: bool) {
     cx.show(|| {
         let role = match &leader {
@@ -149,15 +149,15 @@ fn show(cx: &Context, leader: Option<(NodeId, Term)>, term: Term, is_electing: b
     });
 }
 
-/// Returns the position of each node in the list that `init` gave to all of them. This is the order
-/// of ids, in which `n10` comes after `n9`.
+/// Returns each node's position in the node list from `init`. The list defines the order of IDs, in which
+/// `n10` comes after `n9`.
 fn positions(cx: &Context) -> BTreeMap<NodeId, usize> {
     cx.nodes().iter().cloned().zip(0..).collect()
 }
 
-/// Returns a term that is higher than any that the node has seen, for algorithms that keep none on
-/// disk: the wall clock in milliseconds. It may repeat a term after a restart if the wall clock has
-/// jumped backward.
+/// Returns a term higher than any that the node has seen, for algorithms that do not persist terms. It is
+/// based on the wall clock in milliseconds, so a restarted node may reuse a term if its clock has jumped
+/// backward.
 fn term_without_disk(cx: &Context, highest_seen: Term) -> Term {
     let wall_clock = cx.wall_clock().as_millis() as Term;
     wall_clock.max(highest_seen + 1)

@@ -1,4 +1,4 @@
-//! A packet as it travels between nodes, with the note of its sender's admission.
+//! The wire format of a packet, which may carry an admission note.
 
 use serde::{Deserialize, Serialize};
 

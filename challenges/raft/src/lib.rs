@@ -1,31 +1,30 @@
-//! Raft: one log that several servers agree on, and state machines that follow it.
+//! Raft consensus: a replicated log, and state machines that apply it.
 //!
-//! The algorithm is that of Ongaro and Ousterhout, "In Search of an Understandable Consensus
-//! Algorithm" (extended version, 2014), and is to be read beside the paper: names are the paper's,
-//! and comments name the rule and figure of the paper that a line implements. "Dissertation" is
-//! Ongaro's, of the same year. The README has a table of all rules and of the differences.
+//! The crate implements Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended
+//! version, 2014), and is meant to be read alongside that paper. It uses the paper's names, and comments cite
+//! the rule or figure that the code implements. "Dissertation" refers to Ongaro's 2014 dissertation. The
+//! README lists all rules and the differences from the paper.
 //!
 //! # Reading order
 //!
-//! 1. `message`, `log`, `persistent`: what servers say to each other and what they store.
-//! 2. `server`: the algorithm, [`Raft`], without disk, network or clock. Start with its `mod.rs`,
-//!    then `step`, `election`, `replication`; afterwards `snapshot`, `reads`, `heartbeat` and
-//!    `membership`. An
-//!    [`Output`] says what is to be done, of which the records must be durable before anything else.
+//! 1. `message`, `log`, `persistent`: the messages between servers, and their persistent state.
+//! 2. `server`: the algorithm, [`Raft`], with no disk, network or clock. Start with its `mod.rs`, then
+//!    `step`, `election` and `replication`, and finally `snapshot`, `reads`, `heartbeat` and `membership`.
+//!    An [`Output`] lists the actions for the driver, which must persist the records first.
 //! 3. `wal`, `disk`: [`Wal`] makes records durable on a [`Disk`]: a [`FileDisk`], or one of the
 //!    simulated [`Disks`], which lose unsynced bytes in a crash.
 //! 4. `admission`, `envelope`: [`Admission`] keeps a server with an empty disk out of the protocol until
-//!    it cannot contradict a disk that it may have lost.
+//!    it can no longer break a promise that it made before losing its disk.
 //! 5. `session`, `replica`: [`Replica`] runs the parts on the node runtime and serves clients. It
-//!    executes the commands of a [`StateMachine`] exactly once ([`Replica::execute`]) and answers
+//!    executes the commands of a [`StateMachine`] exactly once ([`Replica::execute`]) and serves
 //!    linearizable reads ([`Replica::read`]).
 //!
-//! [`ExactJson`] keeps the JSON of clients unchanged on its way through the log.
+//! [`ExactJson`] preserves clients' JSON values exactly as they pass through the log.
 //!
 //! # A replicated counter
 //!
-//! A node passes its clients' requests and the messages of other replicas to its replica, which does
-//! the rest in the node's background.
+//! A node passes client requests and messages from other replicas to its replica, which runs in the node's
+//! background task.
 //!
 //! ```no_run
 //! use std::time::Duration;

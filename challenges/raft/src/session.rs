@@ -6,9 +6,9 @@
 //! outputs. A node that receives the effect of its command only through a snapshot can therefore
 //! still answer its client.
 //!
-//! The size of this record is bounded: a stamp names the oldest command its node still waits for,
-//! and older outputs are removed. A copy of a removed command that is committed later is not
-//! executed; its client no longer waits.
+//! The size of this record is bounded. Each stamp includes the oldest command that its node is still waiting
+//! for, and older outputs are removed. If a duplicate of such an old command is committed later, it is not
+//! executed, because its client is no longer waiting.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -55,7 +55,7 @@ impl<C: Serialize> Command for Rc<Stamped<C>> {
     fn size_bytes(&self) -> usize {
         *self.size_bytes.get_or_init(|| {
             let mut count = Count(0);
-            // A command that cannot be serialised is not sent either, so its size does not matter.
+            // A command that cannot be serialized is not sent either, so its size does not matter.
             let _ = serde_json::to_writer(&mut count, &**self);
             count.0
         })

@@ -1,13 +1,13 @@
 //! The write-ahead log: records in checksummed frames on a disk.
 //!
-//! A frame holds everything that is written with one sync, after its length and a checksum. A crash
-//! can therefore tear only the last frame. No message that depends on that frame has left the
-//! server, so recovery cuts the frame off and logs that it did.
+//! A frame consists of a length, a checksum, and everything that is written with one sync. A crash can
+//! therefore tear only the last frame. No message that depends on that frame has left the server, so recovery
+//! truncates the frame and logs a message.
 //!
-//! A bad frame was damaged after it had been synced if a good one follows it, or if it begins within
-//! the disk's [synced length](Disk::synced_length). A log that is shorter than that length has lost
-//! frames. In these cases votes and entries may be missing, and a server that has forgotten them
-//! endangers the whole cluster, so it refuses to start and leaves the disk as it is.
+//! A bad frame is corruption, not a torn write, if an intact frame follows it or if it begins within the
+//! disk's [synced length](Disk::synced_length). A log that is shorter than that length has lost frames. In
+//! these cases, votes and entries may be missing, which would endanger the whole cluster. The server
+//! therefore refuses to start and leaves the disk unchanged.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -37,7 +37,7 @@ const GROWTH_MAX: u64 = 4;
 /// writes are at most `GROWTH_MAX` times this factor faster than its snapshot transfer.
 const POSTPONEMENT_MAX: u64 = 16;
 
-/// The standings of the servers that share a log, by the number of their group.
+/// The admission states of the servers that share a log, by group number.
 type Standings = BTreeMap<u32, Standing>;
 
 /// The contents of a frame: the records of one write.
@@ -109,7 +109,7 @@ impl Scanned {
     ///
     /// # Errors
     ///
-    /// The disk failed.
+    /// Returns an error if the disk fails.
     pub fn open(mut self, bytes_min: u64) -> Result<(Wal, Option<String>), Error> {
         let name = self.disk.name();
         // This is needed even if nothing is torn: a killed process may have written its last frame
@@ -144,7 +144,7 @@ impl Wal {
     ///
     /// # Errors
     ///
-    /// The disk cannot be read, or its contents are damaged or of another program.
+    /// Returns an error if the disk cannot be read, is damaged, or was written by another program.
     pub fn recover<C>(disk: Box<dyn Disk>, bytes_min: u64) -> Result<Recovered<C>, Error>
     where
         C: Command + DeserializeOwned,
@@ -165,7 +165,7 @@ impl Wal {
     ///
     /// # Errors
     ///
-    /// Those of [`recover`](Self::recover).
+    /// Returns the same errors as [`recover`](Self::recover).
     pub fn recover_records<R: DeserializeOwned>(
         disk: Box<dyn Disk>,
         bytes_min: u64,
@@ -179,7 +179,7 @@ impl Wal {
     ///
     /// # Errors
     ///
-    /// Those of [`recover`](Self::recover).
+    /// Returns the same errors as [`recover`](Self::recover).
     pub fn scan<R: DeserializeOwned>(
         mut disk: Box<dyn Disk>,
         mut replay: impl FnMut(R),
@@ -259,7 +259,7 @@ impl Wal {
     ///
     /// # Errors
     ///
-    /// The disk failed. It must not be used again.
+    /// Returns an error if the disk fails. The disk must not be used again.
     pub async fn write<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
         if records.is_empty() && self.unwritten.is_empty() && self.boot_written {
             return Ok(());
@@ -292,7 +292,7 @@ impl Wal {
     ///
     /// # Errors
     ///
-    /// The disk failed. It must not be used again.
+    /// Returns an error if the disk fails. The disk must not be used again.
     pub async fn rewrite<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
         self.unwritten.clear();
         let bytes = self.frame(self.settings.as_ref(), self.standings.clone(), records)?;
@@ -324,8 +324,8 @@ impl Wal {
     }
 }
 
-/// Splits the bytes into the contents of the frame that they begin with and the rest. Returns `None`
-/// if they do not begin with an intact frame.
+/// Returns the contents of the first frame and the bytes after it, or `None` if `bytes` does not begin with
+/// an intact frame.
 fn next_frame(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (header, after) = bytes.split_at_checked(HEADER_BYTES)?;
     let length = u32::from_le_bytes(header[4..8].try_into().ok()?);

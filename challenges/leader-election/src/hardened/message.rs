@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Term;
 
-/// A packet as it travels between nodes. Without a note, its JSON is that of the packet.
+/// The wire format of a packet. Without a note, it serializes to the same JSON as the packet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
     /// The packet.
@@ -16,7 +16,7 @@ pub struct Envelope {
     pub admission: Option<Note>,
 }
 
-/// A message and the term that it is about.
+/// A message and its term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Packet {
     /// The term: the next one for a pre-vote, otherwise the sender's current one.
@@ -29,27 +29,26 @@ pub struct Packet {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Message {
-    /// The sender asks whether the receiver would vote for it in this term. Changes no term.
+    /// Asks whether the receiver would vote for the sender in this term. It does not start the term.
     PreVote,
-    /// The receiver of a pre-vote would vote for its sender.
+    /// The sender would vote for the receiver.
     PreVoteGranted,
     /// The sender asks for the receiver's vote in this term.
     Vote,
-    /// The vote, which is on the voter's disk.
+    /// Grants the vote, which the sender has persisted.
     VoteGranted,
     /// The sender leads and asks for its lease to be renewed.
     Renew {
-        /// The time at which the leader sent it, in microseconds of the leader's own clock. Only
-        /// the leader interprets it.
+        /// The send time, in microseconds on the leader's clock. Only the leader interprets it.
         sent_at_micros: u64,
         /// Whether the leader waits for [`Renewed`](Self::Renewed).
         reply: bool,
     },
-    /// The sender votes for no other node until its promise has run out.
+    /// The sender promises not to vote for another node until its promise expires.
     Renewed {
         /// `sent_at_micros` of the renewal.
         sent_at_micros: u64,
     },
-    /// The request is of an earlier term than the sender's.
+    /// Rejects a request with a stale term.
     Refused,
 }

@@ -1,9 +1,8 @@
-//! Step 4, the solution: a leader for a bounded time, elected by a majority.
+//! Step 4, the solution: a majority elects a leader for a bounded time.
 //!
-//! A leader claims to lead only while its lease lasts, by its own monotonic clock, and a majority of
-//! voters elects no other node before that time. The one assumption is that monotonic clocks run at
-//! rates that differ by at most 1 % ([`CLOCK_RATE_ERROR`]); wall clocks
-//! are not used.
+//! A leader claims leadership only while its lease is valid on its own monotonic clock. A majority of voters
+//! refuses to elect another node before the lease expires. The only assumption is that the rates of monotonic
+//! clocks differ by at most 1% ([`CLOCK_RATE_ERROR`]). Wall clocks are not used.
 //!
 //! [`Elector`] is the algorithm; [`Lease`] drives it on the node runtime, with raft's write-ahead
 //! log for the term and the vote.
@@ -26,7 +25,7 @@ pub use timing::{CLOCK_RATE_ERROR, Timing};
 use crate::{Clock, Term};
 use message::{Envelope, Packet};
 
-/// The length of the log above which it is rewritten, which is about a thousand elections.
+/// The log size above which the log is rewritten. It corresponds to about a thousand elections.
 const MAX_LOG_BYTES: u64 = 64 * 1024;
 
 /// A node that votes for leaders with leases.
@@ -34,13 +33,13 @@ pub struct Lease {
     elector: RefCell<Elector>,
     admission: RefCell<Admission<Elector>>,
     wal: Cell<Option<Wal>>,
-    /// The term on disk. A crash may lose a later one, so no reply contains it.
+    /// The term on disk. Replies never contain a later term, because a crash could lose it.
     durable_term: Cell<Term>,
     changed: Notify,
     clock: Clock,
 }
 
-/// The commands of raft's log: none, since only terms and votes are logged.
+/// The command type of the write-ahead log. It is empty, because only terms and votes are logged.
 #[derive(Clone, Serialize, Deserialize)]
 enum NoCommand {}
 
@@ -61,7 +60,7 @@ impl Lease {
     ///
     /// # Errors
     ///
-    /// The disk cannot be read, or its contents are damaged.
+    /// Returns an error if the disk cannot be read or its contents are damaged.
     pub fn new(cx: &Context, disk: impl Disk, timing: Timing, clock: Clock) -> Result<Self> {
         let Recovered {
             wal,
@@ -87,8 +86,7 @@ impl Lease {
         })
     }
 
-    /// Returns the leader and its term at this moment. The caller must send a reply with it without
-    /// waiting.
+    /// Returns the current leader and its term. The caller must reply immediately, before the lease can expire.
     pub(crate) fn leader(&self) -> Option<(NodeId, Term)> {
         let known = self.elector.borrow().leader(self.clock.now());
         known.filter(|(_, term)| *term <= self.durable_term.get())
@@ -156,7 +154,7 @@ impl Lease {
         }
     }
 
-    /// Acts on deadlines, and adds the node's standing to the next write.
+    /// Handles expired deadlines, and adds the node's admission state to the next write.
     fn turn(&self, cx: &Context, wal: &mut Wal) -> Turn {
         let now = self.clock.now();
         let (mut elector, mut admission) = (self.elector.borrow_mut(), self.admission.borrow_mut());
@@ -178,7 +176,7 @@ impl Lease {
     }
 }
 
-/// An [`Output`] whose messages have passed the admission.
+/// An [`Output`] whose messages have passed the admission filter.
 struct Turn {
     vote: Option<(Term, Option<NodeId>)>,
     messages: Vec<Outbound<Packet>>,

@@ -1,4 +1,4 @@
-//! Durability: what a node must have on disk, and when. A disk that fails is tested in package `raft`.
+//! Tests of what a node must persist, and when. Disk failures are tested in the `raft` crate.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -12,8 +12,8 @@ use crate::cluster::{
     LATENCY, RECOVERY, SYNC, assert_recovered, cluster, latencies, load, nodes, options,
 };
 
-/// The leader has an entry on disk before it sends it, and a follower before it answers, so a change
-/// takes at least two syncs on a network without latency. A read writes nothing.
+/// The leader persists an entry before sending it, and a follower persists it before replying. A change
+/// therefore takes at least two syncs, even without network latency. A read writes nothing.
 #[test]
 fn change_is_acknowledged_after_two_syncs() {
     for_each_seed(|seed| {
@@ -33,8 +33,8 @@ fn change_is_acknowledged_after_two_syncs() {
     });
 }
 
-/// Heartbeats and their answers do not wait for a sync. A leader stays leader while every disk
-/// takes longer for a sync than an election timeout, so the operations in progress succeed.
+/// Heartbeats and their replies do not wait for a sync. The leader therefore survives even if every sync
+/// takes longer than an election timeout, and operations in progress succeed.
 #[test]
 fn slow_disks_do_not_depose_the_leader() {
     for sync in [ms(500), ms(1000)] {
@@ -82,7 +82,7 @@ fn acknowledged_changes_survive_torn_writes() {
         unsynced.fetch_add(disks.losses().unsynced, Ordering::Relaxed);
         torn.fetch_add(disks.losses().torn, Ordering::Relaxed);
     });
-    // With a single seed there may be none.
+    // A single seed may produce no torn write.
     if std::env::var_os("EDDY_SEED").is_none() {
         assert!(unsynced.into_inner() > 0, "no crash lost unsynced bytes");
         assert!(torn.into_inner() > 0, "no crash tore a write");

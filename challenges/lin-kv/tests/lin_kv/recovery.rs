@@ -49,7 +49,8 @@ fn lost_disk_in_the_only_quorum_breaks_no_promise() {
     assert_survives_loss_in_the_only_quorum(node, load);
 }
 
-/// A transfer takes dozens of round trips here, and the leader's log is due for a snapshot more often than that.
+/// A snapshot transfer takes dozens of round trips here, which is longer than the interval between the
+/// leader's snapshots.
 #[test]
 fn follower_catches_up_by_snapshot_under_steady_writes() {
     let mut options = options();

@@ -1,4 +1,4 @@
-//! Lin-kv under randomly drawn configurations.
+//! Tests lin-kv under randomly generated configurations.
 
 use eddy_bench::nemesis::{Fault, Kill, Partition, Target};
 use eddy_bench::net::Latency;
@@ -31,13 +31,13 @@ pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
         strategy.node(cx, disk, options.clone())
     };
     let simulation = drawn.simulation().nodes(drawn.nodes, make).note(note);
-    // An even number of clients for each node, so that on each node half of them only read.
+    // Use an even number of clients per node, so that half of each node's clients only read.
     let clients = 2 * drawn.nodes * rng.random_range(1..=5);
     simulation.run(drawn.load().concurrency(clients))
 }
 
-/// Disks lose unsynced bytes, logs are short and messages small, so that snapshots and chunks are
-/// frequent. In a harsh run some operations may never succeed.
+/// Disks lose unsynced bytes. Logs are short and messages are small, so that snapshots are frequent and need
+/// several chunks. Only safety is checked, because some operations may never succeed in a harsh run.
 #[test]
 fn random_faults_preserve_linearizability() {
     swarm().for_each(10, |drawn| run(drawn, Strategy::Raft).assert_safe());

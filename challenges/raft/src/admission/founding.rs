@@ -1,7 +1,7 @@
-//! The first start of a cluster: empty servers find each other during the first pre-vote.
+//! Bootstraps a cluster. Servers with empty disks discover each other during the first pre-vote.
 //!
-//! The server that asks for the pre-vote holds the replies back until all servers have shown that they are
-//! empty. It then names their disks as the founders, and the election goes on.
+//! The candidate buffers the pre-vote replies until all servers have shown that they are empty. It then
+//! records those servers and their disk IDs as the founders, and the election continues.
 //!
 //! A quorum is enough only if its servers started together. A server that has been cut off since the first
 //! start is empty too, and could otherwise found a second cluster with one that has just lost its disk.
@@ -13,24 +13,25 @@ use glomers::NodeId;
 
 use super::standing::{DiskId, Founders};
 
-/// The number of intervals within which servers count as started together. A quorum waits equally long for the
-/// remaining servers, so a server that loses data and restarts is too young for those that missed the start. A
-/// longer window would delay a start without all servers, and a shorter one would refuse it more often.
+/// The number of intervals within which servers count as having started together. A quorum waits equally long
+/// for the remaining servers. A server that later loses its data and restarts therefore falls outside the
+/// window of any server that missed the bootstrap. A longer window would delay a bootstrap with missing
+/// servers, and a shorter one would refuse it more often.
 const START_INTERVALS: u32 = 3;
 
-/// The number of intervals for which a server counts as empty after it said so. Empty servers repeat their
-/// pre-vote well within this time. Without a limit, a server that was cut off during the first start could
-/// count servers that have long held data.
+/// The number of intervals for which a server's report that it is empty stays valid. Empty servers retry
+/// their pre-vote well within this time. Without a limit, a server that was partitioned during the bootstrap
+/// could count servers as empty long after they have stored data.
 const SIGHTING_INTERVALS: u32 = 25;
 
-/// What an empty server knows of the other empty servers.
+/// An empty server's view of the other empty servers.
 pub(super) struct Founding<P> {
     /// The number of servers in the cluster.
     count: usize,
     interval: Duration,
     disks: Founders,
     sightings: BTreeMap<NodeId, Sighting>,
-    /// The time since which a quorum that started together has been sighted.
+    /// The time since which a quorum of servers that started together has been known to be empty.
     quorum_since: Option<Duration>,
     /// The latest pre-vote reply of each server.
     held: BTreeMap<NodeId, P>,
@@ -61,7 +62,7 @@ impl<P> Founding<P> {
         }
     }
 
-    /// Records that a server was empty while this one had its current disk.
+    /// Records that a server was empty at some time after this server got its current disk.
     pub(super) fn sight(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
         let sighting = Sighting {
             at: now,

@@ -1,12 +1,12 @@
-//! Admission: when a server that starts with an empty disk may vote and acknowledge entries.
+//! Decides when a server that starts with an empty disk may vote and acknowledge entries.
 //!
-//! Raft assumes that disks survive. A server that has lost its disk could vote twice in one term, or
-//! help to elect a leader that lacks an entry it once acknowledged. It cannot even know that it has lost
-//! anything, because a first start looks the same. Every empty server therefore stays out of the
-//! protocol until it is admitted in one of two ways:
+//! Raft assumes that disks survive. A server that has lost its disk could vote twice in one term, or help
+//! elect a leader that lacks an entry that the server once acknowledged. The server cannot even detect the
+//! loss, because a first start looks the same. Every empty server therefore stays out of the protocol until
+//! it is admitted in one of two ways:
 //!
-//! - [`founding`]: all servers are empty, or a quorum that started together, so the cluster is new.
-//! - [`roll_call`]: the other servers report everything that it can have promised.
+//! - [`founding`]: the cluster is new, because all servers are empty, or a quorum that started together is.
+//! - [`roll_call`]: the other servers report enough state to cover any promise that the server may have made.
 //!
 //! [`Admission`] sits between a server and its network. It drops messages, which the protocol
 //! tolerates anyway, and attaches [`Note`]s to others. The first start of a cluster needs no extra
@@ -28,18 +28,18 @@ use self::roll_call::RollCall;
 pub use self::standing::{DiskId, Floor, Founders, LogEnd, Standing, Status};
 use crate::message::{Term, Voters};
 
-/// Why an empty server does not found a cluster with the empty servers that it can reach.
+/// Explains why an empty server does not bootstrap a cluster with the empty servers that it can reach.
 const NEEDS_ALL: &str = "this node has no data, and neither have the nodes that respond. They did not start \
     together, so another node may have data. Start all nodes, or, if the cluster is new, restart these together";
 
-/// Why an empty server of an existing cluster does not take part yet.
+/// Explains why an empty server does not participate in an existing cluster yet.
 const NEEDS_REPORTS: &str = "this node has no data, but its cluster has started before. It waits for a quorum \
     of other nodes, including their leader";
 
 /// A server of a protocol with terms, pre-votes and votes.
 ///
-/// The protocol must hold an election for term *t* only after a quorum has entered term *t* − 1 or a
-/// later one. That bounds the terms in which a lost disk can have voted.
+/// The protocol must hold an election for term *t* only after a quorum has entered term *t* − 1 or later.
+/// This bounds the terms in which a server may have voted before it lost its disk.
 pub trait Participant {
     /// A message between servers.
     type Packet;
@@ -47,31 +47,31 @@ pub trait Participant {
     /// Handles a message.
     fn step(&mut self, now: Duration, from: &NodeId, packet: Self::Packet);
 
-    /// Returns what a server that has lost its disk must know of this one.
+    /// Returns the state that another server needs in order to recover from a lost disk.
     fn report(&self) -> Report;
 
     /// Becomes a follower in `term` after the loss of the disk.
     fn rejoin(&mut self, now: Duration, term: Term);
 
-    /// Returns the part that a message plays in an election.
+    /// Returns a message's role in an election.
     fn purpose(packet: &Self::Packet) -> Purpose;
 
-    /// Returns a message without any effect, to carry a note when nothing else is sent.
+    /// Returns a no-op message, which carries a note when there is nothing else to send.
     fn carrier() -> Self::Packet;
 }
 
-/// The part that a message plays in an election.
+/// A message's role in an election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
-    /// Asks for a pre-vote, for a candidate whose log ends here.
+    /// Requests a pre-vote. Contains the end of the candidate's log.
     PreVote(LogEnd),
     /// Responds to a pre-vote.
     PreVoteReply,
-    /// Asks for a vote in a term, for a candidate whose log ends here.
+    /// Requests a vote. Contains the term and the end of the candidate's log.
     Vote(Term, LogEnd),
     /// Responds to a request for a vote in a term.
     VoteReply(Term),
-    /// None.
+    /// The message is not part of an election.
     Other,
 }
 
@@ -88,15 +88,16 @@ pub struct Outbound<P> {
 
 /// The filter between a server and its network.
 ///
-/// The driver's contract is that of [`Raft`](crate::Raft): the [`standing`](Self::standing) must be
-/// stored with the records of each output, and be durable before the output's messages are sent.
+/// The driver has the same contract as with [`Raft`](crate::Raft). It must store the
+/// [`standing`](Self::standing) with the records of each output, and make both durable before it sends the
+/// output's messages.
 pub struct Admission<S: Participant> {
     id: NodeId,
     first_voters: Voters,
     standing: Standing,
     founding: Founding<S::Packet>,
     roll_call: RollCall,
-    /// Founders that may not know yet that they are.
+    /// Founders that may not have learned of the bootstrap yet.
     uninformed: BTreeSet<NodeId>,
     /// Responses to roll calls that have not been sent yet.
     responses: BTreeMap<NodeId, Note>,
@@ -108,8 +109,8 @@ pub struct Admission<S: Participant> {
 impl<S: Participant> Admission<S> {
     /// Creates the filter of a server that has just started.
     ///
-    /// `stored` is the standing on its disk, if there is one. Otherwise the disk is named after `seed`,
-    /// which must differ from start to start. `interval` should exceed a usual round trip.
+    /// `stored` is the standing on the server's disk, if any. Otherwise a new disk ID is derived from `seed`,
+    /// which must differ on every start. `interval` should exceed a typical round trip.
     pub fn new(
         server: &S,
         id: NodeId,
@@ -119,7 +120,7 @@ impl<S: Participant> Admission<S> {
         interval: Duration,
     ) -> Self {
         let standing = stored.unwrap_or_else(|| {
-            // Earlier releases stored no standing, so a term is their only sign of membership.
+            // Earlier releases stored no standing, so a nonzero term is the only evidence that the server was a member.
             let status = if server.report().term > 0 || first_voters == [id.clone()] {
                 Status::founder(Founders::new())
             } else if first_voters.contains(&id) {
@@ -155,7 +156,7 @@ impl<S: Participant> Admission<S> {
         matches!(self.standing.status, Status::Member { .. })
     }
 
-    /// Returns why the server does not take part, if more than an ordinary election is missing.
+    /// Returns the reason why the server cannot participate, unless it is only waiting for an ordinary election.
     pub fn obstacle(&self) -> Option<&'static str> {
         match self.standing.status {
             Status::New => self.founding.needs_all().then_some(NEEDS_ALL),
@@ -164,7 +165,7 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    /// Takes a line for the node's log, if the server has met an obstacle or finished its recovery.
+    /// Takes the pending log message, if the server has become blocked or has finished its recovery.
     pub fn take_remark(&mut self) -> Option<String> {
         self.remark.take()
     }
@@ -185,7 +186,7 @@ impl<S: Participant> Admission<S> {
             (Status::Member { floor, .. }, _) if floor.allows(purpose) => {
                 server.step(now, from, packet);
             }
-            // A server that has caught up refuses by itself, and its reply informs the candidate.
+            // A server that has caught up rejects this pre-vote on its own, and the candidate learns from the reply.
             (Status::Member { floor, .. }, Purpose::PreVote(_))
                 if server.report().log >= floor.log =>
             {
@@ -202,7 +203,7 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    /// Admits the server if the time for that has come. `now` is the time since the server started. The driver
+    /// Admits the server if the conditions are met. `now` is the time since the server started. The driver
     /// calls this before it takes an output.
     pub fn tick(&mut self, server: &mut S, now: Duration) {
         self.now = now;
@@ -240,8 +241,8 @@ impl<S: Participant> Admission<S> {
         outbound
     }
 
-    /// Returns those of the server's messages that may be sent, with their notes. Unlike
-    /// [`output`](Self::output), it adds nothing that has to wait for the disk.
+    /// Returns the messages that may be sent, with their notes. Unlike [`output`](Self::output), this adds no
+    /// messages that must wait for the disk.
     pub fn filter(&self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
         let pass = |(to, packet): (NodeId, S::Packet)| {
             let note = match &self.standing.status {
@@ -253,7 +254,8 @@ impl<S: Participant> Admission<S> {
                 Status::Recovering => return None,
                 Status::Member { founders, floor } => {
                     let purpose = S::purpose(&packet);
-                    // A pre-vote is how a server learns of its removal, and wakes a quiet group.
+                    // Pre-votes always pass, because a server needs them to learn of its removal and to wake
+                    // a quiet group.
                     if !floor.allows(purpose) && !matches!(purpose, Purpose::PreVote(_)) {
                         return None;
                     }
@@ -305,7 +307,7 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    /// Returns the response to a roll call of the server `caller`, which now has this disk.
+    /// Returns the response to a roll call from `caller`, whose current disk is `disk`.
     fn respond(&self, server: &S, caller: &NodeId, disk: DiskId) -> Note {
         let report = match &self.standing.status {
             Status::Member { founders, .. } if founders.get(caller) == Some(&disk) => {
@@ -313,7 +315,7 @@ impl<S: Participant> Admission<S> {
             }
             Status::Member { floor, .. } => {
                 let mut report = server.report();
-                // This server may have recovered too, and still lack entries that it knows of.
+                // This server may have lost its disk too, and may not have caught up with its floor yet.
                 report.log = report.log.max(floor.log);
                 Some(report)
             }
@@ -325,7 +327,7 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    /// Gives up founding a cluster, because there is one.
+    /// Abandons the bootstrap and starts recovery, because a cluster already exists.
     fn begin_recovery(&mut self) {
         if self.standing.status == Status::New {
             self.set_status(Status::Recovering);

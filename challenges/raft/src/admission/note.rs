@@ -1,4 +1,4 @@
-//! The messages of admission. They travel attached to the protocol's own messages.
+//! The messages of the admission protocol. They are piggybacked on the server's own messages.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,12 +9,12 @@ use crate::message::{Term, Voters};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Note {
-    /// The sender is empty and knows of no data.
+    /// The sender is empty, and has not heard from any server with data.
     New {
         /// The sender's disk.
         disk: DiskId,
-        /// The receiver's disk, if the sender has heard of it. It proves that the note was not sent
-        /// before the receiver lost an earlier disk.
+        /// The receiver's disk ID, if the sender has learned it. It proves that the note was sent after the
+        /// receiver got its current disk.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seen: Option<DiskId>,
         /// The time since the sender started, in milliseconds.
@@ -29,14 +29,14 @@ pub enum Note {
     },
     /// The response to a roll call.
     Present {
-        /// The disk of the server that asked.
+        /// The disk ID from the roll call.
         caller: DiskId,
         /// The sender's state, or `None` if it has not been admitted either.
         report: Option<Report>,
     },
 }
 
-/// The state of a server, for another that has lost its disk.
+/// A server's state, as reported to a server that has lost its disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     /// The latest term that it has seen.
@@ -45,6 +45,6 @@ pub struct Report {
     pub log: LogEnd,
     /// The voters of its latest configuration.
     pub voters: Voters,
-    /// Whether it leads in `term`, and that configuration is committed.
+    /// Whether the server is the leader of `term` and its latest configuration is committed.
     pub leads: bool,
 }

@@ -1,7 +1,8 @@
 //! Recovery: an empty server of an existing cluster asks the others what it may have promised.
 //!
-//! It is admitted once the leader of the highest reported term *T* has responded, and so has a quorum that
-//! does not include the empty server. That quorum overlaps every quorum that the lost disk was part of:
+//! The server is admitted once it has responses from the leader of the highest reported term *T* and from a
+//! quorum of other servers. That quorum overlaps every quorum that the server was part of before it lost its
+//! disk:
 //!
 //! - No term after *T* had a leader when the disk was lost. The leader of *T* therefore has every
 //!   acknowledged entry that is or can become committed, and its log becomes the server's [`Floor`].
@@ -47,7 +48,7 @@ impl RollCall {
         self.due_at
     }
 
-    /// Returns the servers to ask now: none, or every server that is known to have been a voter.
+    /// Returns the servers to query now. If a roll call is due, these are all known current or former voters.
     pub(super) fn call(&mut self, now: Duration, first_voters: &[NodeId]) -> BTreeSet<NodeId> {
         if now < self.due_at {
             return BTreeSet::new();
@@ -84,8 +85,8 @@ impl RollCall {
         let has_responded = |voter: &NodeId| voter == id || self.responses.contains_key(voter);
         let is_complete = voters.iter().all(has_responded);
         let is_led = has_quorum && leader.is_some();
-        // A quorum without a leader is not enough. If this server led, its last entries may still be on
-        // their way, and a follower in a cluster of three would commit them.
+        // A quorum without a leader is not enough. If this server was the leader, its last entries may still
+        // be in flight, and a follower in a three-node cluster would commit them.
         if !(is_led || is_complete && !has_quorum) {
             return None;
         }

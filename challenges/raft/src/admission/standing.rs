@@ -1,4 +1,4 @@
-//! The part of a server's admission that is stored on its disk.
+//! The persistent admission state of a server.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 use super::Purpose;
 use crate::message::{Index, Term};
 
-/// A random number that tells a server's disk from its earlier ones.
+/// A random number that distinguishes a server's disk from its earlier disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskId(pub(crate) u64);
 
 impl DiskId {
-    /// Keeps 48 bits, because many JSON parsers are exact only up to 53.
+    /// Creates an ID from the low 48 bits of `seed`, because many JSON parsers are exact only up to 53 bits.
     pub(super) fn from_seed(seed: u64) -> Self {
         Self(seed & ((1 << 48) - 1))
     }
@@ -44,7 +44,7 @@ pub struct Standing {
 pub enum Status {
     /// The server is empty, and so is every server that it has heard from. It takes part in pre-votes only.
     New,
-    /// The server is empty, but the cluster has started before. It takes part in nothing.
+    /// The server is empty, but the cluster already exists. The server does not participate at all.
     Recovering,
     /// The server takes part in the protocol.
     Member {
@@ -63,7 +63,7 @@ impl Status {
     }
 }
 
-/// The last entry of a log. The greater of two belongs to the more up-to-date log (§5.4.1).
+/// The term and index of a log's last entry. A greater value means a more up-to-date log (§5.4.1).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct LogEnd {
     /// The term of the entry.
@@ -72,12 +72,12 @@ pub struct LogEnd {
     pub index: Index,
 }
 
-/// The limits that make a server vote as if it remembered its lost disk.
+/// Limits that keep a server's votes consistent with anything that it did before it lost its disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Floor {
-    /// The first term in which it cannot have voted.
+    /// The first term in which the server is certain not to have voted.
     pub first_vote: Term,
-    /// The end of a log that has every committed entry it can have acknowledged.
+    /// The end of a log that contains every committed entry that the server may have acknowledged.
     pub log: LogEnd,
 }
 

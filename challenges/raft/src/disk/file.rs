@@ -15,7 +15,7 @@ use super::{Disk, REPLACEMENT, Written};
 /// The environment variable in which Eddy names a directory that survives restarts of a node.
 const DATA_DIR: &str = "EDDY_DATA_DIR";
 
-/// Start of the names of temporary data directories; a process id and a start time follow.
+/// The name prefix of temporary data directories. A process ID and a start time follow it.
 const TEMPORARY_PREFIX: &str = "glomers-raft-";
 
 /// A real file. Syncing runs on another thread, so the node continues to handle messages.
@@ -31,8 +31,9 @@ impl FileDisk {
     ///
     /// # Errors
     ///
-    /// [`ErrorKind::ResourceBusy`] if the directory is still locked after one second, and [`ErrorKind::NotFound`] if it has
-    /// other files but no log. Any other error means that the directory or the log cannot be created or opened.
+    /// Returns [`ErrorKind::ResourceBusy`] if the directory is still locked after one second, and
+    /// [`ErrorKind::NotFound`] if it has other files but no log. Any other error means that the directory or
+    /// the log cannot be created or opened.
     pub fn open(data_dir: &Path, node: &str) -> io::Result<Self> {
         let dir = NodeDir::lock(data_dir.join(file_name(node)))?;
         let path = dir.path().join("raft.log");
@@ -62,7 +63,7 @@ impl FileDisk {
     ///
     /// # Errors
     ///
-    /// Those of [`data_dir`] and [`open`](Self::open).
+    /// Returns the errors of [`data_dir`] and [`open`](Self::open).
     pub fn for_node(cx: &Context, given: Option<PathBuf>) -> glomers::Result<Self> {
         Self::open(&data_dir(given)?, cx.id()).map_err(|e| {
             let error = glomers::Error::crash(e.to_string());
@@ -93,8 +94,9 @@ impl Disk for FileDisk {
     fn synced_length(&self) -> io::Result<u64> {
         match self.dir.synced_length()? {
             Some(length) => Ok(length),
-            // Without a record, the log may begin with a snapshot, which was synced before it replaced the old log. Counting
-            // its first byte as synced makes recovery insist on the whole first frame.
+            // Without `raft.synced`, the log may still begin with a snapshot, which was synced before it
+            // replaced the old log. Counting the first byte as synced makes recovery require the whole first
+            // frame.
             None => Ok(self.file.metadata()?.len().min(1)),
         }
     }
@@ -126,7 +128,7 @@ impl Disk for FileDisk {
                 let mut file = File::create(&new).map_err(|e| about(&new, &e))?;
                 file.write_all(&contents)?;
                 file.sync_all()?;
-                // A crash leaves the old log or the new one, so meanwhile the synced length must hold for both.
+                // A crash leaves either the old log or the new one, so the synced length must be valid for both.
                 let length = contents.len() as u64;
                 dir.reset_synced_length(length.min(dir.synced_length()?.unwrap_or(0)))?;
                 fs::rename(&new, &path).map_err(|e| about(&path, &e))?;
@@ -149,8 +151,8 @@ fn open(path: &Path) -> io::Result<File> {
     options.open(path).map_err(|e| about(path, &e))
 }
 
-/// Returns a file name for a node id. Any id is allowed, so all bytes but letters, digits, `-` and
-/// `_` are escaped: an id such as `../x` must not lead out of the data directory.
+/// Returns the file name for a node ID. All bytes except letters, digits, `-` and `_` are escaped, so that an
+/// ID such as `../x` cannot escape the data directory.
 fn file_name(node: &str) -> String {
     let escaped = node.bytes().map(|byte| match byte {
         b'-' | b'_' => char::from(byte).to_string(),
@@ -172,15 +174,14 @@ async fn on_a_thread<T: Send + 'static>(
 /// Returns the directory in which this process keeps its logs: `given`, or the value of
 /// `EDDY_DATA_DIR`, or a new temporary directory.
 ///
-/// Only the first two survive the process, so a node that is to be restarted needs one of them; Eddy
-/// sets `EDDY_DATA_DIR`. The temporary directory is new for each process, because a process must not
-/// recover the log of an earlier test. Upstream Maelstrom, which sets no directory, never restarts a
-/// node. Temporary directories of processes that have ended are removed where `/proc` tells which
-/// processes run.
+/// Only the first two survive the process, so a node that will be restarted needs one of them. Eddy sets
+/// `EDDY_DATA_DIR`. Maelstrom sets no directory, but never restarts a node. Each process gets a new temporary
+/// directory, because it must not recover the log of an earlier test. On systems with `/proc`, the temporary
+/// directories of exited processes are removed.
 ///
 /// # Errors
 ///
-/// The temporary directory cannot be created.
+/// Returns an error if the temporary directory cannot be created.
 pub fn data_dir(given: Option<PathBuf>) -> io::Result<PathBuf> {
     let named = given.or_else(|| std::env::var_os(DATA_DIR).map(PathBuf::from));
     match named {

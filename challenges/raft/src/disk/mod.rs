@@ -15,7 +15,7 @@ use std::pin::Pin;
 pub use file::{FileDisk, data_dir};
 pub use memory::{Disks, MemoryDisk};
 
-/// The advice that ends every refusal to start from damaged data.
+/// The advice at the end of every error message about damaged data.
 pub const REPLACEMENT: &str = "To replace this node, move its directory away and restart it while all other \
     nodes run. It then recovers its data from them";
 
@@ -30,14 +30,15 @@ pub trait Disk: 'static {
     /// Reads the whole file. Called once, before anything is written.
     fn read(&mut self) -> io::Result<Vec<u8>>;
 
-    /// Returns a number of bytes at the beginning of the file that are known to have been durable. Recovery refuses a file in
-    /// which any of them is damaged or missing. The default of 0 lets it take any damage at the end for a torn write.
+    /// Returns the length in bytes of a prefix of the file that is known to have been durable. Recovery fails
+    /// if any of those bytes are damaged or missing. With the default of 0, recovery treats any damage at the
+    /// end as a torn write.
     fn synced_length(&self) -> io::Result<u64> {
         Ok(0)
     }
 
-    /// Shortens the file to `length` bytes, which may be all of them, and makes those durable. Called once, when recovery has
-    /// accepted the contents.
+    /// Truncates the file to `length` bytes, which may be its full length, and makes those bytes durable.
+    /// Called once, after recovery has accepted the contents.
     fn truncate(&mut self, length: u64) -> io::Result<()>;
 
     /// Appends bytes. They are durable after the next [`sync`](Self::sync).

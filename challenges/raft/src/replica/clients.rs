@@ -1,7 +1,7 @@
-//! The clients of a replica's node: their pending commands and reads.
+//! The pending commands and reads of a replica's clients.
 //!
-//! Both wait here until the log answers them. A follower hands them to the leader again when the
-//! leader changes or does not answer in time, since messages may be lost.
+//! Requests wait here until they complete. Messages may be lost, so a follower forwards a request again if
+//! the leader changes or does not reply in time.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -16,12 +16,12 @@ use crate::message::{Command, Index, ReadId, Term};
 use crate::server::Raft;
 use crate::session::{Sessions, Stamped};
 
-/// Size of the range of read ids for each boot. A late answer to a read of an earlier boot therefore
-/// matches no read of this one. The ranges begin at the disk's random ID, because a new disk counts its boots
-/// from 1 again.
+/// The number of read IDs reserved for each boot, so that a late reply from an earlier boot matches no
+/// current read. The ranges start at the disk's random ID, because the boot count restarts at 1 on a new
+/// disk.
 const READS_PER_BOOT: u64 = 1 << 32;
 
-/// A leader that was asked, and the time.
+/// The leader to which a request was sent, and the send time.
 #[derive(Clone)]
 pub(super) struct Asked {
     pub(super) term: Term,
@@ -30,7 +30,7 @@ pub(super) struct Asked {
 }
 
 impl Asked {
-    /// Returns whether a request that was last sent as `asked` must be sent as `now`.
+    /// Returns whether a request must be sent. `asked` is its last attempt, and `now` has the current leader and time.
     fn is_due(asked: Option<&Self>, now: &Self, retry_interval: Duration) -> bool {
         asked.is_none_or(|asked| {
             asked.term != now.term
@@ -46,7 +46,7 @@ pub(super) struct Commands<M: StateMachine> {
     node: NodeId,
     boot: u64,
     last_sequence: u64,
-    /// By sequence number.
+    /// The pending commands, by sequence number.
     waiting: BTreeMap<u64, WaitingCommand<M>>,
 }
 
@@ -59,7 +59,8 @@ struct WaitingCommand<M: StateMachine> {
 impl<M: StateMachine> Commands<M> {
     pub(super) fn new(node: &str, disk: DiskId, boot: u64) -> Self {
         Self {
-            // A new disk counts its boots from 1 again, so it would repeat the stamps of a lost one.
+            // The boot count restarts at 1 on a new disk. Without the disk ID, stamps would be reused after a
+            // disk loss.
             node: format!("{node}@{disk}").into(),
             boot,
             last_sequence: 0,
@@ -87,8 +88,8 @@ impl<M: StateMachine> Commands<M> {
         (sequence, outcome)
     }
 
-    /// Stops waiting for a command. Returns its error, which is definite only if no leader was asked:
-    /// the command has then not left this node.
+    /// Stops waiting for a command and returns its error. The error is definite only if the command was never
+    /// submitted to a leader.
     pub(super) fn give_up(&mut self, sequence: u64) -> Error {
         match self.waiting.remove(&sequence) {
             Some(WaitingCommand { asked: None, .. }) => {
@@ -98,8 +99,7 @@ impl<M: StateMachine> Commands<M> {
         }
     }
 
-    /// Hands commands to the leader: new ones, and all if the leader changed or did not answer in
-    /// time.
+    /// Submits new commands to the leader. Resubmits pending commands if the leader changed or did not reply in time.
     pub(super) fn ask(&mut self, raft: &mut Raft<LogCommand<M>>, asked: &Asked, options: &Options) {
         // A command in the leader's own log needs no second attempt in the same term.
         let lead = raft.is_leader();
@@ -133,7 +133,7 @@ impl<M: StateMachine> Commands<M> {
         }
     }
 
-    /// Returns the time at which a follower hands a command to its leader again.
+    /// Returns the time at which a follower next retries a command.
     pub(super) fn retry_at(&self, retry_interval: Duration) -> Option<Duration> {
         let asked = self.waiting.values().filter_map(|it| it.asked.as_ref());
         asked.map(|asked| asked.at + retry_interval).min()
@@ -206,7 +206,7 @@ impl Reads {
         confirmed
     }
 
-    /// Asks the leader how far the log must be applied.
+    /// Requests a read index from the leader for new reads, and retries overdue requests.
     pub(super) fn ask<C: Command>(
         &mut self,
         raft: &mut Raft<C>,
@@ -238,7 +238,7 @@ impl Reads {
         asked.map(|asked| asked.at + retry_interval).min()
     }
 
-    /// Notes the leader's answers.
+    /// Records the read indexes that the leader returned.
     pub(super) fn confirm(&mut self, confirmed: &[(ReadId, Index)]) {
         for (id, index) in confirmed {
             if let Some(reads) = self.waiting.get_mut(id) {

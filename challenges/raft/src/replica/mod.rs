@@ -1,9 +1,9 @@
 //! A replica: a Raft server with its disk, its state machine, and the clients of its node.
 //!
-//! Everything that arrives together is one turn: the server's output is written to disk with a
-//! single sync, then its messages are sent, then committed entries are applied and clients answered.
-//! Input that arrives during a sync waits for the next turn, so the busier a node is, the more
-//! commands share a sync and a message. Only heartbeats do not wait.
+//! The replica processes its input in batches, called turns. In each turn, it writes the server's output to
+//! disk with a single sync, sends the messages, applies committed entries, and replies to clients. Input that
+//! arrives during a sync waits for the next turn, so the busier a node is, the more commands share a sync and
+//! a message. Only heartbeats do not wait.
 
 mod clients;
 mod replicated;
@@ -38,7 +38,7 @@ use crate::wal::{Recovered, Wal};
 /// turn. Further requests fail as temporarily unavailable.
 const MAX_WAITING: usize = 10_000;
 
-/// Longest sleep between two turns; tokio's timers do not reach arbitrarily far.
+/// The longest sleep between two turns. It is needed because tokio's timers have a limited range.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
 
 /// A replicated state machine: every server applies the same commands in the same order, so all
@@ -53,7 +53,7 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// Applies a command.
     fn apply(&mut self, command: &Self::Command) -> Self::Output;
 
-    /// Describes a command in a few characters, for people who watch the log. By default that is its JSON.
+    /// Returns a short label for a command, for visualizations of the log. The default is the command's JSON.
     fn describe(command: &Self::Command) -> String {
         serde_json::to_string(command).unwrap_or_default()
     }
@@ -115,7 +115,7 @@ impl<M: StateMachine> Replica<M> {
     ///
     /// # Errors
     ///
-    /// The disk cannot be read or its contents are damaged.
+    /// Returns an error if the disk cannot be read or its contents are damaged.
     pub fn new(cx: &Context, disk: impl Disk, options: Options) -> Result<Self> {
         let recovered = Wal::recover(Box::new(disk), options.log_bytes_min)?;
         let Recovered {
@@ -158,9 +158,9 @@ impl<M: StateMachine> Replica<M> {
     ///
     /// # Errors
     ///
-    /// "Temporarily unavailable" if no leader was known until the request timeout: the command was
-    /// not applied and never will be. Any other error is indefinite: the command may have been
-    /// applied, or may be applied later.
+    /// Returns "temporarily unavailable" if no leader was known before the request timeout. The command was
+    /// then not applied and never will be. Any other error is indefinite: the command may have been applied,
+    /// or may be applied later.
     pub async fn execute(&self, command: M::Command) -> Result<M::Output> {
         let deadline = Instant::now() + self.options.request_timeout;
         let (sequence, outcome) = self.state.borrow_mut().accepting()?.commands.take(command);
@@ -176,11 +176,11 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
-    /// Reads a state that contains every command that was completed before this call.
+    /// Performs a linearizable read. `view` sees every command that completed before this call.
     ///
     /// # Errors
     ///
-    /// "Temporarily unavailable" if no majority confirms the state until the request timeout.
+    /// Returns "temporarily unavailable" if no majority confirms the read before the request timeout.
     pub async fn read<T>(&self, view: impl FnOnce(&M) -> T) -> Result<T> {
         let deadline = Instant::now() + self.options.request_timeout;
         let confirmed = self.state.borrow_mut().accepting()?.reads.take();
@@ -207,8 +207,8 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
-    /// Runs the replica; a node calls this in its `background`. If the disk fails, the contents of
-    /// the disk are unknown and the replica must not take part any longer, so it ends the node.
+    /// Runs the replica. A node calls this from its `background` method. If the disk fails, its contents are
+    /// unknown and the replica must stop participating, so it terminates the node.
     pub async fn run(&self, cx: &Context) {
         let wal = self.wal.take().expect("a replica is run once");
         if let Err(e) = self.turns(cx, wal).await {
@@ -251,7 +251,7 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
-    /// Passes the messages of an output through the admission, and adds its standing to the next write.
+    /// Passes an output's messages through the admission filter, and adds the admission state to the next write.
     fn admit(
         &self,
         cx: &Context,
@@ -270,8 +270,8 @@ impl<M: StateMachine> Replica<M> {
         self.state.borrow().raft.has_lagging_follower()
     }
 
-    /// Waits for a write and meanwhile sends heartbeats and their answers, so that a slow disk does
-    /// not depose a leader.
+    /// Waits for a write. Meanwhile, sends heartbeats and heartbeat replies, so that a slow disk does not
+    /// depose a leader.
     async fn during_write(
         &self,
         cx: &Context,
@@ -291,7 +291,7 @@ impl<M: StateMachine> Replica<M> {
             send(cx, self.state.borrow().admission.filter(messages));
         };
         if has_input {
-            // The notification was for the next turn, too.
+            // This loop consumed a notification that the next turn also needs.
             self.arrived.notify_one();
         }
         outcome
@@ -333,7 +333,7 @@ impl<M: StateMachine> State<M> {
         Ok(self)
     }
 
-    /// Returns the error of a request that has timed out, with the cause if that is an empty disk.
+    /// Adds an explanation to a timeout error if this server has not been admitted because its disk is empty.
     fn explain(&self, mut error: Error) -> Error {
         if let Some(obstacle) = self.admission.obstacle() {
             error.text = format!("{}: {obstacle}", error.text);

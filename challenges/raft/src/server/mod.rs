@@ -1,27 +1,26 @@
 //! The algorithm, without disk, network or clock: Figure 2 of the paper as a state machine.
 //!
-//! Inputs are [`step`](Raft::step) (a message), [`tick`](Raft::tick) (time),
-//! [`propose`](Raft::propose), [`forward`](Raft::forward) and [`read`](Raft::read) (clients). What
-//! the server wants done comes out of [`output`](Raft::output). A driver must keep one contract:
-//! **the records of an output are on disk before anything else in it takes effect, and before the
-//! next output is taken.** An entry that left a server in a message is then durable there, and a
-//! vote that was sent is remembered.
+//! The inputs are [`step`](Raft::step) for messages, [`tick`](Raft::tick) for time, and
+//! [`propose`](Raft::propose), [`forward`](Raft::forward) and [`read`](Raft::read) for client requests.
+//! [`output`](Raft::output) returns the resulting actions. The driver must follow one rule: **the records of
+//! an output are on disk before anything else in it takes effect, and before the next output is taken.** A
+//! server therefore never sends an entry or a vote that it could forget in a crash.
 //!
-//! This file holds the state and the driver's interface. The rules are in one file per idea:
+//! This file holds the state and the driver's interface. The rules are split by topic:
 //!
-//! | file | idea |
+//! | file | topic |
 //! |---|---|
-//! | `step` | what a message does, by its term and type (§5.1) |
-//! | `election` | who leads: pre-vote, votes, resignation (§5.2, §5.4.1) |
-//! | `progress` | what a leader knows about each follower |
-//! | `replication` | how entries reach followers and become committed (§5.3, §5.4.2) |
-//! | `heartbeat` | what may be sent while the disk is busy |
-//! | `snapshot` | what replaces old entries (§7) |
+//! | `step` | message dispatch by term and type (§5.1) |
+//! | `election` | pre-votes, votes and stepping down (§5.2, §5.4.1) |
+//! | `progress` | the leader's state for each follower |
+//! | `replication` | log replication and commitment (§5.3, §5.4.2) |
+//! | `heartbeat` | heartbeats while the disk is busy |
+//! | `snapshot` | log compaction (§7) |
 //! | `reads` | reads without log entries (§8) |
-//! | `membership` | which servers vote, and how that changes (dissertation, chapter 4) |
-//! | `quiet` | when a group with nothing to do may stop its timers |
-//! | `participant` | what a server with an empty disk needs to know of the others |
-//! | `state` | what people who watch a server see |
+//! | `membership` | membership changes (dissertation, chapter 4) |
+//! | `quiet` | suspending the timers of an idle group |
+//! | `participant` | the interface to the admission of servers with empty disks |
+//! | `state` | the state reported for visualization |
 
 mod election;
 mod heartbeat;
@@ -57,27 +56,27 @@ use crate::persistent::{Persistent, Record};
 /// Timeouts and sizes of the protocol.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Range from which each server draws its election timeout. A follower that hears nothing from
-    /// a leader for that time asks for an election. Should be several times the time that a message
-    /// takes, or leaders change without need.
+    /// The range from which each server samples its election timeout. A follower that does not hear from a
+    /// leader for that long starts an election. It should be several times the network latency, to avoid
+    /// needless leader changes.
     pub election_timeout: Range<Duration>,
-    /// Period of a leader's heartbeats when it has nothing else to send, and the time after which it
-    /// repeats an unanswered message. Must be well below the election timeout.
+    /// The interval between an idle leader's heartbeats, and between retries of an unacknowledged message. It
+    /// must be well below the election timeout.
     pub heartbeat_interval: Duration,
     /// Maximum size of the commands in one message, in bytes. A single longer command is still sent.
     pub message_bytes_max: usize,
     /// Maximum number of entries that a leader sends beyond those that a follower has acknowledged.
     pub pipeline_max: u64,
-    /// Maximum duration of a write to disk during which a server still sends heartbeats and answers
-    /// them. A leader whose disk takes longer is replaced.
+    /// How long a server keeps sending heartbeats and heartbeat replies during a single disk write. A leader
+    /// whose write takes longer is replaced.
     pub slow_write_limit: Duration,
-    /// True if the data of snapshots names files of this server, so that other servers cannot read it.
-    /// The driver then provides the data to send: [`Raft::snapshot_to_provide`].
+    /// True if snapshots refer to local files, which other servers cannot read. The driver must then provide
+    /// the data to send. See [`Raft::snapshot_to_provide`].
     pub local_snapshots: bool,
 }
 
 impl Default for Config {
-    /// Returns values for networks whose messages take up to about 100 milliseconds.
+    /// Returns values for network latencies of up to about 100 milliseconds.
     fn default() -> Self {
         Self {
             election_timeout: Duration::from_millis(400)..Duration::from_millis(800),
@@ -90,7 +89,7 @@ impl Default for Config {
     }
 }
 
-/// What a server wants done. The records must be durable before anything else takes effect.
+/// The actions that a server requests from its driver. The records must be durable before anything else takes effect.
 #[derive(Debug)]
 pub struct Output<C> {
     /// Changes that must be on disk before anything else here takes effect.
@@ -124,11 +123,11 @@ pub struct NotLeader(pub Option<NodeId>);
 /// A Raft server. The fields have the names of Figure 2.
 pub struct Raft<C> {
     id: NodeId,
-    /// The configuration of a log without one.
+    /// The initial configuration, which applies until the log contains another.
     first_voters: Voters,
-    /// The configuration in force: the last one in the log.
+    /// The current configuration, which is the last one in the log.
     voters: Voters,
-    /// Index of its entry; 0 for the first configuration.
+    /// The index of the current configuration's entry, or 0 for the initial configuration.
     configuration_index: Index,
     /// The other voters.
     peers: Vec<NodeId>,
@@ -154,7 +153,7 @@ pub struct Raft<C> {
     election_deadline: Duration,
     /// A snapshot of which some chunks have arrived.
     incoming: Option<IncomingSnapshot>,
-    /// Data that the driver has provided to be sent, and the index of the snapshot.
+    /// The index of a snapshot, and the data that the driver has provided for sending it.
     provided: Option<(Index, Rc<str>)>,
 
     output: Output<C>,
@@ -177,9 +176,9 @@ enum Role {
 }
 
 impl<C: Command> Raft<C> {
-    /// Creates a server from the state found on its disk. `first_voters` is the configuration in which
-    /// the cluster began, in the same order on every server, also on one that joins later; `seed`
-    /// differs from server to server.
+    /// Creates a server from the state on its disk. `first_voters` is the cluster's initial configuration. It
+    /// must have the same order on every server, including servers that join later. `seed` must differ
+    /// between servers.
     pub fn new(
         id: NodeId,
         first_voters: &[NodeId],
@@ -226,8 +225,8 @@ impl<C: Command> Raft<C> {
         raft
     }
 
-    /// Advances the clock to `now`, the time since the server started, and acts on deadlines that
-    /// have passed. Messages that have already arrived must be [stepped](Self::step) before.
+    /// Advances the clock to `now`, the time since the server started, and handles expired deadlines. Pass
+    /// any messages that have already arrived to [`step`](Self::step) first.
     pub fn tick(&mut self, now: Duration) {
         self.advance_clock(now);
         self.drop_unused_data();
@@ -248,7 +247,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns everything that the server wants done since the last output.
+    /// Takes the actions that have accumulated since the last call.
     pub fn output(&mut self) -> Output<C> {
         self.begin_write();
         self.replicate();

@@ -1,4 +1,4 @@
-//! The server as its [`Admission`] sees it.
+//! Connects a Raft server to [`Admission`].
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -10,10 +10,9 @@ use crate::admission::{Admission, LogEnd, Participant, Purpose, Report, Standing
 use crate::message::{Command, Packet, Rpc, Term};
 
 impl<C: Command> Raft<C> {
-    /// Returns the admission of this server, which has just been created. The arguments are those of
-    /// [`Admission::new`].
+    /// Creates the admission filter for a newly created server. See [`Admission::new`] for the arguments.
     pub fn admission(&self, stored: Option<Standing>, seed: u64) -> Admission<Self> {
-        // The heartbeat interval is about as long as the slowest message, so this is one round trip.
+        // The heartbeat interval is about the maximum network latency, so this is one round trip.
         let interval = 2 * self.config.heartbeat_interval;
         let id = self.id.clone();
         Admission::new(self, id, &self.first_voters, stored, seed, interval)

@@ -1,12 +1,12 @@
-//! How entries reach followers and become committed (§5.3, §5.4.2).
+//! Log replication and commitment (§5.3, §5.4.2).
 //!
-//! The order is that of an entry's path: a client's command is appended to the leader's log, sent to
-//! the followers, stored by them, acknowledged, and committed.
+//! The code follows the path of an entry. A client's command is appended to the leader's log, sent to the
+//! followers, stored by them, acknowledged, and committed.
 //!
-//! Messages are created when the driver takes the [`output`](Raft::output), so everything that
-//! arrived together is sent together, in one message per follower. Sending does not wait for
-//! replies: `next_index` advances when entries are sent, and moves back when a follower reports that
-//! its log differs, which is also how a lost message is noticed.
+//! Messages are created when the driver takes the [`output`](Raft::output), so commands that arrived together
+//! are batched into one message per follower. Replication is pipelined: `next_index` advances as soon as
+//! entries are sent, and moves back when a follower reports a conflict. A lost message also shows up as a
+//! conflict.
 
 use glomers::NodeId;
 
@@ -21,7 +21,7 @@ impl<C: Command> Raft<C> {
     ///
     /// # Errors
     ///
-    /// This server is not the leader; nothing was done.
+    /// Returns an error if this server is not the leader. The call then has no effect.
     pub fn propose(&mut self, command: C) -> Result<Index, NotLeader> {
         if !self.is_leader() {
             return Err(NotLeader(self.leader_id.clone()));
@@ -44,7 +44,7 @@ impl<C: Command> Raft<C> {
                 return;
             }
             let index = self.append(Some(command));
-            // In a small cluster followers learn of a commit by themselves: `commit_with_leader`.
+            // In a small cluster, followers commit entries on their own. See `commit_with_leader`.
             let learns = self.are_majority(&self.id, from);
             if let (Role::Leader(leader), false) = (&mut self.role, learns) {
                 leader.forwarded.insert(index, from.clone());
@@ -108,7 +108,7 @@ impl<C: Command> Raft<C> {
         let mut next_index = first_index;
         let mut is_first = true;
         loop {
-            // While probing, entries are sent only with the first message and its repetitions.
+            // While probing, only the first message and its retries carry entries.
             let may_send = match probing {
                 true => resend_due,
                 false => next_index <= pipeline_end,
@@ -119,7 +119,7 @@ impl<C: Command> Raft<C> {
             }
             let sent = self.send_entries(peer, next_index, may_send, round);
             if probing {
-                // Where the logs agree is not known yet, so `next_index` must not advance.
+                // The match point is not known yet, so `next_index` must not advance.
                 break;
             }
             next_index += sent;
@@ -208,18 +208,17 @@ impl<C: Command> Raft<C> {
         Appended::Matched(matched)
     }
 
-    /// Commits what the leader and this follower both have, in a cluster of two or three, where
-    /// these two form a majority. The leader had the entry on disk before it sent it, and this
-    /// follower stores it now. If it is of the current term, it *is* committed, whether or not the
-    /// leader already knows (§5.3, §5.4.2). A follower's client is therefore answered without
-    /// another message from the leader.
+    /// Commits the entries that both the leader and this follower have, if the two form a majority (in a
+    /// cluster of two or three). The leader persisted each entry before sending it, and this follower is
+    /// storing it now. An entry of the current term therefore *is* committed, whether or not the leader knows
+    /// it yet (§5.3, §5.4.2). The follower can then reply to its client without another message from the
+    /// leader.
     ///
-    /// `matched` belongs to the current term, in which the leader's log only grows. The conclusion
-    /// therefore rests on what messages of this term have proved, not on the present length of the
-    /// log.
+    /// This relies on `matched` and not on the length of the log. `matched` counts only what messages of the
+    /// current term have proved, and the leader's log only grows during a term.
     ///
-    /// In return, the leader's own `commit_index` may be lower than what a follower's client has
-    /// seen; [`reads`](super::reads) takes this into account.
+    /// As a consequence, the leader's own `commit_index` may lag behind what a follower's client has seen.
+    /// [`reads`](super::reads) takes this into account.
     fn commit_with_leader(&mut self) {
         let with_leader = self.leader_id.as_ref();
         if with_leader.is_some_and(|leader| self.are_majority(leader, &self.id))
@@ -253,15 +252,14 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Notes the time of an answer. Returns the progress of the follower, or `None` if this server
-    /// does not lead.
+    /// Records the time of a reply. Returns the follower's progress, or `None` if this server is not the leader.
     pub(super) fn heard_from(&mut self, from: &NodeId) -> Option<&mut Progress> {
         let now = self.now;
         let Role::Leader(leader) = &mut self.role else {
             return None;
         };
         let follower = leader.followers.get_mut(from)?;
-        // The extra time at the beginning of a term ends with the first answer.
+        // The grace period at the start of a term ends with the first reply.
         follower.heard_at = now;
         Some(follower)
     }
@@ -281,7 +279,7 @@ impl<C: Command> Raft<C> {
         if prev == follower.match_index && prev + 1 == follower.next_index {
             follower.match_index = 0;
         }
-        // A late reply to an earlier message carries no news.
+        // Ignore a late reply to an earlier message.
         let is_late = prev <= follower.match_index
             || prev >= follower.next_index
             || (follower.probing && prev != follower.next_index - 1);
@@ -319,7 +317,7 @@ impl<C: Command> Raft<C> {
             return;
         };
         if changes_configuration {
-            // A leader that is removed does not live to the next heartbeat.
+            // A removed leader steps down before its next heartbeat, so announce the commit now.
             for follower in leader.followers.values_mut() {
                 follower.owed_commit = true;
             }

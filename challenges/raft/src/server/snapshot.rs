@@ -1,5 +1,5 @@
-//! What replaces old entries (§7): each server takes its own snapshots, and a leader sends its
-//! snapshot in chunks to a follower that needs entries the leader no longer has (Figure 13).
+//! Log compaction (§7). Each server takes its own snapshots. If a follower needs entries that the leader has
+//! discarded, the leader sends its snapshot in chunks (Figure 13).
 
 use std::rc::Rc;
 
@@ -25,10 +25,10 @@ impl<C: Command> Raft<C> {
     /// Replaces all entries up to an applied one by a snapshot of the state machine. The driver
     /// calls this when the log has become long, between two outputs.
     ///
-    /// Returns the whole persistent state, which must replace the contents of the disk before the
-    /// next output is taken. Records that were not yet put out are part of it, so nothing is written
-    /// twice. A snapshot of the same index is replaced, since its data may name other files of this
-    /// server ([`Config::local_snapshots`](super::Config)).
+    /// Returns the whole persistent state, which must replace the contents of the disk before the next output
+    /// is taken. It includes the records that have not been output yet, so nothing is written twice. An
+    /// existing snapshot at the same index is replaced, because the new data may refer to different local
+    /// files ([`Config::local_snapshots`](super::Config)).
     ///
     /// # Panics
     ///
@@ -52,16 +52,16 @@ impl<C: Command> Raft<C> {
         self.persistent.records()
     }
 
-    /// Returns the snapshot of which a follower waits for the data, if it is
-    /// [local](super::Config::local_snapshots) and the driver has not provided the data yet.
+    /// Returns the snapshot that a follower is waiting for, if it is [local](super::Config::local_snapshots)
+    /// and the driver has not provided its data yet.
     pub fn snapshot_to_provide(&self) -> Option<&Snapshot> {
         let snapshot = self.persistent.snapshot.as_ref()?;
         let is_wanted = self.config.local_snapshots && self.is_sending_snapshot();
         (is_wanted && self.data_to_send(snapshot).is_none()).then_some(snapshot)
     }
 
-    /// Provides the data of the present snapshot as other servers can read it. All servers must
-    /// provide the same text for the same index, since a new leader continues a transfer.
+    /// Provides the current snapshot's data in a form that other servers can read. All servers must provide
+    /// the same text for the same index, because a new leader may resume a transfer.
     pub fn provide_snapshot(&mut self, data: Rc<str>) {
         let included = self.log().last_included_index();
         self.provided = Some((included, data));
@@ -72,8 +72,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns whether a follower that answers waits for the snapshot. If the driver takes another
-    /// one meanwhile, the transfer begins again.
+    /// Returns whether a responsive follower is waiting for the snapshot. Taking another snapshot restarts
+    /// the transfer.
     pub fn is_sending_snapshot(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
             return false;
@@ -84,9 +84,9 @@ impl<C: Command> Raft<C> {
         followers.any(|it| it.next_index <= included && self.now < it.heard_at + silent_after)
     }
 
-    /// Returns whether a follower that responds has not been sent all applied entries yet. A new snapshot
-    /// would restart its transfer, or make it need another. Under steady writes it would never catch up, so
-    /// the driver should postpone [`compact`](Self::compact).
+    /// Returns whether a responsive follower has not been sent all applied entries yet. If so, the driver
+    /// should postpone [`compact`](Self::compact). A new snapshot would restart the follower's transfer or
+    /// require another one, so under steady writes the follower would never catch up.
     pub fn has_lagging_follower(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
             return false;
@@ -105,7 +105,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns the data to send of a snapshot, if it is known.
+    /// Returns the data to send for a snapshot, if it is available.
     fn data_to_send(&self, snapshot: &Snapshot) -> Option<Rc<str>> {
         if !self.config.local_snapshots {
             return Some(Rc::clone(&snapshot.data));
@@ -115,8 +115,8 @@ impl<C: Command> Raft<C> {
         provided.map(|(_, data)| Rc::clone(data))
     }
 
-    /// Sends the next chunk of the snapshot, or the same chunk again if it was not acknowledged. If
-    /// the data is not known, sends an empty chunk, whose answer tells that the follower is alive.
+    /// Sends the next chunk of the snapshot, or resends an unacknowledged chunk. If the data is not
+    /// available, sends an empty chunk, so that the reply shows whether the follower is alive.
     pub(super) fn send_snapshot(&mut self, peer: &NodeId) {
         let Some(snapshot) = self.persistent.snapshot.clone() else {
             return;
@@ -129,7 +129,7 @@ impl<C: Command> Raft<C> {
         follower.sent_at = Some(now);
         let (index, arrived) = follower.transfer;
         let is_boundary = data.as_ref().is_none_or(|it| it.is_char_boundary(arrived));
-        // Chunks of an older snapshot are no part of this one.
+        // Chunks of an older snapshot do not count toward this one.
         let offset = match index == snapshot.last_included_index {
             true if is_boundary => arrived,
             _ => 0,

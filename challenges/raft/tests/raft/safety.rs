@@ -29,12 +29,12 @@ struct Schedule {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Disks {
     Survive,
-    /// One disk at a time may be lost, and servers have an admission.
+    /// One disk at a time may be lost, and servers use the admission protocol.
     GetLost,
 }
 
-/// The probabilities of events, drawn for each schedule: a fixed mixture would miss bugs that need
-/// an unusual one.
+/// The probabilities of events. They are sampled for each schedule, because a fixed mix would miss bugs that
+/// need an unusual one.
 struct Weights {
     /// Relative frequency of deliveries, clock ticks, commands, reads, crashes, and restarts or
     /// snapshots, and changes of the configuration.
@@ -46,7 +46,7 @@ struct Weights {
     lost: f64,
     /// Probability of a new partition, or the end of one, in each step.
     partition: f64,
-    /// Probability that a server puts out what it has after a step.
+    /// The probability that a server's output is taken after a step.
     put_out: f64,
     /// Probability that the write of an output is still in progress at the next step.
     slow_write: f64,
@@ -94,7 +94,7 @@ struct Counts {
 }
 
 impl Schedule {
-    /// Creates a schedule for `size` servers. If `first_voters` are fewer, the configuration changes.
+    /// Creates a schedule for `size` servers. If `first_voters` is less than `size`, it includes membership changes.
     fn new(size: usize, first_voters: usize, disks: Disks, seed: u64) -> Self {
         let config = Config {
             message_bytes_max: 12,
@@ -169,7 +169,7 @@ impl Schedule {
         }
     }
 
-    /// Stops a server. Records and messages that were not put out are lost.
+    /// Crashes a server, which loses the records and messages that it has not output yet.
     fn crash(&mut self) -> usize {
         let i = self.random_server();
         let server = &self.cluster.servers[i];
@@ -275,8 +275,8 @@ impl Schedule {
         let is_removal = self.rng.random_bool(0.5);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
             if is_removal && self.disks == Disks::GetLost && raft.voters().len() <= 3 {
-                // Two voters cannot elect a leader once one has lost its disk. It then waits for the best log
-                // of any server, even a removed one.
+                // Keep three voters. Two cannot elect a leader once one has lost its disk, and that server
+                // then waits for the most up-to-date log of any server, even a removed one.
             } else if is_removal {
                 let is_removed = raft.remove_voter(&id).is_ok();
                 self.counts.removed_leaders += usize::from(is_removed && i == other);
@@ -286,7 +286,7 @@ impl Schedule {
                     raft.drop_learner();
                 }
             } else {
-                // A voter is refused; that is not an error here.
+                // Adding a voter as a learner fails, which is not an error here.
                 let _ = raft.add_learner(&id);
             }
         }
@@ -353,7 +353,7 @@ impl Schedule {
     }
 }
 
-/// Runs schedules for clusters of these sizes, each with the number of servers that vote at first.
+/// Runs schedules for each pair of cluster size and initial number of voters.
 fn run_schedules(sizes: &[(usize, usize)], disks: Disks, seeds: u64) -> Counts {
     let mut total = Counts::default();
     for &(size, first_voters) in sizes {

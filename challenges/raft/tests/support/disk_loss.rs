@@ -35,7 +35,8 @@ pub fn assert_survives_loss_of_each_disk<N: IntoNode + 'static>(make: Make<N>, l
     });
 }
 
-/// Asserts the same if n0 and n1 make progress without n2, and n1 then loses its disk and can reach only n2.
+/// Asserts that a cluster stays correct and recovers if n0 and n1 make progress without n2, and n1 then loses
+/// its disk and can reach only n2.
 pub fn assert_survives_loss_in_the_only_quorum<N: IntoNode + 'static>(
     make: Make<N>,
     load: fn() -> Load,

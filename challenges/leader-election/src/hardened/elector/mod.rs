@@ -1,12 +1,13 @@
-//! The algorithm, without disk, network or clock.
+//! The election algorithm as a pure state machine, with no disk, network or clock.
 //!
-//! Messages enter through [`step`](Elector::step) and time through [`tick`](Elector::tick), both
-//! with the present time of the node's monotonic clock. The resulting actions come out of
-//! [`output`](Elector::output). Its contract is that of `raft`: **the term and the vote are on disk
-//! before any message of the same output is sent.**
+//! Messages enter through [`step`](Elector::step) and time through [`tick`](Elector::tick). Both take the
+//! current time of the node's monotonic clock. [`output`](Elector::output) returns the resulting actions,
+//! with the same contract as in `raft`: **the term and the vote must be on disk before any message in the
+//! same output is sent.**
 //!
-//! The parts: `candidate` elects, `leader` renews, `voter` votes and keeps promises. `participant`
-//! connects them to the [admission](raft::Admission) of a node with an empty disk.
+//! The `candidate` module runs elections, `leader` renews the lease, and `voter` grants votes and keeps
+//! promises. `participant` connects the elector to the [admission](raft::Admission) protocol for nodes with
+//! an empty disk.
 
 mod candidate;
 mod leader;
@@ -41,21 +42,21 @@ pub struct Elector {
     timing: Timing,
     rng: ChaCha8Rng,
 
-    /// The latest term that the node has seen; on disk.
+    /// The latest term that the node has seen. It is persisted.
     term: Term,
-    /// The node that it voted for in `term`, or that leads in it; on disk.
+    /// The node that this node voted for in `term`, or the leader of that term. It is persisted.
     voted_for: Option<NodeId>,
 
     role: Role,
-    /// The leader of `term`, once it has made itself known.
+    /// The leader of `term`, once it is known.
     leader: Option<NodeId>,
-    /// The leader of the latest term that had one: its successors in the list become candidates first.
+    /// The most recent known leader. The nodes after it in the list become candidates first.
     last_leader: Option<NodeId>,
     /// The time before which the node votes for no node but the leader.
     promise_until: Duration,
     /// The time at which the node starts an election, unless it leads.
     election_at: Duration,
-    /// Whether the node has left the next election to a candidate that asked for a pre-vote.
+    /// Whether the node has postponed its own candidacy in favor of another candidate.
     deferred: bool,
     output: Output,
 }
@@ -77,11 +78,11 @@ enum Role {
 }
 
 impl Elector {
-    /// Creates a node that finds this term and vote on its disk; `term` is 0 on an empty disk.
-    /// `now` is the present time of the node's clock.
+    /// Creates a node from the term and vote on its disk. `term` is 0 if the disk is empty, and `now` is the
+    /// current time of the node's clock.
     ///
-    /// A node keeps its promises in memory only. So a restarted node waits for the end of the
-    /// longest promise that it may have made before it votes.
+    /// Promises are not persisted. Before a restarted node votes, it therefore waits until any promise that
+    /// it may have made has expired.
     pub fn new(
         id: NodeId,
         nodes: &[NodeId],
@@ -114,9 +115,8 @@ impl Elector {
         elector
     }
 
-    /// Returns the leader and its term at this time, as far as the node knows. A node names itself
-    /// only while its lease lasts, and another node until it starts an election or enters a new
-    /// term.
+    /// Returns the current leader and its term, as far as the node knows. A leader reports itself only while
+    /// its lease is valid. A follower reports its leader until it starts an election or enters a new term.
     pub fn leader(&self, now: Duration) -> Option<(NodeId, Term)> {
         let knows = match &self.role {
             Role::Leader(leader) => now < self.lease_until(leader),
@@ -137,7 +137,7 @@ impl Elector {
         self.term
     }
 
-    /// Returns the time at which [`tick`](Self::tick) is due, if no message comes before.
+    /// Returns the time at which [`tick`](Self::tick) is due, unless a message arrives first.
     pub fn deadline(&self) -> Duration {
         match &self.role {
             Role::Leader(leader) => leader.renew_at.min(self.resign_at(leader)),
@@ -157,8 +157,8 @@ impl Elector {
         }
     }
 
-    /// Handles a message from another node. Messages from unknown nodes are ignored, and so are all
-    /// messages while a long [`output`](Self::output) has not been taken.
+    /// Handles a message from another node. Ignores messages from unknown nodes, and drops all messages while
+    /// the [`output`](Self::output) is backlogged.
     pub fn step(&mut self, now: Duration, from: &NodeId, packet: Packet) {
         let Packet { term, message } = packet;
         let is_backlogged = self.output.messages.len() >= MAX_UNSENT_PER_NODE * self.nodes.len();
@@ -228,8 +228,8 @@ impl Elector {
         end + self.timing.stagger * (self.rank(&self.id) + 1)
     }
 
-    /// Returns the time at which the node starts an election after it gave way to another node or
-    /// failed to be elected.
+    /// Returns the time at which the node starts an election after deferring to another candidate or losing
+    /// an election.
     fn candidacy_later(&mut self, now: Duration) -> Duration {
         let least = self.timing.election_timeout;
         now.max(self.promise_until) + self.rng.random_range(least..least * 2)

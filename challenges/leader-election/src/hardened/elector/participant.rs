@@ -1,4 +1,4 @@
-//! The elector as its [`Admission`] sees it. It has no log, so only terms and promises can be forgotten.
+//! Connects the elector to [`Admission`]. The elector has no log, so a lost disk loses only terms and promises.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::Term;
 use crate::hardened::message::{Message, Packet};
 
 impl Elector {
-    /// Returns the admission of this node, which has just been created.
+    /// Creates the admission filter for a newly created node.
     pub(crate) fn admission(&self, stored: Option<Standing>, seed: u64) -> Admission<Self> {
         let (id, interval) = (self.id.clone(), self.timing.retry_interval);
         Admission::new(self, id, &self.nodes, stored, seed, interval)
@@ -33,7 +33,7 @@ impl Participant for Elector {
         }
     }
 
-    /// As after any restart, the node waits for the longest promise that it may have made.
+    /// Rejoins in `term`. As after any restart, the node waits until any promise that it may have made has expired.
     fn rejoin(&mut self, now: Duration, term: Term) {
         self.persist(term, None);
         self.role = Role::Follower;

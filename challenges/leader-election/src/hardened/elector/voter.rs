@@ -37,9 +37,9 @@ impl Elector {
         self.give_way(now, from);
     }
 
-    /// Leaves an election to a candidate, but no second one in a row, because the candidate may be
-    /// able to send but not to receive. Of two candidates, only the later one in the order of
-    /// succession gives way.
+    /// Defers this node's own candidacy in favor of another candidate. The node never defers twice in a row,
+    /// because that candidate may be able to send but not receive. If both nodes are candidates, only the
+    /// later one in the order of succession defers.
     fn give_way(&mut self, now: Duration, to: &NodeId) {
         let gives_way = match &self.role {
             Role::Candidate(candidate) => {
@@ -77,8 +77,8 @@ impl Elector {
         self.send(from, Message::VoteGranted);
     }
 
-    /// Follows the leader of a term and promises to vote for no other node. Returns false, without
-    /// a promise, if the term is an earlier one.
+    /// Follows the leader of a term and promises not to vote for another node. If the term is stale, makes no
+    /// promise and returns false.
     ///
     /// A promise to the leader of an earlier term does not prevent this. A quorum has elected the new
     /// leader, and it intersects the quorum of every old lease. The shared voter was free to vote, so
@@ -89,7 +89,7 @@ impl Elector {
             return false;
         }
         if term > self.term || self.voted_for.is_none() {
-            // On disk before the reply, so the node cannot vote in this term after a restart.
+            // Persist this before replying, so that the node cannot vote in this term after a restart.
             self.persist(term, Some(leader.clone()));
         }
         self.role = Role::Follower;

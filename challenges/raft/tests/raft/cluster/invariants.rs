@@ -1,4 +1,4 @@
-//! What must hold in every state of a cluster.
+//! The invariants that must hold in every state of a cluster.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use raft::{Index, Output, Raft, ReadId, Rpc, Term, Voters};
 
 use super::{Cluster, Op};
 
-/// What is known of a committed entry.
+/// An entry that has been observed as committed.
 struct Committed {
     /// The term of the entry.
     term: Term,
@@ -15,7 +15,7 @@ struct Committed {
     committed_in: Term,
 }
 
-/// What entries of equal index and term have in common.
+/// The fields that must agree between entries with the same index and term.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Content {
     /// The term of the preceding entry, if the log has it.
@@ -30,13 +30,13 @@ pub struct Invariants {
     leaders: BTreeMap<Term, usize>,
     /// The candidate that each voter chose in each term, whichever disk it had.
     votes: BTreeMap<(usize, Term), usize>,
-    /// By index and term.
+    /// Every entry seen so far, by index and term.
     entries: BTreeMap<(Index, Term), Content>,
     committed: BTreeMap<Index, Committed>,
     applied: BTreeMap<Index, Vec<String>>,
     /// The committed configurations.
     pub configurations: BTreeMap<Index, Voters>,
-    /// For each read: the highest index known to be committed anywhere when it was asked.
+    /// For each read, the highest index known to be committed on any server when the read started.
     reads: BTreeMap<ReadId, Index>,
 }
 
@@ -46,7 +46,7 @@ impl Invariants {
         !self.leaders.contains_key(&term)
     }
 
-    /// Notes a read that is about to start.
+    /// Records a read that is about to start.
     pub fn ask(&mut self, id: ReadId) {
         let last = self.committed.keys().next_back().copied();
         self.reads.insert(id, last.unwrap_or(0));
@@ -56,8 +56,9 @@ impl Invariants {
     pub fn check(&mut self, cluster: &Cluster, i: usize, output: &Output<Op>) {
         let server = &cluster.servers[i];
         let Some(raft) = &server.raft else { return };
-        // The only voter of a cluster elects itself and commits alone. If it crashes before that is on
-        // disk, its term may have another leader and other entries. No message has left it before.
+        // A cluster's only voter elects itself and commits alone. If it crashes before persisting that, the
+        // term may get another leader and other entries. This is safe, because it has not sent any message
+        // yet.
         if !(raft.is_member() && raft.voters().len() == 1) {
             self.election_safety(raft, i);
             self.log_matching(raft);

@@ -72,13 +72,13 @@ pub struct Cluster {
 }
 
 impl Server {
-    /// Returns whether its disk says that it has been admitted.
+    /// Returns whether the server's stored standing marks it as admitted.
     pub fn is_admitted(&self) -> bool {
         let status = self.standing.as_ref().map(|standing| &standing.status);
         matches!(status, Some(Status::Member { .. }))
     }
 
-    /// Returns whether its disk has been admitted, and has all entries that an earlier disk may have had.
+    /// Returns whether the server is admitted and has all entries that its earlier disk may have had.
     pub fn is_repaired(&self) -> bool {
         let status = self.standing.as_ref().map(|standing| &standing.status);
         let log = self.stored().log;
@@ -125,7 +125,7 @@ impl Cluster {
         cluster
     }
 
-    /// Starts a new cluster again, with an admission in front of each server.
+    /// Restarts a newly created cluster with an admission filter in front of each server.
     pub fn with_admission(mut self) -> Self {
         self.has_admission = true;
         for i in 0..self.servers.len() {
@@ -158,8 +158,7 @@ impl Cluster {
         server.applied = 0;
     }
 
-    /// Stops a server. Everything that it has not put out is lost; of a write in progress, the
-    /// records are on the disk if `is_written`.
+    /// Crashes a server, which loses its pending output. If `is_written` is true, a write in progress reaches the disk.
     pub fn crash(&mut self, i: usize, is_written: bool) {
         let server = &mut self.servers[i];
         server.raft = None;
@@ -196,7 +195,7 @@ impl Cluster {
         }
     }
 
-    /// Takes and performs a server's output, as its driver does. Returns the output.
+    /// Takes and processes a server's output, as a driver would. Returns the output.
     pub fn put_out(&mut self, i: usize) -> Output<Op> {
         self.begin_write(i);
         self.finish_write(i)
@@ -226,7 +225,7 @@ impl Cluster {
         }
     }
 
-    /// Sends the messages that a server may send during a write. Returns their number.
+    /// Sends the messages that a server may send during a write. Returns the number of messages.
     pub fn send_promptly(&mut self, i: usize) -> usize {
         let server = &mut self.servers[i];
         let Some(raft) = &mut server.raft else {
@@ -254,7 +253,7 @@ impl Cluster {
         }
     }
 
-    /// Finishes the write in progress, and performs the rest of the output. Returns the output.
+    /// Finishes the write in progress, and processes the rest of the output. Returns the output.
     pub fn finish_write(&mut self, i: usize) -> Output<Op> {
         let Some(output) = self.servers[i].writing.take() else {
             return Output::default();
@@ -309,7 +308,7 @@ impl Cluster {
         }
     }
 
-    /// Returns the number of a server.
+    /// Returns the index of the server with this name.
     pub fn number(&self, name: &str) -> usize {
         let number = self.names.iter().position(|n| **n == *name);
         number.unwrap_or_else(|| panic!("there is no server {name}"))
@@ -325,7 +324,7 @@ fn without_notes(messages: Vec<(NodeId, Packet<Op>)>) -> Vec<Outbound<Packet<Op>
     messages.into_iter().map(outbound).collect()
 }
 
-/// Serialises the state of a server.
+/// Serializes the state of a server.
 fn text_of(state: &[String]) -> String {
     serde_json::to_string(state).expect("strings are JSON")
 }
