@@ -32,14 +32,14 @@ const STRATEGIES: [(&str, Strategy); 4] = [
 
 /// The metrics in one row of the table.
 #[derive(Default)]
-struct Figures {
+struct Metrics {
     split_brain: Duration,
     leaderless: Duration,
     failovers: Vec<Duration>,
     messages: f64,
 }
 
-impl Figures {
+impl Metrics {
     fn add(&mut self, run: &Run, count: usize) {
         assert!(run.failure().is_none(), "{:?}", run.failure());
         let analysis = analysis(run);
@@ -72,7 +72,7 @@ fn main() -> io::Result<()> {
     for count in [3, 5, 9, 25] {
         for (scenario, fault) in SCENARIOS {
             for (name, strategy) in STRATEGIES {
-                let mut figures = Figures::default();
+                let mut metrics = Metrics::default();
                 for seed in 0..SEEDS {
                     let (simulation, claim) = cluster(seed.into(), strategy, count);
                     let simulation = match fault {
@@ -82,15 +82,15 @@ fn main() -> io::Result<()> {
                         None => simulation,
                     };
                     let load = load(count).time_limit(secs(30)).fault_free_tail(secs(3));
-                    figures.add(&simulation.run(load), count);
+                    metrics.add(&simulation.run(load), count);
                 }
-                let [median, max] = [0.5, 1.0].map(|quantile| figures.failover(quantile));
+                let [median, max] = [0.5, 1.0].map(|quantile| metrics.failover(quantile));
                 writeln!(
                     out,
                     "| {count} | {scenario} | `{name}` | {:.0} | {:.0} | {median} | {max} | {:.2} |",
-                    in_ms(figures.split_brain),
-                    in_ms(figures.leaderless),
-                    figures.messages,
+                    in_ms(metrics.split_brain),
+                    in_ms(metrics.leaderless),
+                    metrics.messages,
                 )?;
             }
         }

@@ -14,7 +14,7 @@ use crate::cluster::{
 };
 
 #[test]
-fn quiet_cluster_of_five_sends_at_most_two_messages_per_node_and_second() {
+fn quiet_cluster_of_five_sends_at_most_two_messages_per_node_per_second() {
     for_seeds(2, |seed| {
         let (simulation, _) = cluster(seed, Strategy::Lease, 5);
         let run = simulation.run(load(5).time_limit(secs(60)));
@@ -38,12 +38,12 @@ fn messages_of_an_election(strategy: Strategy, count: usize) -> f64 {
             .fault_free_tail(ms(0));
         let run = simulation.nemesis(kill).record_all_messages().run(load);
         assert_eq!(run.kills(), 1);
-        elected_with(&run, killed_at, secs(8))
+        count_election_messages(&run, killed_at, secs(8))
     });
     messages.sum::<usize>() as f64 / seeds.count() as f64
 }
 
-fn elected_with(run: &Run, from: Duration, to: Duration) -> usize {
+fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
     let origin = run.journal().origin();
     let events = run.journal().events().iter();
     let sends = events.filter(|event| {

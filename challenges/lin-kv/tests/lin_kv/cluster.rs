@@ -150,7 +150,7 @@ pub fn latencies(
 }
 
 /// Prints a run's metrics on one line, for the README.
-pub fn print_figures(scenario: &str, run: &Run) {
+pub fn print_metrics(scenario: &str, run: &Run) {
     eprintln!(
         "{scenario}: answered {:.3}, read {:?}/{:?}, write {:?}/{:?} (median/p99), {:.2} msgs/op",
         answered(run, Duration::ZERO),

@@ -16,7 +16,7 @@ use tokio::time::sleep;
 
 use crate::cluster::{
     FAULT_FREE_TAIL, SYNC, TIME_LIMIT, answered, assert_recovered, cluster, load, node_of, nodes,
-    operations, options, print_figures, run_with_faults,
+    operations, options, print_metrics, run_with_faults,
 };
 
 /// Each link is cut in each direction, two at a time.
@@ -41,7 +41,7 @@ fn one_way_cuts_leave_the_cluster_available() {
                 }
             })
             .run(load(5));
-        print_figures("one-way", &run);
+        print_metrics("one-way", &run);
         assert_recovered(&run);
         assert!(run.net().dropped > 20, "{:?}", run.net());
         assert!(answered(&run, Duration::ZERO) > 0.8);
@@ -54,7 +54,7 @@ fn acknowledged_changes_survive_repeated_kills_of_a_minority() {
         for_each_seed(|seed| {
             let kills = Kill::of(Target::Minority).every(secs(2));
             let run = run_with_faults(seed, count, vec![kills]);
-            print_figures(&format!("kill, {count} nodes"), &run);
+            print_metrics(&format!("kill, {count} nodes"), &run);
             assert!(run.kills() > 0, "no node was killed");
             assert!(answered(&run, Duration::ZERO) > 0.7);
         });
@@ -65,7 +65,7 @@ fn acknowledged_changes_survive_repeated_kills_of_a_minority() {
 fn paused_leader_serves_no_stale_reads() {
     for_each_seed(|seed| {
         let run = run_with_faults(seed, 3, vec![Pause::of(Target::Minority).every(secs(2))]);
-        print_figures("pause", &run);
+        print_metrics("pause", &run);
         assert!(run.pauses() > 0, "no node was paused");
         assert!(answered(&run, Duration::ZERO) > 0.6);
     });
@@ -80,7 +80,7 @@ fn lost_duplicated_and_delayed_messages_are_tolerated() {
             Delays::of(0.1, ms(300)).always(),
         ];
         let run = run_with_faults(seed, 5, faults);
-        print_figures("loss, duplication, delays", &run);
+        print_metrics("loss, duplication, delays", &run);
         let net = run.net();
         for count in [net.lost, net.duplicated, net.delayed] {
             assert!(count > 100, "{net:?}");
@@ -120,7 +120,7 @@ fn all_faults_at_once_preserve_linearizability() {
             .nemesis(Duplication::of(0.05).always())
             .nemesis(Delays::of(0.05, ms(500)).always())
             .run(load(5));
-        print_figures("everything", &run);
+        print_metrics("everything", &run);
         assert_recovered(&run);
     });
     // With only a few runs, some kind of fault may never take effect.

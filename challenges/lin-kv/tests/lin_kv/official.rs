@@ -8,7 +8,7 @@ use raft::Disks;
 
 use crate::cluster::{
     LATENCY, RECOVERY, SYNC, answered, assert_recovered, cluster, latencies, load, operations,
-    print_figures, run_with_faults,
+    print_metrics, run_with_faults,
 };
 
 #[test]
@@ -18,7 +18,7 @@ fn operations_without_faults_take_little_more_than_a_round_trip() {
     for (count, round_trips, messages_per_op) in [(3, 1, 4.0), (5, 2, 8.0)] {
         for_each_seed(|seed| {
             let run = run_with_faults(seed, count, vec![]);
-            print_figures(&format!("{count} nodes"), &run);
+            print_metrics(&format!("{count} nodes"), &run);
             assert_eq!(answered(&run, RECOVERY), 1.0);
             assert!(run.messages_per_op() < messages_per_op);
             for f in ["read", "write", "cas"] {
@@ -51,7 +51,7 @@ fn majority_stays_available_under_partitions() {
     for count in [3, 5] {
         for_each_seed(|seed| {
             let run = run_with_faults(seed, count, vec![partitions()]);
-            print_figures(&format!("{count} nodes, partitions"), &run);
+            print_metrics(&format!("{count} nodes, partitions"), &run);
             assert!(run.net().dropped > 0, "the partition never cut anything");
             assert!(answered(&run, Duration::ZERO) > 0.7);
             for f in ["read", "write"] {

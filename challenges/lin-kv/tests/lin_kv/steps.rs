@@ -16,7 +16,7 @@ use crate::cluster::{LATENCY, SYNC, is_answered, load, node_of, operations, opti
 const NOTHING: &str = "";
 
 /// The first node dies.
-const DEATH: &str = r#"
+const CRASH: &str = r#"
     {"at": 3, "do": "kill", "node": "n0"}
     {"at": 7, "do": "restart", "node": "n0"}
 "#;
@@ -28,7 +28,7 @@ const PARTITION: &str = r#"
 "#;
 
 /// Two nodes store the value 2 while n2 is partitioned, and then crash. n1 restarts late, so n0 and n2 elect n2.
-const DEATH_OF_A_MAJORITY: &str = r#"
+const MAJORITY_CRASH: &str = r#"
     {"at": 2, "do": "request", "node": "n0", "body": {"type": "write", "key": "x", "value": 1}}
     {"at": 3, "do": "cut", "groups": [["n0", "n1"], ["n2"]]}
     {"at": 5, "do": "request", "node": "n0", "body": {"type": "write", "key": "x", "value": 2}}
@@ -71,7 +71,7 @@ fn answered(run: &Run, from: Duration, to: Duration) -> f64 {
 }
 
 #[test]
-fn copies_give_old_answers_even_without_faults() {
+fn copies_serve_stale_reads_even_without_faults() {
     for_seeds(1, |seed| {
         assert_wrong(&run(Strategy::Copies, seed, ms(100), NOTHING))
     });
@@ -81,26 +81,26 @@ fn copies_give_old_answers_even_without_faults() {
 fn primary_answers_nothing_while_it_is_dead() {
     for_seeds(1, |seed| {
         run(Strategy::Primary, seed, LATENCY, PARTITION).assert_valid();
-        let run = run(Strategy::Primary, seed, LATENCY, DEATH);
+        let run = run(Strategy::Primary, seed, LATENCY, CRASH);
         assert_eq!(answered(&run, secs(3), secs(6)), 0.0);
     });
 }
 
 #[test]
-fn successor_survives_a_death_and_not_a_partition() {
+fn successor_survives_a_crash_but_not_a_partition() {
     for_seeds(1, |seed| {
-        let after_death = run(Strategy::Successor, seed, LATENCY, DEATH);
-        after_death.assert_valid();
-        assert!(answered(&after_death, secs(5), secs(7)) > 0.9);
+        let after_crash = run(Strategy::Successor, seed, LATENCY, CRASH);
+        after_crash.assert_valid();
+        assert!(answered(&after_crash, secs(5), secs(7)) > 0.9);
         assert_wrong(&run(Strategy::Successor, seed, LATENCY, PARTITION));
     });
 }
 
 #[test]
-fn majority_and_one_file_raft_survive_a_death_and_a_partition() {
+fn majority_and_one_file_raft_survive_a_crash_and_a_partition() {
     for strategy in [Strategy::Majority, Strategy::Simple] {
         for_seeds(1, |seed| {
-            for commands in [DEATH, PARTITION] {
+            for commands in [CRASH, PARTITION] {
                 let run = run(strategy, seed, LATENCY, commands);
                 run.assert_valid();
                 let during = answered(&run, secs(5), secs(7));
@@ -113,9 +113,9 @@ fn majority_and_one_file_raft_survive_a_death_and_a_partition() {
 }
 
 #[test]
-fn one_file_raft_forgets_what_raft_keeps_when_a_majority_restarts() {
+fn majority_restart_loses_data_in_one_file_raft_but_not_in_raft() {
     for_seeds(1, |seed| {
-        assert_wrong(&run(Strategy::Simple, seed, LATENCY, DEATH_OF_A_MAJORITY));
-        run(Strategy::Raft, seed, LATENCY, DEATH_OF_A_MAJORITY).assert_valid();
+        assert_wrong(&run(Strategy::Simple, seed, LATENCY, MAJORITY_CRASH));
+        run(Strategy::Raft, seed, LATENCY, MAJORITY_CRASH).assert_valid();
     });
 }

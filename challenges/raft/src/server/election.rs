@@ -32,7 +32,7 @@ pub(super) struct Candidate {
 
 impl<C: Command> Raft<C> {
     /// Starts a pre-vote after an election timeout (Figure 2, followers rule 2, candidates rule 4).
-    pub(super) fn ask_for_election(&mut self) {
+    pub(super) fn start_pre_vote(&mut self) {
         self.leader_id = None;
         self.reset_election_deadline();
         if !self.may_campaign() {

@@ -34,7 +34,7 @@ impl<C: Command> Raft<C> {
         if self.prompt_deadline().is_some_and(|due| due <= self.now) {
             self.push_heartbeats();
         }
-        self.push_delayed_answer();
+        self.push_delayed_reply();
         std::mem::take(&mut self.prompt)
     }
 
@@ -60,7 +60,7 @@ impl<C: Command> Raft<C> {
     }
 
     /// Replies to an AppendEntries request. The reply is sent immediately if it depends only on durable state.
-    pub(super) fn answer_append_entries(&mut self, to: &NodeId, outcome: Appended, round: u64) {
+    pub(super) fn reply_to_append_entries(&mut self, to: &NodeId, outcome: Appended, round: u64) {
         let is_stable = match outcome {
             Appended::Matched(index) => self.is_term_stable() && index <= self.stable.matched,
             Appended::Conflict { .. } => false,
@@ -77,7 +77,7 @@ impl<C: Command> Raft<C> {
     /// Sends an interim reply to the last delayed request, once the write has taken longer than a heartbeat
     /// interval. The reply acknowledges only durable entries, but shows the leader that this follower is
     /// alive.
-    fn push_delayed_answer(&mut self) {
+    fn push_delayed_reply(&mut self) {
         let is_slow = self.now >= self.output_at + self.config.heartbeat_interval;
         if !(is_slow && self.is_term_stable() && self.now < self.write_limit()) {
             return;

@@ -233,7 +233,7 @@ impl<C: Command> Raft<C> {
         match &self.role {
             Role::Leader(_) => self.check_quorum(),
             Role::Follower | Role::Candidate(_) if self.now >= self.election_deadline => {
-                self.ask_for_election();
+                self.start_pre_vote();
             }
             Role::Follower | Role::Candidate(_) => {}
         }

@@ -44,7 +44,7 @@ impl<C: Command> Raft<C> {
                 self.follow(from);
                 let outcome =
                     self.append_entries(prev_log_index, prev_log_term, entries, leader_commit);
-                self.answer_append_entries(from, outcome, round);
+                self.reply_to_append_entries(from, outcome, round);
             }
             Rpc::AppendEntriesReply { outcome, round } => {
                 self.append_entries_reply(from, outcome, round);

@@ -198,7 +198,7 @@ fn power_loss_loses_only_unsynced_bytes() {
 }
 
 #[test]
-fn log_grows_on_after_rewrite_from_snapshot() {
+fn log_accepts_appends_after_rewrite_from_snapshot() {
     let disks = Disks::default();
     write_log(&disks);
     let mut recovered = reopen(&disks).expect("an undamaged disk");

@@ -23,13 +23,13 @@ fn run(cluster: &mut Cluster, time: Duration) {
     for _ in 0..time.as_millis() / TICK.as_millis() {
         for i in 0..3 {
             cluster.pass(i, TICK);
-            cluster.put_out(i);
+            cluster.process_output(i);
         }
         while !cluster.network.is_empty() {
             for message in std::mem::take(&mut cluster.network) {
                 let to = message.to;
                 cluster.deliver(message);
-                cluster.put_out(to);
+                cluster.process_output(to);
             }
         }
     }
@@ -73,7 +73,7 @@ fn restarted_server_receives_the_data_that_the_driver_provides() {
 }
 
 #[test]
-fn data_is_not_asked_for_while_the_follower_is_silent() {
+fn data_is_not_requested_while_the_follower_is_silent() {
     let (mut cluster, leader, _) = with_outdated_server();
     for _ in 0..100 {
         run(&mut cluster, TICK);

@@ -47,7 +47,7 @@ struct Weights {
     /// Probability of a new partition, or the end of one, in each step.
     partition: f64,
     /// The probability that a server's output is taken after a step.
-    put_out: f64,
+    output_taken: f64,
     /// Probability that the write of an output is still in progress at the next step.
     slow_write: f64,
 }
@@ -71,7 +71,7 @@ impl Weights {
             duplicated: rng.random_range(0.0..0.2),
             lost: rng.random_range(0.0..0.2),
             partition: [0.0, 0.003, 0.02][rng.random_range(0..3)],
-            put_out: rng.random_range(0.5..1.0),
+            output_taken: rng.random_range(0.5..1.0),
             slow_write: [0.0, 0.2, 0.8][rng.random_range(0..3)],
         }
     }
@@ -131,10 +131,10 @@ impl Schedule {
             sides.for_each(|side| *side = is_cut && self.rng.random_bool(0.5));
         }
         let weights = self.weights.steps;
-        let mut dice = self.rng.random_range(0..weights.iter().sum());
+        let mut roll = self.rng.random_range(0..weights.iter().sum());
         let mut is = |kind: usize| {
-            let hit = dice < weights[kind];
-            dice = dice.wrapping_sub(weights[kind]);
+            let hit = roll < weights[kind];
+            roll = roll.wrapping_sub(weights[kind]);
             hit
         };
         let i = if is(0) {
@@ -160,7 +160,7 @@ impl Schedule {
             None => 0,
         };
         // Several inputs may arrive before a driver takes the output.
-        if self.rng.random_bool(self.weights.put_out) {
+        if self.rng.random_bool(self.weights.output_taken) {
             self.finish_write(i);
             self.cluster.begin_write(i);
             if !self.rng.random_bool(self.weights.slow_write) {
@@ -193,13 +193,13 @@ impl Schedule {
             self.cluster.start(i);
         } else if self.rng.random_bool(0.3) {
             self.finish_write(i);
-            self.put_out(i);
+            self.process_output(i);
             self.cluster.compact(i);
         }
         i
     }
 
-    fn put_out(&mut self, i: usize) {
+    fn process_output(&mut self, i: usize) {
         self.cluster.begin_write(i);
         self.finish_write(i);
     }
@@ -320,12 +320,12 @@ impl Schedule {
                 if !proposed && self.cluster.raft(i).propose(Op(last.clone())).is_ok() {
                     proposed = true;
                 }
-                self.put_out(i);
+                self.process_output(i);
             }
             for message in std::mem::take(&mut self.cluster.network) {
                 let to = message.to;
                 self.cluster.deliver(message);
-                self.put_out(to);
+                self.process_output(to);
             }
             let voters = self.voters();
             let has_last = |i: &usize| self.cluster.servers[*i].state.contains(&last);

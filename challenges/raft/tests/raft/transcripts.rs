@@ -38,10 +38,10 @@ impl Scenario {
     }
 
     /// Processes a server's output and records it in the transcript.
-    fn put_out(&mut self, i: usize) {
+    fn process_output(&mut self, i: usize) {
         let name = self.cluster.names[i].clone();
         let before = self.cluster.network.len();
-        let output = self.cluster.put_out(i);
+        let output = self.cluster.process_output(i);
         for record in &output.records {
             self.note(&format!("{name} {}", describe_record(record)));
         }
@@ -128,7 +128,7 @@ impl Scenario {
     /// wait for the disk.
     fn react(&mut self, i: usize) {
         if self.cluster.servers[i].writing.is_none() {
-            return self.put_out(i);
+            return self.process_output(i);
         }
         let before = self.cluster.network.len();
         self.cluster.send_promptly(i);
@@ -216,7 +216,7 @@ impl Scenario {
                 self.note(&format!("{name} returns {e:?}"));
             }
         }
-        self.put_out(i);
+        self.process_output(i);
     }
 
     /// Applies a membership directive on server `i` for each server named in `values`.
@@ -234,7 +234,7 @@ impl Scenario {
                 self.note(&format!("{name} returns {e:?}"));
             }
         }
-        self.put_out(i);
+        self.process_output(i);
     }
 
     fn compact(&mut self, i: usize) {
@@ -244,7 +244,7 @@ impl Scenario {
         self.note(&format!(
             "{name} replaces its log up to {included} by a snapshot"
         ));
-        self.put_out(i);
+        self.process_output(i);
     }
 
     fn isolate(&mut self, i: usize) {
@@ -300,7 +300,7 @@ impl Scenario {
             }
             "timeout" => {
                 self.cluster.pass_to_deadline(i);
-                self.put_out(i);
+                self.process_output(i);
             }
             "wait" => {
                 let ms = numbers().next().expect("milliseconds are given");
@@ -308,18 +308,18 @@ impl Scenario {
             }
             "propose" => {
                 self.propose(i, values);
-                self.put_out(i);
+                self.process_output(i);
             }
             "propose-slowly" => {
                 self.propose(i, values);
                 self.cluster.begin_write(i);
             }
-            "finish-write" => self.put_out(i),
+            "finish-write" => self.process_output(i),
             "read" => self.read(i, values),
             "crash" => self.cluster.crash(i, false),
             "start" => {
                 self.cluster.start(i);
-                self.put_out(i);
+                self.process_output(i);
             }
             "compact" => self.compact(i),
             "add-learner" | "add-voter" | "remove-voter" => {
@@ -337,7 +337,7 @@ impl Scenario {
 }
 
 #[test]
-fn transcripts_match_behaviour() {
+fn transcripts_match_behavior() {
     walk("tests/transcripts", |file| {
         let mut scenario = None;
         file.run(|case| -> String {
@@ -358,7 +358,7 @@ fn transcripts_match_behaviour() {
 }
 
 #[test]
-fn message_survives_serialisation() {
+fn message_survives_serialization() {
     let outcome = Appended::Conflict {
         prev_log_index: 5,
         term: Some(4),

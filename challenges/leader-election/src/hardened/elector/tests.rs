@@ -60,7 +60,7 @@ fn grants(elector: &mut Elector) -> bool {
 }
 
 #[test]
-fn leader_names_itself_for_a_lease_and_others_name_it_until_they_stand() {
+fn leader_is_reported_until_its_lease_or_the_election_timeout_expires() {
     let electors = cluster();
     for elector in &electors {
         assert_eq!(elector.leader(ms(1999)), Some((node(0), 1)));

@@ -196,7 +196,7 @@ impl Cluster {
     }
 
     /// Takes and processes a server's output, as a driver would. Returns the output.
-    pub fn put_out(&mut self, i: usize) -> Output<Op> {
+    pub fn process_output(&mut self, i: usize) -> Output<Op> {
         self.begin_write(i);
         self.finish_write(i)
     }

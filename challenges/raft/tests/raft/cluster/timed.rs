@@ -39,7 +39,7 @@ impl Timed {
             }
             for i in 0..self.cluster.servers.len() {
                 self.cluster.pass(i, Duration::from_millis(TICK_MS));
-                let output = self.cluster.put_out(i);
+                let output = self.cluster.process_output(i);
                 self.invariants.check(&self.cluster, i, &output);
             }
         }
