@@ -369,7 +369,7 @@ impl<M: StateMachine> State<M> {
         deadlines.fold(self.raft.deadline(), Duration::min)
     }
 
-    /// Applies what the log has committed, and answers clients.
+    /// Applies the committed entries and replies to clients.
     fn apply(&mut self, output: &Output<LogCommand<M>>) -> io::Result<()> {
         if let Some(Snapshot {
             last_included_index,

@@ -4,7 +4,7 @@
 //! it is committed. Consecutive configurations differ by a single server, so their majorities always overlap
 //! (§4.1). Three rules keep changes safe:
 //!
-//! - A leader appends a configuration only after the one before is committed, and after it has
+//! - A leader appends a configuration only after the previous one is committed, and after it has
 //!   committed an entry of its own term. Without the latter, two leaders could each change the same
 //!   configuration in a different way (Ongaro, "Bug in single-server membership changes", raft-dev,
 //!   July 2015).

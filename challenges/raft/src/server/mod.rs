@@ -159,7 +159,7 @@ pub struct Raft<C> {
     output: Output<C>,
     /// Messages that may be sent while the last output is being written.
     prompt: Vec<(NodeId, Packet<C>)>,
-    /// Sender and round of the last AppendEntries request whose answer waits for the next output.
+    /// Sender and round of the last AppendEntries request whose reply waits for the next output.
     delayed: Option<(NodeId, u64)>,
     /// Time of the last call of [`output`](Self::output).
     output_at: Duration,

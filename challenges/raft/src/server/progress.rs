@@ -51,7 +51,7 @@ pub(super) struct Progress {
     pub(super) sent_at: Option<Duration>,
     /// The time of the last reply.
     pub(super) heard_at: Duration,
-    /// The latest round that the follower has answered.
+    /// The latest round that the follower has acknowledged.
     pub(super) answered_round: u64,
     /// The latest round that the follower was sent.
     pub(super) sent_round: u64,

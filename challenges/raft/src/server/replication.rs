@@ -185,7 +185,7 @@ impl<C: Command> Raft<C> {
         let last_new_entry = prev_log_index + entries.len() as Index;
         for entry in entries {
             // 3. A conflicting entry is removed with all that follow it. An entry that is already
-            //    present stays, and so do those after it: this message may be old and overtaken.
+            //    present is kept, as are later entries, because this message may have been reordered.
             // 4. A missing entry is appended.
             let is_present = entry.index <= self.log().last_included_index()
                 || self.log().term_at(entry.index) == Some(entry.term);

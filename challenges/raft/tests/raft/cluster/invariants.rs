@@ -135,7 +135,7 @@ impl Invariants {
         }
     }
 
-    /// Committed configurations differ from the one before by one server, so that any two majorities
+    /// Committed configurations differ from their predecessors by one server, so that any two majorities
     /// share a server.
     fn configuration_safety(&self, cluster: &Cluster) {
         let first = Voters::from(&cluster.names[..cluster.first_voters]);
@@ -156,7 +156,7 @@ impl Invariants {
         }
         let log = &raft.persistent().log;
         for (&index, committed) in self.committed.range(log.last_included_index() + 1..) {
-            // A leader that does not know yet that its term is over may lack what later terms commit.
+            // A deposed leader that has not stepped down yet may lack entries committed in later terms.
             if committed.committed_in <= raft.current_term() {
                 assert_eq!(
                     log.term_at(index),
