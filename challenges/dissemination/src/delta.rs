@@ -1,13 +1,12 @@
-//! Delta intervals: what two nodes know of each other's logs, without naming every origin.
+//! Delta intervals, with which two nodes track each other's logs without listing every origin.
 //!
-//! A node numbers the changes of its logs: its *versions*. A message accounts for the changes since a
-//! version that the receiver should hold in full. The receiver states the version up to which it
-//! does hold everything, and that becomes the base of later messages. So the size of a message
-//! depends on what has changed, and not on the number of nodes. This follows Almeida, Shoker and
-//! Baquero, "Delta state replicated data types" (2018), section 6.
+//! A node numbers the changes to its logs as *versions*. A message covers the changes since a version that the receiver
+//! should already hold in full. The receiver reports the latest version that it does hold in full, which becomes the
+//! base of later messages. The size of a message therefore depends on what has changed, not on the number of nodes.
+//! This follows Almeida, Shoker and Baquero, "Delta state replicated data types" (2018), section 6.
 //!
-//! A base is valid for one incarnation of each of the two nodes. After a restart of either, the first
-//! message begins at version 0, so it accounts for everything.
+//! A base is valid only until either node restarts. The first message after a restart begins at version 0, so it covers
+//! everything.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,7 +14,7 @@ use crate::log::Item;
 use crate::logs::Logs;
 use crate::vector::{Origin, Vector};
 
-/// The versions after one and up to another.
+/// The versions in the range (`after`, `upto`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "(u64, u64)", into = "(u64, u64)")]
 pub(crate) struct Interval {
@@ -35,21 +34,21 @@ impl From<Interval> for (u64, u64) {
     }
 }
 
-/// What a peer holds of this node's logs.
+/// Tracks how much of this node's logs a peer holds.
 #[derive(Debug, Default)]
 pub(crate) struct Outgoing {
-    /// The version that the peer says it holds in full.
+    /// The latest version that the peer has acknowledged in full.
     pub(crate) acked: u64,
     /// The version that the peer holds in full once all messages to it have arrived.
     pub(crate) sent: u64,
-    /// A version beyond `sent` of which the peer lacks nothing either: it has sent the items itself, or
-    /// receives them otherwise. So they need not be looked at again.
+    /// A version beyond `sent` up to which the peer needs nothing from this node, because it sent the items itself or
+    /// receives them by another route. Those items need not be scanned again.
     pub(crate) held: u64,
-    /// Items beyond `acked` that the peer has sent, or said it holds.
+    /// Items beyond `acked` that the peer has sent or has reported holding.
     pub(crate) has: Vector,
-    /// Items beyond `sent` that are on their way to the peer.
+    /// Items beyond `sent` that are in flight to the peer.
     pub(crate) on_the_way: Vector,
-    /// Whether items may be lost that their origins have sent straight to the peer.
+    /// Whether items that their origins sent directly to the peer may have been lost.
     pub(crate) doubts_direct: bool,
 }
 
@@ -76,7 +75,7 @@ impl Outgoing {
         }
     }
 
-    /// Records that the peer may lack all that it has not acknowledged.
+    /// Records that the peer may lack everything that it has not acknowledged.
     pub(crate) fn rewind(&mut self) {
         self.sent = self.acked;
         self.held = 0;
@@ -84,14 +83,14 @@ impl Outgoing {
         self.doubts_direct = true;
     }
 
-    /// Records that the peer holds this version and no later one in full. That is less than before if
-    /// a late message of this node's former incarnation has made the peer discard its state.
+    /// Records that `seen` is the latest version that the peer holds in full. The version can decrease if a late
+    /// message from this node's previous incarnation made the peer discard its state.
     pub(crate) fn rewind_to(&mut self, seen: u64) {
         self.acked = self.acked.min(seen);
         self.rewind();
     }
 
-    /// Records that everything up to a version is on its way.
+    /// Records that everything up to a version is in flight.
     pub(crate) fn complete(&mut self, version: u64) {
         self.sent = version;
         self.on_the_way = Vector::default();
@@ -99,20 +98,20 @@ impl Outgoing {
     }
 }
 
-/// What this node holds of a peer's logs.
+/// Tracks how much of a peer's logs this node holds.
 #[derive(Debug, Default)]
 pub(crate) struct Incoming {
     /// The peer's version that this node holds in full.
     pub(crate) base: u64,
-    /// Whether a message from the peer has accounted for everything that it holds.
+    /// Whether the peer has sent a message that covers everything it holds.
     pub(crate) introduced: bool,
-    /// Messages that do not continue the base, or name items that this node lacks.
+    /// Messages that start beyond the base, or that list items that this node lacks.
     gaps: Vec<Gap>,
     /// Whether the peer's latest message refers to an earlier incarnation of this node.
     mismatched: bool,
 }
 
-/// A message whose items, or those before them, are not all here.
+/// A message that cannot advance the base yet, because some of its items or of earlier items are missing.
 #[derive(Debug)]
 struct Gap {
     versions: Interval,
@@ -120,11 +119,11 @@ struct Gap {
     items: Vec<(Origin, u64)>,
 }
 
-/// The limit of gaps per peer. Those beyond it are repaired together with the others.
+/// The maximum number of gaps tracked per peer. Further gaps are repaired together with the tracked ones.
 const MAX_GAPS: usize = 64;
 
 impl Incoming {
-    /// Records a message that accounts for these versions with these items.
+    /// Records a message that covers `versions` and carries or lists `items`.
     pub(crate) fn take<T: Item>(
         &mut self,
         versions: Interval,
@@ -136,7 +135,7 @@ impl Incoming {
         self.close_gaps(logs);
     }
 
-    /// Records items that came without a head and continue a run that is not here.
+    /// Records items that arrived without a head and that follow a missing run.
     pub(crate) fn take_early(&mut self, items: Vec<(Origin, u64)>) {
         let versions = Interval::default();
         self.gaps.push(Gap { versions, items });

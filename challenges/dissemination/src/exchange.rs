@@ -1,11 +1,10 @@
-//! How items cross from one group to all others: straight from hub to hub.
+//! Sends items between groups, directly from hub to hub.
 //!
-//! At the times at which a hub sends its own hub, the root, what its group has published, it sends the
-//! same items to the hubs of all other groups. These messages have no head and are not confirmed. The
-//! rounds of the root account for all items, but only name those that went straight. So a hub sees
-//! what it lacks, and asks the root for it.
+//! Whenever a hub sends its group's new items to the root, it also sends them to the hubs of all other groups. These
+//! direct messages have no head and are not confirmed. The root's rounds cover all items, but only list the ones that
+//! were sent directly. A hub can therefore detect missing items and request them from the root.
 //!
-//! The hub of a group is its first node, unless the root says otherwise.
+//! The hub of a group is its first node, unless the root announces a different one.
 
 use std::collections::BTreeSet;
 
@@ -16,8 +15,8 @@ use crate::star::{Level, Star};
 use crate::vector::Origin;
 
 impl<T: Item> Star<T> {
-    /// Sends the items of this group that are new to the hubs of all other groups but this node's own
-    /// hub, which gets them in a message with a head.
+    /// Sends this group's new items to the hubs of all other groups. This node's own hub is skipped, because it gets
+    /// the items in a message with a head.
     pub(crate) fn send_straight(&mut self) {
         let version = self.logs.version();
         let after = std::mem::replace(&mut self.exchange.sent, version);
@@ -58,8 +57,8 @@ impl<T: Item> Star<T> {
         self.exchange.hubs = unusual;
     }
 
-    /// Returns the hubs that follow this node, of those groups in which the first node is not the only
-    /// one. While no node fails, there are none.
+    /// Returns this node's follower hubs in every group that has a hub other than its first node. The list is empty as
+    /// long as no node fails.
     pub(crate) fn unusual_hubs(&self) -> Vec<usize> {
         let served = || self.served(Level::Hubs);
         let unusual = served().filter(|&hub| !self.groups.is_first(hub));
@@ -71,7 +70,7 @@ impl<T: Item> Star<T> {
         served().filter(is_listed).collect()
     }
 
-    /// Records items that their origin, or the hub of its group, also sends straight to others.
+    /// Records items that their origin, or the hub of its group, also sends directly to others.
     pub(crate) fn note_straight(&mut self, from: usize, items: &[(Origin, u64)]) {
         let is_straight = |origin: Origin| match self.windows.direct {
             Some(_) => origin.node == from,

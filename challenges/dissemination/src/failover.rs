@@ -1,7 +1,7 @@
 //! Failover: a peer that does not answer is suspected, probed, and replaced if it was the hub.
 //!
-//! A peer that leaves a message and two questions unanswered is suspected until it confirms
-//! something that was sent to it since.
+//! A *question* is a message that requests an immediate answer. A peer that ignores a message and two questions is
+//! suspected until it confirms a message.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::link::{State, Suspicion};
 use crate::log::Item;
 use crate::star::{Star, is_due};
 
-/// The time for which a confirmation shows that the hub can be reached.
+/// How long a confirmation counts as evidence that the hub is reachable.
 const CONFIRMATION_VALID_FOR: Duration = Duration::from_secs(2);
 
 impl<T: Item> Star<T> {
@@ -29,8 +29,8 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Replaces a lost hub by the next node. That node may be lost as well, so this node asks more
-    /// candidates at a time the more hubs it has lost in a row.
+    /// Replaces a lost hub with the next candidate. That candidate may be lost too, so the number of candidates
+    /// contacted at once doubles with each hub lost in a row.
     fn follow_next_hub(&mut self, now: Instant) {
         let count = 1 << self.hubs_lost.min(10);
         self.hubs_lost += 1;
@@ -57,16 +57,16 @@ impl<T: Item> Star<T> {
         self.discard_timetable();
     }
 
-    /// Checks this node's hub after a message from a later node that says it is a hub, or that it follows
-    /// this node. That node cannot reach this node's hub, so perhaps no node can.
+    /// Checks that this node's hub is alive when a lower-ranked node claims to be a hub or to follow this node. The
+    /// sender cannot reach this node's hub, so the hub may be down.
     pub(crate) fn check_hub(&mut self, from: usize, now: Instant) {
         let hub = self.hub();
         let its_hub = self.hub_of(from);
         let are_together = |a, b| self.groups.are_together(a, b);
         let is_hub = its_hub == from || are_together(from, self.me) && !are_together(its_hub, from);
         let rival = is_hub && self.groups.precedes(hub, from) && hub != self.me;
-        // In a large cluster a node sends so rarely that it may notice a dead hub late. A node that has
-        // noticed follows the next one.
+        // In a large cluster, a node sends so rarely that it may be slow to notice a dead hub. A peer that has already
+        // noticed follows the hub's successor.
         let is_successor = self.groups.are_many() && its_hub == self.me && !self.is_hub();
         let link = &self.links[hub];
         let valid_until = link.confirmed.map(|at| at + CONFIRMATION_VALID_FOR);
@@ -90,9 +90,9 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Returns the time of the next probe. A node probes the nodes that it would serve, and its
-    /// hub's hub, which other nodes can reach. If it is a hub itself, it also probes all nodes
-    /// before it: in its group, or if it is the root, in all groups.
+    /// Returns the time of the next probe. A node probes the nodes that it would serve, and its hub's hub, which other
+    /// nodes can reach. A hub also probes all preceding nodes in its group, and the root probes all preceding nodes in
+    /// every group.
     pub(crate) fn probe_at(&self, peer: usize) -> Option<Instant> {
         let suspicion = self.links[peer].suspicion()?;
         let hub = self.hub();

@@ -1,4 +1,4 @@
-//! The one message that nodes exchange.
+//! The protocol's only message type.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,17 +9,17 @@ use crate::vector::Vector;
 /// A message from one node to another. Embed it in a node's requests as `Gossip(Gossip<T>)`, in an
 /// enum that is tagged with `type` and renamed to snake case.
 ///
-/// A message with a head accounts for every change of its sender's logs in an interval of versions,
-/// so the receiver sees at once what it lacks. A sender therefore need not remember single messages
-/// in order to repair a loss.
+/// A message with a head covers every change to the sender's logs in an interval of versions, so the receiver can
+/// detect missing items immediately. The sender therefore does not need to remember individual messages to repair a
+/// loss.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "gossip")]
 pub struct Gossip<T> {
     /// The items, by origin.
     #[serde(default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
     pub(crate) news: Vec<Run<T>>,
-    /// The state of the sender and of the link. Items that go straight from their origin to all
-    /// nodes, or from the hub of their group to all other hubs, travel without it.
+    /// The state of the sender and of the link. It is omitted when items are sent directly, either from their origin to
+    /// all nodes or from their group's hub to all other hubs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) head: Option<Head>,
 }
@@ -35,15 +35,14 @@ impl<T> Gossip<T> {
 /// The part of a message that keeps a link reliable.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Head {
-    /// The versions of the sender's logs that this message accounts for. What the sender holds at
-    /// the end of the interval is what it held at the beginning, the items of this message, `have`,
-    /// and what the receiver itself has sent. `None` if the message says nothing of the logs.
+    /// The versions of the sender's logs that this message covers, or `None` if it does not describe the logs.
+    /// Everything that the sender gained in this interval is in `news`, is listed in `have`, or came from the receiver.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) versions: Option<Interval>,
     /// Items that the sender holds and that this message does not carry.
     #[serde(default, skip_serializing_if = "Vector::is_empty")]
     pub(crate) have: Vector,
-    /// The receiver's version whose items the sender holds, all of them.
+    /// The latest version of the receiver's logs that the sender holds in full.
     pub(crate) seen: u64,
     /// What the sender expects in return.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -59,19 +58,19 @@ pub(crate) struct Head {
     /// heard nothing from the receiver.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) peer: Option<u32>,
-    /// A stamp: the milliseconds since the sender's start at which it sent this.
+    /// The send timestamp, in milliseconds since the sender started.
     pub(crate) at: u64,
-    /// The latest stamp that the sender has seen of the receiver, and the milliseconds since.
+    /// The latest timestamp that the sender got from the receiver, and the milliseconds since it arrived.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) echo: Option<(u64, u64)>,
     /// The milliseconds until the sender's next round departs, if one is announced.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) next: Option<u64>,
-    /// The milliseconds before a round at which the sender, as the hub of a group, sends the items of
-    /// the group to other hubs. Items have to arrive before that.
+    /// How many milliseconds before a round the sender, as a group's hub, sends the group's items to other hubs. Items
+    /// must reach the sender before then.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) lead: u64,
-    /// The hubs that follow the sender, of those groups in which the first node is not the only one.
+    /// The sender's follower hubs in every group that has a hub other than its first node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) hubs: Vec<usize>,
 }
@@ -82,9 +81,9 @@ pub(crate) struct Head {
 pub(crate) enum Wants {
     #[default]
     Nothing,
-    /// A confirmation, which may wait for traffic that flows anyway.
+    /// A confirmation, which can be piggybacked on a later message.
     Confirmation,
-    /// An answer at once, with everything that the sender lacks.
+    /// An immediate answer that contains everything the sender lacks.
     Answer,
 }
 

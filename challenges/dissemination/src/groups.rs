@@ -8,11 +8,11 @@ use std::ops::Range;
 
 use crate::Windows;
 
-/// The greatest number of nodes that one hub serves. At 385 ms between rounds, such a hub sends and
-/// receives 330 messages per second.
+/// The maximum number of nodes that one hub serves. At 385 ms between rounds, such a hub sends and receives 330
+/// messages per second.
 const MAX_STAR: usize = 64;
 
-/// The division of the nodes, which are named by their places in the cluster's list.
+/// The assignment of nodes to groups. A node is identified by its index in the cluster's node list.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Groups {
     count: usize,
@@ -21,7 +21,7 @@ pub(crate) struct Groups {
 }
 
 impl Groups {
-    /// Divides `count` nodes. Nodes that send their items straight to all others form one group,
+    /// Divides `count` nodes. Nodes that send their items directly to all others form one group,
     /// since their rounds only repair.
     pub(crate) fn new(count: usize, windows: Windows) -> Self {
         let is_star = count <= MAX_STAR || windows.direct.is_some();
@@ -53,7 +53,7 @@ impl Groups {
         node / self.size
     }
 
-    /// Returns whether two nodes are of the same group.
+    /// Returns whether two nodes are in the same group.
     pub(crate) fn are_together(&self, a: usize, b: usize) -> bool {
         self.group(a) == self.group(b)
     }
@@ -88,8 +88,8 @@ impl Groups {
         }
     }
 
-    /// Returns whether one node comes before another in the order in which nodes become hubs: by
-    /// their places in their groups.
+    /// Returns whether `a` precedes `b` in the order in which nodes become hubs. Nodes are ordered by their position
+    /// within their group.
     pub(crate) fn precedes(&self, a: usize, b: usize) -> bool {
         self.rank(a) < self.rank(b)
     }
@@ -98,8 +98,8 @@ impl Groups {
         (node % self.size, node / self.size)
     }
 
-    /// Returns the nodes that a node would follow, the most preferred first: those before it in its
-    /// group, and then those of other groups that precede it.
+    /// Returns a node's candidate hubs in order of preference: the preceding nodes of its own group, then the preceding
+    /// nodes of other groups.
     pub(crate) fn candidates(&self, node: usize) -> impl Iterator<Item = usize> + use<> {
         let groups = *self;
         let (place, own) = groups.rank(node);

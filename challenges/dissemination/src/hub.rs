@@ -1,25 +1,24 @@
 //! Choosing a hub without coordination.
 //!
-//! The hub is the first node of the group that can be reached. Every node decides that for itself, see
-//! [`crate::failover`]. Nodes that can reach each other therefore soon agree, on both sides of a
-//! partition. The hub of a group in turn follows the first node that it can reach and that is the hub
-//! of another group. The hub that follows no other is the *root*.
+//! The hub is the first reachable node of the group. Every node decides for itself which nodes are reachable (see
+//! [`crate::failover`]), so nodes that can reach each other soon agree, on both sides of a partition. A group's hub in
+//! turn follows the first reachable hub of another group. The hub that follows no other hub is the *root*.
 //!
-//! Where nodes disagree about who reaches which node, a node whose hub has a hub of its own links two
-//! stars. A node follows only nodes that precede it in one order of all nodes, or a node that can reach
-//! such a node which it cannot reach itself. So hubs never follow each other in a circle.
+//! If nodes disagree about reachability, a hub can itself follow a hub, which joins two stars. All nodes are totally
+//! ordered. A node follows either a preceding node or a *bridge*: a peer that can reach a preceding node that the
+//! follower cannot. Hubs therefore never form a cycle.
 
 use crate::log::Item;
 use crate::star::{Level, Star};
 
 impl<T: Item> Star<T> {
-    /// Returns the node whose rounds this node takes part in. That is the node itself if it can
-    /// reach no node before itself and no bridge to one.
+    /// Returns the hub that this node follows. A node is its own hub if it can reach neither a preceding node nor a
+    /// bridge to one.
     pub(crate) fn hub(&self) -> usize {
         self.hub
     }
 
-    /// Chooses the hub again, after a change of what is known of other nodes.
+    /// Chooses the hub again after this node's view of its peers has changed.
     pub(crate) fn choose_hub(&mut self) {
         let reachable = |&peer: &usize| !self.links[peer].is_suspected();
         let bridge = || self.links.used().find(|&peer| self.is_bridge(peer));
@@ -31,12 +30,12 @@ impl<T: Item> Star<T> {
         let was_hub = self.is_hub();
         self.hub = hub;
         if self.is_hub() && !was_hub {
-            // Other hubs receive the items that were here before over this node's own hub.
+            // Other hubs get the older items through this node's own hub.
             self.exchange.sent = self.logs.version();
         }
         let direct = self.logs.direct(self.origin);
         if hub != self.me && direct > 0 {
-            // The new hub has received this node's items as every other node did.
+            // The new hub has already been sent this node's items directly, like every other node.
             self.links[hub]
                 .outgoing
                 .on_the_way
@@ -54,8 +53,8 @@ impl<T: Item> Star<T> {
         self.groups.are_many() && self.is_hub() && self.hub != self.me
     }
 
-    /// Returns whether a peer after this node follows a hub before this node that this node cannot
-    /// reach, and has said so since that hub is suspected.
+    /// Returns whether the peer is a bridge. A bridge comes after this node, and follows a hub that precedes this node
+    /// and that this node suspects. It must have reported that hub since the suspicion began.
     fn is_bridge(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let hub = self.hub_of(peer);
@@ -67,8 +66,7 @@ impl<T: Item> Star<T> {
         suspicion.is_some_and(|it| link.hub_heard.is_some_and(|heard| heard >= it.since))
     }
 
-    /// Records a change in who reaches or follows which node. It may change what is expected of any
-    /// peer.
+    /// Records a change in reachability or in which hub a node follows. This can affect every peer's timers.
     pub(crate) fn note_change_of_links(&mut self) {
         self.timers.invalidate_all();
         self.has_new_neighbors = true;
@@ -79,7 +77,7 @@ impl<T: Item> Star<T> {
     /// Returns the peers that this node's rounds of a level go to.
     pub(crate) fn served(&self, level: Level) -> Box<dyn Iterator<Item = usize> + '_> {
         let serves = move |peer: &usize| *peer != self.me && self.serves(*peer);
-        // A node that is no hub serves only those that have said that they follow it.
+        // A node that is not a hub serves only the peers that have reported following it.
         let used = self.links.used();
         let used = used.filter(move |&peer| self.level_of(peer) == level);
         match level {
@@ -105,9 +103,8 @@ impl<T: Item> Star<T> {
         peer == self.hub() || self.serves(peer)
     }
 
-    /// Returns whether the peer would be served if it could be reached. A node serves the nodes
-    /// after itself that follow it. A hub also serves those that may not have noticed yet that
-    /// their own hub is lost.
+    /// Returns whether this node would serve the peer if the peer were reachable. A node serves its followers. A hub
+    /// also serves peers that may not have noticed yet that their own hub is lost.
     pub(crate) fn is_responsible_for(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let hub = self.hub_of(peer);

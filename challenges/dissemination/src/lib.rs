@@ -1,5 +1,4 @@
-//! Delivery of every item published by any node to every other node: reliable, and batched over a
-//! star.
+//! Reliable broadcast: delivers every published item to all other nodes, in batches over a star topology.
 //!
 //! Broadcast, g-set, pn-counter and the transactional registers share this crate. A node
 //! [publishes](Dissemination::publish) items; every other node receives each of them once, in the
@@ -47,34 +46,32 @@
 //!
 //! # How it works
 //!
-//! * An origin numbers its items, and every node keeps every origin's log. So one number per
-//!   origin, a [`Vector`], says what a node holds.
-//! * A node also numbers the changes of its logs, its *versions*. Messages between two nodes state
-//!   what has changed since a version that both hold.
-//! * Items travel over a star: up to a *hub*, and down from it in *rounds*. A round departs as soon
-//!   as there is something to send, but not within [`Windows::round`] of the one before.
-//! * The hub announces its next round, and nodes send so as to arrive just before it.
-//! * Every message names the versions that it accounts for, and echoes a stamp of the receiver's. The
-//!   echo confirms all messages up to that stamp; the versions show what was lost, and a node asks
-//!   for what it lacks.
-//! * A link that falls quiet is closed by one confirmation, after which nothing is sent. In a cluster of
-//!   several groups it asks the hub for an answer, so that a dead hub is noticed.
+//! * An origin numbers its items, and every node keeps every origin's log. A [`Vector`], with one number per origin,
+//!   therefore describes what a node holds.
+//! * A node also numbers the changes to its logs as *versions*. A message between two nodes describes what has
+//!   changed since a version that both hold.
+//! * Items travel over a star: up to a *hub*, and down from it in *rounds*. A round departs as soon as there is
+//!   something to send, but at least [`Windows::round`] after the previous round.
+//! * The hub announces its next round, and nodes time their messages to arrive just before it.
+//! * Every message states which versions it covers, and echoes the receiver's latest timestamp. The echo confirms
+//!   all messages up to that timestamp. The versions reveal losses, and a node requests the missing items.
+//! * When a link goes idle, one final confirmation is sent. In a cluster with several groups, that confirmation
+//!   requests an answer from the hub, so that a dead hub is detected.
 //! * A node that cannot reach the hub follows the next node in the list.
-//! * A cluster of more than 64 nodes is cut into groups with a hub each. The hubs send each other what
-//!   their groups have published.
+//! * A cluster of more than 64 nodes is divided into groups, each with its own hub. The hubs exchange the items
+//!   that their groups have published.
 //!
-//! # Where to read on
+//! # Modules
 //!
 //! Each module uses only those before it in this list:
 //!
-//! 1. What is exchanged: `vector` (how much a node holds), `log` (a run of items), `logs` (what a node
-//!    holds), `delta` (what two nodes know of each other's logs), `gossip` (the message).
-//! 2. What is known of others: `groups` (which nodes form a group), `rtt` (round-trip times), `link`
-//!    (one peer), `timers` (when something is due), `timetable` (the hub's rounds).
-//! 3. One node as a state machine: `star` (its state), `hub` (the hub it follows), `pace` (when its
-//!    rounds depart), `send` (composing messages), `exchange` (how items cross to other groups),
-//!    `rounds` (how items travel), `failover` (when a peer does not answer), `repair` (what makes
-//!    delivery reliable), `protocol` (events and timers).
+//! 1. Data: `vector` (version vectors), `log` (runs of items), `logs` (a node's storage), `delta` (delta intervals),
+//!    `gossip` (the message).
+//! 2. Peers: `groups` (group membership), `rtt` (round-trip times), `link` (per-peer state), `timers` (deadlines),
+//!    `timetable` (the hub's schedule).
+//! 3. The state machine: `star` (state), `hub` (hub selection), `pace` (round scheduling), `send` (message
+//!    composition), `exchange` (traffic between groups), `rounds` (fault-free delivery), `failover` (failure
+//!    detection), `repair` (retransmission), `protocol` (events and timers).
 //! 4. This module drives the state machine from a node's runtime.
 
 mod delta;
@@ -111,20 +108,20 @@ pub use vector::{Origin, Vector};
 
 use star::Star;
 
-/// How long items may wait for others to share a message with.
+/// How long items may be delayed for batching.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Windows {
     /// The time between two rounds of a hub, and the longest time that an item waits. An item
     /// reaches all nodes within this time and two hops, and in a cluster of more than 64 nodes within
     /// three hops. A round costs one message per node.
     pub round: Duration,
-    /// If set, the time after which a node sends its items straight to all others: they take one
-    /// hop, at the price of one message per item and node. Rounds then only repair.
+    /// If set, a node sends its items directly to all other nodes after this delay. Items then take one hop, at the
+    /// cost of one message per item and node, and rounds only repair losses.
     pub direct: Option<Duration>,
 }
 
 impl Windows {
-    /// Rounds at this interval.
+    /// Returns windows with rounds at this interval and no direct sending.
     pub const fn every(round: Duration) -> Self {
         Self {
             round,
@@ -132,20 +129,20 @@ impl Windows {
         }
     }
 
-    /// The fewest messages for a delivery within 2 seconds, at 100 ms per hop: 1.4 s and two hops
-    /// are 1.6 s at most, and 0.9 s in the median.
+    /// Returns the windows that use the fewest messages to deliver within 2 seconds, at 100 ms per hop. With rounds
+    /// every 1.4 s and two hops, the maximum latency is 1.6 s and the median is 0.9 s.
     pub const fn frugal() -> Self {
         Self::every(Duration::from_millis(1400))
     }
 
-    /// Few messages and a delivery within 600 ms, at 100 ms per hop: 385 ms and two hops are 585 ms
-    /// at most. A longer interval leaves less than 15 ms to processes that are scheduled late; a
-    /// shorter one costs 0.2 % more messages per millisecond.
+    /// Returns windows that use few messages to deliver within 600 ms, at 100 ms per hop. With rounds every 385 ms and
+    /// two hops, the maximum latency is 585 ms. A longer interval would leave less than 15 ms for scheduling delays. A
+    /// shorter one costs 0.2% more messages per millisecond.
     pub const fn balanced() -> Self {
         Self::every(Duration::from_millis(385))
     }
 
-    /// Delivery within one hop and 8 ms. Rounds repair what was lost.
+    /// Returns windows that deliver within one hop plus 8 ms. Rounds only repair losses.
     pub const fn swift() -> Self {
         Self {
             round: Duration::from_secs(2),
@@ -162,8 +159,7 @@ pub struct Dissemination<T: Item> {
 }
 
 impl<T: Item> Dissemination<T> {
-    /// Creates the part of the node whose context this is. Nothing is sent before
-    /// [`run`](Dissemination::run) is polled.
+    /// Creates the protocol state for this node. Nothing is sent until [`run`](Dissemination::run) is polled.
     pub fn new(cx: &Context, windows: Windows) -> Self {
         let nodes = cx.nodes();
         let me = place(nodes, cx.id()).expect("a node is in the list of nodes");
@@ -185,8 +181,8 @@ impl<T: Item> Dissemination<T> {
         self.changed.notify_one();
     }
 
-    /// Takes a message from another node. Returns the items that are new here, each once and in the
-    /// order of its origin, and never one that this node published in its current incarnation.
+    /// Handles a message from another node, and returns the new items. Each item is returned once, in the order in
+    /// which its origin published it. Items published by this incarnation are never returned.
     ///
     /// A message whose sender is not a node is ignored.
     pub fn handle(&self, sender: &str, gossip: Gossip<T>) -> Vec<(Origin, T)> {
@@ -227,8 +223,7 @@ impl<T: Item> Dissemination<T> {
     }
 }
 
-/// Returns the place of a name in the list of nodes. Names usually end with it, so it is looked for there
-/// first.
+/// Returns the index of a node in the list. A name usually ends with its index, so that index is tried first.
 fn place(nodes: &[NodeId], name: &str) -> Option<usize> {
     let is_it = |place: &usize| nodes.get(*place).is_some_and(|node| **node == *name);
     let digits = name.trim_start_matches(|c: char| !c.is_ascii_digit());
@@ -236,7 +231,7 @@ fn place(nodes: &[NodeId], name: &str) -> Option<usize> {
     guess.or_else(|| nodes.iter().position(|node| **node == *name))
 }
 
-/// Sleeps until `at`; without a time, forever.
+/// Sleeps until `at`, or forever if it is `None`.
 async fn until(at: Option<Instant>) {
     match at {
         Some(at) => sleep_until(at).await,

@@ -15,28 +15,28 @@ use crate::rtt::Rtt;
 pub(crate) struct Link {
     /// The incarnation of the peer that sent the latest message.
     pub(crate) incarnation: Option<u32>,
-    /// What the peer holds of this node's logs, and this node of the peer's.
+    /// How much of this node's logs the peer holds, and vice versa.
     pub(crate) outgoing: Outgoing,
     pub(crate) incoming: Incoming,
     /// The version of this node's logs when the peer was last sent a message.
     pub(crate) stated_version: u64,
-    /// The hub that the peer follows, and when it said so.
+    /// The hub that the peer follows, and when the peer last reported it.
     pub(crate) hub: Option<usize>,
     pub(crate) hub_heard: Option<Instant>,
     pub(crate) rtt: Rtt,
-    /// The latest stamp of the peer, and when it arrived.
+    /// The peer's latest timestamp, and when it arrived.
     pub(crate) stamp_heard: Option<(u64, Instant)>,
-    /// The latest stamp sent to the peer; 0 if there was none.
+    /// The latest timestamp sent to the peer, or 0 if there is none.
     pub(crate) stamp_sent: u64,
-    /// The latest of these stamps whose round-trip time has been measured.
+    /// The latest timestamp whose round-trip time has been measured.
     stamp_measured: u64,
-    /// Messages to the peer that nothing has confirmed yet.
+    /// Messages to the peer that are not confirmed yet.
     pub(crate) unconfirmed: Option<Unconfirmed>,
     /// Messages from the peer that this node has not confirmed yet.
     pub(crate) owed: Option<Owed>,
     /// Whether the peer waits for an answer.
     pub(crate) answer_owed: bool,
-    /// The time at which to ask the peer for something it has and this node lacks.
+    /// When to request missing items from the peer.
     pub(crate) ask_at: Option<Instant>,
     /// The last time the peer confirmed something, so that both directions worked.
     pub(crate) confirmed: Option<Instant>,
@@ -83,7 +83,7 @@ pub(crate) enum State {
     /// The peer answers, as far as this node knows.
     #[default]
     Open,
-    /// The peer is late. It gets nothing but questions until it answers one.
+    /// The peer is late. It is sent only questions (requests for an immediate answer) until it answers one.
     Questioned,
     /// The peer left its questions unanswered.
     Suspected(Suspicion),
@@ -107,9 +107,9 @@ impl Suspicion {
         begin.probed(now)
     }
 
-    /// Returns the suspicion after a probe without an answer. The next probe follows after a
-    /// twentieth of the silence so far, within bounds. So a node notices the end of an outage after
-    /// a time in proportion to its length, and a dead peer costs few messages.
+    /// Returns the suspicion after an unanswered probe. The delay until the next probe is a twentieth of the outage so
+    /// far, within bounds. The time to notice a recovery is thus proportional to the length of the outage, and a dead
+    /// peer costs few messages.
     pub(crate) fn probed(self, now: Instant) -> Self {
         const SHORTEST: Duration = Duration::from_millis(800);
         const LONGEST: Duration = Duration::from_secs(10);
@@ -124,14 +124,14 @@ impl Suspicion {
 /// Messages without a confirmation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Unconfirmed {
-    /// The stamps of the first and the last of them.
+    /// The timestamps of the first and the last unconfirmed message.
     first: u64,
     last: u64,
     pub(crate) first_at: Instant,
     pub(crate) last_at: Instant,
-    /// The time at which the hub's round should arrive that confirms the first, if known.
+    /// The expected arrival of the hub's round that confirms the first message, if known.
     pub(crate) round_at: Option<Instant>,
-    /// The number of questions among them, and when the last of these was sent.
+    /// The number of unconfirmed questions, and when the last one was sent.
     pub(crate) questions: u32,
     pub(crate) asked_at: Instant,
 }
@@ -144,7 +144,7 @@ pub(crate) struct Owed {
 }
 
 impl Link {
-    /// Returns the suspicion that the peer is under, if any.
+    /// Returns the suspicion, if the peer is suspected.
     pub(crate) fn suspicion(&self) -> Option<Suspicion> {
         match self.state {
             State::Suspected(suspicion) => Some(suspicion),
@@ -157,13 +157,13 @@ impl Link {
         self.suspicion().is_some()
     }
 
-    /// Returns whether a question to the peer is open.
+    /// Returns whether a question to the peer is still unanswered.
     pub(crate) fn is_asked(&self) -> bool {
         self.unconfirmed.is_some_and(|it| it.questions > 0)
     }
 
-    /// Records who sent a message, and when. Returns false if a later message of the same
-    /// incarnation has arrived before, so that the state that this one describes is outdated.
+    /// Records a message's incarnation and timestamp. Returns false if the message is outdated, because a later message
+    /// from the same incarnation has already arrived.
     pub(crate) fn take_stamp(&mut self, head: &Head, now: Instant) -> bool {
         let before = self.incarnation.replace(head.incarnation);
         if before.is_some_and(|before| before != head.incarnation) {
@@ -176,15 +176,15 @@ impl Link {
         true
     }
 
-    /// Returns a stamp for a message that is sent now. All stamps of a link differ.
+    /// Returns the timestamp for a message that is sent now. Timestamps are unique per link.
     pub(crate) fn next_stamp(&mut self, now_ms: u64) -> u64 {
         self.stamp_sent = now_ms.max(self.stamp_sent + 1);
         self.stamp_sent
     }
 
-    /// Returns the round-trip time in milliseconds of the message with this stamp, which the peer
-    /// echoed after `held_ms`; `None` if this or a later stamp has been measured, since an echo is
-    /// repeated until a newer message arrives.
+    /// Returns the round-trip time in milliseconds of the message with this timestamp, which the peer echoed after
+    /// `held_ms`. Returns `None` if this or a later timestamp has already been measured, since the peer repeats an echo
+    /// until a newer message arrives.
     pub(crate) fn measure(&mut self, stamp: u64, held_ms: u64, now_ms: u64) -> Option<f64> {
         if stamp <= self.stamp_measured || stamp > self.stamp_sent {
             return None;
@@ -194,7 +194,7 @@ impl Link {
         Some(rtt_ms as f64)
     }
 
-    /// Records that a message with this stamp needs a confirmation.
+    /// Records that a message with this timestamp needs a confirmation.
     pub(crate) fn expect_confirmation(
         &mut self,
         stamp: u64,
@@ -218,7 +218,7 @@ impl Link {
         }
     }
 
-    /// Handles the confirmation that the message with this stamp has arrived.
+    /// Handles the confirmation that the message with this timestamp has arrived.
     pub(crate) fn confirm(&mut self, stamp: u64, now: Instant) {
         let Some(unconfirmed) = &mut self.unconfirmed else {
             return;

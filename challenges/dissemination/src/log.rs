@@ -1,8 +1,8 @@
 //! Items, and runs of an origin's log.
 //!
-//! An origin numbers its items 1, 2, 3, … A node holds a prefix of each origin's log, except for
-//! items that later items of the same origin have replaced. A run of a log therefore may contain
-//! fewer items than numbers, and is complete nevertheless.
+//! An origin numbers its items 1, 2, 3, … A node holds a prefix of each origin's log, except for items that later items
+//! from the same origin have replaced. A *run*, a contiguous range of a log, can therefore skip numbers and still be
+//! complete.
 
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};

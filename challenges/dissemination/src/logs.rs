@@ -10,30 +10,29 @@ use crate::vector::{Origin, Vector};
 
 use table::{Held, Log, Place, Table};
 
-/// The limit of early runs per origin. A node asks again for runs beyond it.
+/// The maximum number of out-of-order runs buffered per origin. Further runs are dropped and requested again.
 const MAX_EARLY_RUNS: usize = 64;
 
 /// The logs of all origins.
 ///
-/// Every change of a log gives the whole a new *version*, a number that names a state of this
-/// node's logs in messages.
+/// Every change to a log increments the *version*, a number that identifies the state of this node's logs in messages.
 pub(crate) struct Logs<T: Item> {
     logs: Table<T>,
-    /// For each node, the place of a log of it.
+    /// For each node, the position of one of its logs. The node's other logs are linked from there.
     by_node: Vec<Option<Place>>,
-    /// The place of the log that has changed last. The logs form a list in the order of their changes.
+    /// The position of the most recently changed log. The logs form a linked list, ordered by last change.
     last_changed: Option<Place>,
     /// The number of the item to which each key belongs.
     holders: BTreeMap<(Origin, T::Key), u64>,
     /// The number of keys that still belong to each item that has keys.
     key_counts: BTreeMap<(Origin, u64), usize>,
-    /// Runs that arrived before the run they continue, by the number after which they begin.
+    /// Runs that arrived out of order, keyed by origin and by the number after which they begin.
     early: BTreeMap<(Origin, u64), Run<T>>,
     version: u64,
 }
 
 impl<T: Item> Logs<T> {
-    /// Creates the empty logs of this number of nodes.
+    /// Creates empty logs for a cluster of `node_count` nodes.
     pub(crate) fn new(node_count: usize) -> Self {
         Self {
             logs: Table::new(),
@@ -46,7 +45,7 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    /// Returns how much is held of each origin.
+    /// Returns the version vector of the logs.
     pub(crate) fn vector(&self) -> Vector {
         let mut vector = Vector::default();
         for log in self.logs.iter() {
@@ -55,7 +54,7 @@ impl<T: Item> Logs<T> {
         vector
     }
 
-    /// Returns the place of an origin's log, if there is one.
+    /// Returns the position of an origin's log, if there is one.
     fn find(&self, origin: Origin) -> Option<Place> {
         let mut place = self.by_node.get(origin.node).copied()??;
         while self.logs[place].origin != origin {
@@ -73,13 +72,13 @@ impl<T: Item> Logs<T> {
         self.version
     }
 
-    /// Returns the number up to which an origin's log is held; 0 if nothing is.
+    /// Returns the highest item number held for an origin, or 0 if there is none.
     pub(crate) fn upto(&self, origin: Origin) -> u64 {
         self.get(origin).map_or(0, |log| log.upto)
     }
 
-    /// Returns a number up to which an origin's log was held at a version. It is too low if items
-    /// have been replaced since.
+    /// Returns the highest item number that was held for an origin at `version`. The result is only a lower bound if
+    /// items have been replaced since.
     pub(crate) fn upto_at(&self, origin: Origin, version: u64) -> u64 {
         let Some(log) = self.get(origin).filter(|_| version > 0) else {
             return 0;
@@ -97,7 +96,7 @@ impl<T: Item> Logs<T> {
         self.get(origin).map_or(0, |log| log.changed)
     }
 
-    /// Returns the origins whose logs have changed since a version, by their last change.
+    /// Returns the origins whose logs have changed since a version, ordered by last change.
     pub(crate) fn changed_since(&self, version: u64) -> impl Iterator<Item = Origin> {
         let log = |place: Place| &self.logs[place];
         let mut first = None;
@@ -110,12 +109,12 @@ impl<T: Item> Logs<T> {
             .map(move |place| log(place).origin)
     }
 
-    /// Returns the number up to which an origin has sent its items straight to all nodes.
+    /// Returns the number up to which an origin has sent its items directly to all nodes.
     pub(crate) fn direct(&self, origin: Origin) -> u64 {
         self.get(origin).map_or(0, |log| log.direct)
     }
 
-    /// Records that an origin has sent its items up to a number straight to all nodes.
+    /// Records that an origin has sent its items up to a number directly to all nodes.
     pub(crate) fn note_direct(&mut self, origin: Origin, upto: u64) {
         if let Some(place) = self.find(origin) {
             let log = &mut self.logs[place];
@@ -141,8 +140,7 @@ impl<T: Item> Logs<T> {
         self.append(run, &mut Vec::new());
     }
 
-    /// Adds a run, and the early runs that continue it, and collects the new items in `learnt`: each
-    /// once, in the order of its origin.
+    /// Adds a run and any buffered runs that continue it. Appends each new item once, in order, to `learned`.
     pub(crate) fn learn(&mut self, run: Run<T>, learnt: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
         if run.after > self.upto(origin) {
@@ -235,7 +233,7 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    /// Takes one key from an item, and drops the item if that was its last.
+    /// Removes one key from an item, and drops the item if it has no keys left.
     fn release(&mut self, place: Place, number: u64) {
         let log = &mut self.logs[place];
         let Entry::Occupied(mut count) = self.key_counts.entry((log.origin, number)) else {
@@ -248,7 +246,7 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    /// Returns the place of an origin's log, which is created if there is none.
+    /// Returns the position of an origin's log, and creates the log if necessary.
     fn place(&mut self, origin: Origin) -> Place {
         if let Some(place) = self.find(origin) {
             return place;

@@ -1,12 +1,12 @@
-//! When a hub's rounds depart.
+//! Schedules a hub's rounds.
 //!
-//! A round departs as soon as there is something to send, but not within [`Windows::round`] of the
-//! one before. So a single item is not delayed at all, and under load rounds follow each other at a
-//! constant interval that the hub announces.
+//! A round departs as soon as there is something to send, but at least [`Windows::round`] after the previous round. A
+//! single item is therefore not delayed at all. Under load, rounds follow at a constant interval, which the hub
+//! announces.
 //!
-//! A hub of a large cluster has two kinds of rounds: those to the hubs of other groups, and those to its
-//! own group. All hubs send the former at the same time, which the root announces, and the latter as
-//! soon as the former have arrived. So an item waits once, and crosses three links.
+//! In a large cluster, a hub has two kinds of rounds: to the hubs of other groups, and to its own group. All hubs send
+//! to each other at the same time, which the root announces. Each hub sends to its group as soon as those messages have
+//! arrived. An item thus waits once and crosses three links.
 //!
 //! Three rules bound the total time that an item waits at its node and at the hub:
 //!
@@ -31,21 +31,21 @@ use crate::timetable::arrival_after;
 /// a cluster that starts under load, which would otherwise cost a round of their own.
 const FIRST_ROUND_AFTER: Duration = Duration::from_millis(300);
 
-/// The greatest interval of rounds while the network is not measured. An item that takes 200 ms
-/// instead of 100 ms for each of two hops is then delivered within 590 ms.
+/// The maximum interval between rounds until the network has been measured. An item that takes 200 ms instead of 100 ms
+/// for each of two hops is then delivered within 590 ms.
 const STARTUP_INTERVAL: Duration = Duration::from_millis(190);
 
 /// The number of rounds after which a hub no longer waits for the network to become steady. They
 /// take about 1.3 s; where latency is random, all rounds would be short without this limit.
 const STARTUP_ROUNDS: u32 = 6;
 
-/// The time before the next round on schedule within which an overdue item gets no extra round.
+/// An overdue item gets no extra round if the next scheduled round departs within this time.
 const OVERDUE_TOLERANCE: Duration = Duration::from_millis(30);
 
 /// The time for which an overdue item waits for others, since late messages often arrive together.
 const OVERDUE_DELAY: Duration = Duration::from_millis(5);
 
-/// The jitter from which on late messages get no extra rounds.
+/// At or above this jitter, late messages get no extra rounds.
 const MAX_JITTER: Duration = Duration::from_millis(100);
 
 /// The longest time that items wait for a round after a partition. When it heals, nodes reconnect
@@ -62,7 +62,7 @@ impl<T: Item> Star<T> {
             .unwrap_or(regular)
     }
 
-    /// Returns the earliest time of the next round on schedule.
+    /// Returns the earliest time of the next scheduled round.
     fn regular_round_at(&self, level: Level) -> Instant {
         match self.rounds(level).last_round {
             Some(last) => self
@@ -103,8 +103,7 @@ impl<T: Item> Star<T> {
             .unwrap_or_else(|| self.round_possible_at(Level::Hubs).max(now))
     }
 
-    /// Returns the time by which a round to other hubs precedes one to this node's group, if all hubs
-    /// send their rounds at the same times.
+    /// Returns how long before a round to its group this hub sends to other hubs, if all hubs share a schedule.
     pub(crate) fn lead(&self) -> Option<Duration> {
         if !self.groups.are_many() {
             return None;
@@ -125,9 +124,8 @@ impl<T: Item> Star<T> {
         Some(common.unwrap_or(last + self.windows.round))
     }
 
-    /// Records that items arrived that had waited before. Where latency is random, many messages miss
-    /// their rounds, and extra rounds for all of them would cost too many messages; and so would extra
-    /// rounds of all hubs.
+    /// Records that the items just received had already waited at the sender. They get no extra round if latency is
+    /// random or if there are several hubs, because extra rounds would then cost too many messages.
     pub(crate) fn note_waited(&mut self, waited: Duration, now: Instant) {
         let is_rare = self.rtt.jitter() < MAX_JITTER && !self.groups.are_many();
         if !waited.is_zero() && is_rare {
@@ -181,7 +179,7 @@ impl<T: Item> Star<T> {
     fn is_starting(&self, level: Level) -> bool {
         let count = self.rounds(level).round_count;
         let (rounds_left, is_ready) = if self.is_group_hub() {
-            // Until it knows the schedule of the root, items wait at their own hub and at another one.
+            // Until this hub learns the root's schedule, items wait twice: at their own hub and at another one.
             let is_ready = self.up.timetable.is_some() && self.rtt.is_steady();
             (count < 2 * STARTUP_ROUNDS, is_ready)
         } else {
@@ -191,8 +189,8 @@ impl<T: Item> Star<T> {
     }
 }
 
-/// Returns the first time on a schedule that is not before `earliest`. The schedule contains `anchor`
-/// and reaches into the past.
+/// Returns the first scheduled time at or after `earliest`. The schedule contains `anchor` and extends in both
+/// directions.
 fn first_from(anchor: Instant, interval: Duration, earliest: Instant) -> Instant {
     let interval_ns = interval.as_nanos().max(1);
     let times = |count: u128| interval * u32::try_from(count).unwrap_or(u32::MAX);

@@ -1,8 +1,8 @@
-//! The protocol as a whole: the effect of each event, and the times at which actions are due.
+//! The state machine's entry points: handles events and performs the actions that are due.
 //!
-//! The caller reports events ([`Star::publish`], [`Star::receive`]), takes the messages to be sent
-//! ([`Star::act`]), and comes back at [`Star::wake_at`] at the latest. What is due is computed from
-//! the state, so no timer has to be cancelled.
+//! The caller reports events ([`Star::publish`], [`Star::receive`]), collects the outgoing messages ([`Star::act`]),
+//! and calls again no later than [`Star::wake_at`]. Deadlines are computed from the state, so no timer has to be
+//! canceled.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::star::{Level, Star, is_due};
 use crate::vector::Origin;
 
 impl<T: Item> Star<T> {
-    /// Adds an item of this node.
+    /// Adds an item published by this node.
     pub(crate) fn publish(&mut self, item: T, now: Instant) {
         self.logs.push(self.origin, item);
         self.schedule_direct(now);
@@ -68,7 +68,7 @@ impl<T: Item> Star<T> {
         learnt
     }
 
-    /// Records items that came straight from their origin.
+    /// Records items that came directly from their origin.
     fn read_direct(&mut self, from: usize, mut items: Vec<(Origin, u64)>) {
         items.retain(|&(origin, upto)| self.logs.upto(origin) < upto);
         if !items.is_empty() {
@@ -123,7 +123,7 @@ impl<T: Item> Star<T> {
         self.check_hub(from, now);
     }
 
-    /// Records what a message says of its sender's logs and of what the sender holds of this node's.
+    /// Records what a message reports about the sender's logs and about the sender's copy of this node's logs.
     fn read_versions(
         &mut self,
         from: usize,
@@ -154,8 +154,8 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Records the round-trip time that an echo proves. Only echoes that came with announced rounds
-    /// count for the timetable, since messages may be late while a cluster starts.
+    /// Records the round-trip time measured from an echo. Only echoes that came with announced rounds count for the
+    /// timetable, since messages may be late while a cluster starts.
     fn measure_rtt(&mut self, from: usize, stamp: u64, held_ms: u64, announced: bool, now_ms: u64) {
         let link = &mut self.links[from];
         if let Some(rtt_ms) = link.measure(stamp, held_ms, now_ms) {
@@ -218,7 +218,7 @@ impl<T: Item> Star<T> {
         self.settle_rounds();
     }
 
-    /// Computes again when something is due on the links that have changed.
+    /// Recomputes the deadlines of the links that have changed.
     fn refresh_timers(&mut self) {
         let peers: Vec<usize> = match self.timers.take_stale() {
             Some(stale) => stale.into_iter().collect(),
@@ -236,7 +236,7 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Returns the time at which something is due if no event comes before.
+    /// Returns the next deadline, assuming that no event occurs first.
     pub(crate) fn wake_at(&self) -> Option<Instant> {
         let own = [
             self.hello_at,

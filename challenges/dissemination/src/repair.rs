@@ -1,9 +1,9 @@
-//! The rules that make delivery reliable. Without faults they cost almost nothing.
+//! Detects and repairs lost messages. Without faults, this costs almost nothing.
 //!
-//! A receiver sees from the versions in each message what it lacks, and asks for it. So a sender only
-//! has to make sure that its *last* message arrives: the echo of that message's stamp confirms all
-//! before it. Echoes travel on messages that are sent anyway. When a link falls quiet, one message
-//! confirms the last. A peer whose confirmation is late is questioned.
+//! A receiver detects missing items from the versions in each message, and requests them. A sender therefore only has
+//! to make sure that its *last* message arrives: the echo of that message's timestamp confirms all earlier ones. Echoes
+//! are piggybacked on other messages. When a link goes idle, one extra message confirms the last one. A peer whose
+//! confirmation is late is sent a *question*, which requests an immediate answer.
 
 use std::time::Duration;
 
@@ -24,9 +24,9 @@ const ROUND_GRACE: Duration = Duration::from_millis(50);
 const MAX_QUESTIONS: u32 = 2;
 
 impl<T: Item> Star<T> {
-    /// Schedules a question to a peer that holds something that this node lacks. It may be on its
-    /// way, since messages overtake each other. So the question waits for the jitter of the link,
-    /// unless the peer certainly has `more`.
+    /// Schedules a question to a peer that holds items that this node lacks. The items may still be in flight, since
+    /// messages can be reordered. The question is therefore delayed by the link's jitter, unless `more` indicates that
+    /// the peer has not sent everything yet.
     pub(crate) fn look_for_gaps(&mut self, from: usize, more: bool, now: Instant) {
         let has_gaps = self.links[from].incoming.has_gaps();
         if !has_gaps && self.links[from].ask_at.is_none() {
@@ -43,7 +43,7 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Answers a peer's question with what it lacks, and asks for what this node lacks.
+    /// Sends the missing items to a peer that requested them, and requests the items that this node lacks.
     pub(crate) fn answer(&mut self, peer: usize, now: Instant) {
         if !is_due(self.answer_at(peer), now) {
             return;
@@ -82,8 +82,8 @@ impl<T: Item> Star<T> {
         if !self.is_neighbour(peer) {
             return self.send_state(peer, now);
         }
-        // In a large cluster a node publishes rarely, and would notice a dead hub late. But its hub sends
-        // it the items of all others in every round, so a round that does not arrive is a reason to ask.
+        // In a large cluster, a node publishes rarely and would be slow to notice a dead hub. However, every round
+        // brings it the other nodes' items, so a missing round is a reason to check on the hub.
         let wants = if self.groups.are_many() && peer == self.hub() {
             Wants::Answer
         } else {
@@ -92,16 +92,16 @@ impl<T: Item> Star<T> {
         self.send_news(peer, wants, now);
     }
 
-    /// Returns the time of the confirmation that a peer is owed. A hub confirms with its next
-    /// round; other nodes do so if the hub's next round does not arrive.
+    /// Returns when to send the confirmation that a peer is owed. A hub confirms with its next round. Other nodes send
+    /// a confirmation if the hub's next round does not arrive.
     pub(crate) fn confirm_at(&self, peer: usize) -> Option<Instant> {
         let owed = self.links[peer].owed?;
         if self.serves(peer) {
             return None;
         }
         if peer != self.hub() {
-            // The peer regards this node as its follower, or was its hub until now, and has to
-            // learn of the change.
+            // The peer considers this node its follower, or was this node's hub until now, so it must learn of the
+            // change.
             return Some(owed.last_at);
         }
         let quiet_at = owed.last_at + self.quiet_after(peer);
@@ -113,8 +113,9 @@ impl<T: Item> Star<T> {
         self.windows.round + self.rtt(peer).jitter() + ROUND_GRACE
     }
 
-    /// Returns the time at which a peer is late: with its answer, if it was asked; with the round
-    /// that confirms what was sent, if it is the hub; and otherwise once the link has fallen quiet.
+    /// Returns when a peer counts as late. A peer that was sent a question is late when the answer times out. The hub
+    /// is late when its confirming round is overdue. Any other peer is late if it does not confirm after the link goes
+    /// idle.
     pub(crate) fn late_at(&self, peer: usize) -> Option<Instant> {
         let link = &self.links[peer];
         let unconfirmed = link.unconfirmed.filter(|_| !link.is_suspected())?;
@@ -151,8 +152,8 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Introduces this node to its hub, or a hub to another node: after a restart, it has to learn
-    /// what other nodes hold.
+    /// Sends a hello to this node's hub, or to another node if this node is the hub. A restarted node needs this to
+    /// learn what other nodes hold.
     pub(crate) fn send_hello(&mut self, now: Instant) {
         if !is_due(self.hello_at, now) {
             return;
@@ -168,8 +169,9 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Asks every neighbor that has never said what it holds. The receiver of a hello may have restarted too,
-    /// or be down. In an idle cluster, the nodes that still have the items would then never notice this one.
+    /// Sends a question to every neighbor that has never reported what it holds. A hello is not enough, because its
+    /// receiver may be down or may have restarted too. In an idle cluster, the nodes that still have the items would
+    /// then never notice this node's restart.
     pub(crate) fn greet_neighbors(&mut self, now: Instant) {
         if !is_due(self.greet_at(), now) {
             return;

@@ -1,4 +1,4 @@
-//! How items travel without faults: up to the hub and down from it in rounds, or straight from
+//! How items travel without faults: up to the hub and down from it in rounds, or directly from
 //! their origin to all nodes.
 
 use std::time::Duration;
@@ -20,7 +20,7 @@ impl<T: Item> Star<T> {
             return;
         }
         self.up.waiting_since.get_or_insert(now);
-        // A hub also sends items straight to other hubs, whether or not its own hub answers.
+        // A hub also sends items directly to other hubs, whether or not its own hub answers.
         let is_open = self.is_group_hub() || self.links[hub].state == State::Open;
         if self.up.send_at.is_some() || !is_open {
             return;
@@ -33,8 +33,7 @@ impl<T: Item> Star<T> {
         });
     }
 
-    /// Records the hub's announcement of its next round, and of its rounds to other hubs before, if
-    /// there is one.
+    /// Records the hub's announcement, if any, of its next round and of its preceding round to other hubs.
     pub(crate) fn read_timetable(&mut self, next_ms: Option<u64>, lead_ms: u64, now: Instant) {
         let rtt = self.links[self.hub()].rtt.recent();
         // A hub exchanges few messages with the root, and has to know the common schedule soon.
@@ -83,7 +82,7 @@ impl<T: Item> Star<T> {
         needed.then(|| self.round_possible_at(level))
     }
 
-    /// Records whether no peer needs a round. So it is not computed again before that may change.
+    /// Caches whether no peer needs a round, to avoid recomputing that until something changes.
     pub(crate) fn settle_rounds(&mut self) {
         for level in [Level::Group, Level::Hubs] {
             let settled = self.next_round_at(level).is_none();
@@ -120,14 +119,14 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Schedules the sending of own items straight to all nodes, if the windows provide for it.
+    /// Schedules sending this node's items directly to all nodes, if direct sending is enabled.
     pub(crate) fn schedule_direct(&mut self, now: Instant) {
         if let Some(window) = self.windows.direct {
             self.direct_at.get_or_insert(now + window);
         }
     }
 
-    /// Sends own items straight to all nodes but the hub, which gets them in a message with a head.
+    /// Sends this node's items directly to all nodes except the hub, which gets them in a message with a head.
     pub(crate) fn send_direct(&mut self, now: Instant) {
         if !is_due(self.direct_at, now) {
             return;

@@ -1,4 +1,4 @@
-//! The round-trip time of a link, measured from the stamps that messages echo anyway.
+//! Estimates the round-trip time of a link from echoed timestamps.
 
 use std::time::Duration;
 
@@ -6,25 +6,25 @@ use std::time::Duration;
 const UNKNOWN_TIMEOUT: Duration = Duration::from_secs(2);
 const UNKNOWN_JITTER: Duration = Duration::from_millis(250);
 
-/// The least time by which a reply may exceed the mean before it counts as late.
+/// The minimum time by which a reply must exceed the mean to count as late.
 const MIN_SLACK: Duration = Duration::from_millis(150);
 
-/// The limit of the jitter, unless the mean is longer. A peer that was paused returns a stamp after many
-/// seconds, which says nothing of the messages to come.
+/// The cap on the jitter, unless the mean is larger. A paused peer echoes a timestamp after many seconds, which does
+/// not predict the delay of later messages.
 const MAX_JITTER: Duration = Duration::from_secs(1);
 
 /// The number of recent samples that are kept.
 const RECENT_SAMPLES: usize = 8;
 
-/// The numbers of recent samples from which a node predicts arrivals. With more samples it reacts
-/// later to a network that has become faster; a single one may be an outlier.
+/// The minimum and maximum number of recent samples used to predict arrivals. More samples would slow the reaction to a
+/// network that has become faster, and a single sample may be an outlier.
 const PREDICTION_SAMPLES: std::ops::RangeInclusive<usize> = 2..=4;
 
 /// The largest difference between the recent samples of a steady network.
 const STEADY_SPREAD: Duration = Duration::from_millis(25);
 
-/// The smoothed round-trip time and its deviation, after Jacobson and Karels, "Congestion avoidance
-/// and control" (1988), and RFC 6298, and the most recent samples.
+/// The smoothed round-trip time, its deviation, and the most recent samples. The smoothing follows Jacobson and Karels,
+/// "Congestion avoidance and control" (1988), and RFC 6298.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Rtt {
     /// The mean and the deviation, in milliseconds.
@@ -73,14 +73,14 @@ impl Rtt {
         self.estimate.map(|(mean, _)| from_ms(mean))
     }
 
-    /// Returns how much a message may be later than the mean in all but rare cases.
+    /// Returns the delay beyond the mean that messages rarely exceed.
     pub(crate) fn jitter(&self) -> Duration {
         self.estimate.map_or(UNKNOWN_JITTER, |(mean, deviation)| {
             from_ms(4.0 * deviation).min(MAX_JITTER.max(from_ms(mean)))
         })
     }
 
-    /// Returns how much a message may be later than the mean before it counts as late.
+    /// Returns the delay beyond the mean after which a message counts as late.
     pub(crate) fn slack(&self) -> Duration {
         self.jitter().max(MIN_SLACK)
     }

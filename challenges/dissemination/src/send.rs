@@ -8,23 +8,24 @@ use crate::log::{Item, Run};
 use crate::star::{Level, Star};
 use crate::vector::Vector;
 
-/// The limit of items per message. A node that lacks more asks again.
+/// The maximum number of items per message. A node that lacks more sends another request.
 pub(crate) const MAX_ITEMS: usize = 1024;
 
-/// The limit of items sent at a time to a node that has not said what it holds.
+/// The maximum number of items sent at once to a node that has not reported what it holds.
 const MAX_UNASKED_ITEMS: u64 = 64;
 
-/// What a message says of its sender's logs.
+/// The part of a message that describes the sender's logs.
 struct Content<T> {
     versions: Option<Interval>,
     news: Vec<Run<T>>,
     have: Vector,
-    /// Whether all that the peer lacks is on its way with this message.
+    /// Whether, with this message, every item that the peer lacks is in flight.
     whole: bool,
 }
 
 impl<T: Item> Star<T> {
-    /// Sends a peer all that it lacks and that is not on its way. Items always want a confirmation.
+    /// Sends a peer the items that it lacks and that are not in flight. A message with items always requests a
+    /// confirmation.
     pub(crate) fn send_news(&mut self, peer: usize, wants: Wants, now: Instant) {
         let limit = if self.is_unknown(peer) { 0 } else { MAX_ITEMS };
         let content = self.content(peer, self.links[peer].outgoing.sent, limit);
@@ -45,7 +46,7 @@ impl<T: Item> Star<T> {
         self.send(peer, content, Wants::Answer, now);
     }
 
-    /// Sends a peer the state of this node and of the link, and nothing of the logs.
+    /// Sends a peer the state of this node and of the link, without describing the logs.
     pub(crate) fn send_state(&mut self, peer: usize, now: Instant) {
         let nothing = Content {
             versions: None,
@@ -56,15 +57,15 @@ impl<T: Item> Star<T> {
         self.send(peer, nothing, Wants::Nothing, now);
     }
 
-    /// Returns whether this node would send many items to a peer that has not said what it holds. A
-    /// restarted hub would otherwise return to all nodes what they sent it.
+    /// Returns whether this node would send many items to a peer that has not reported what it holds. Without this
+    /// check, a restarted hub would send all nodes the items that they had just sent it.
     pub(crate) fn is_unknown(&self, peer: usize) -> bool {
         let introduced = self.links[peer].incoming.introduced;
         !introduced && self.leads_over(peer).sum::<u64>() > MAX_UNASKED_ITEMS
     }
 
-    /// Accounts for all changes of the logs since a version. What the peer holds by its own word is
-    /// left out, what it lacks is carried, up to a limit of items, and the rest is named.
+    /// Describes all changes to the logs since a version. Items that the peer has reported holding are omitted. Up to
+    /// `limit` missing items are included, and the rest are only listed.
     fn content(&self, peer: usize, after: u64, limit: usize) -> Content<T> {
         let upto = self.logs.version();
         let mut content = Content {
@@ -128,7 +129,7 @@ impl<T: Item> Star<T> {
         let lead = self.lead().filter(|_| level == Level::Group);
         let link = &mut self.links[peer];
         if wants == Wants::Answer {
-            // The answer then leaves out what has arrived of the messages that are not complete.
+            // This lets the answer omit the items that did arrive from incomplete intervals.
             for origin in link.incoming.doubtful_origins() {
                 have.raise(origin, self.logs.upto(origin));
             }

@@ -1,4 +1,4 @@
-//! The state of one node, and queries of it.
+//! The protocol state of one node.
 //!
 //! The protocol is a state machine without clock, network or tasks. Its rules are methods of
 //! [`Star`], one file per rule, and each file uses only those before it in the order of the crate's
@@ -25,8 +25,8 @@ use crate::vector::Origin;
 /// after the start.
 const HELLO_AFTER: Duration = Duration::from_millis(600);
 
-/// The time after the start from which a node greets the neighbors that it knows nothing of. In a cluster
-/// that starts together, their hellos have arrived by then, unless a hop takes over 600 ms.
+/// How long after starting a node greets the neighbors that it has not heard from. If all nodes start together, their
+/// hellos have arrived by then, unless a hop takes over 600 ms.
 const GREET_AFTER: Duration = Duration::from_millis(1200);
 
 /// One node's part in the star.
@@ -36,10 +36,10 @@ pub(crate) struct Star<T: Item> {
     pub(crate) windows: Windows,
     pub(crate) logs: Logs<T>,
     pub(crate) groups: Groups,
-    /// The links to the other nodes, by their places in the list of nodes.
+    /// The links to the other nodes, by node index.
     pub(crate) links: Links,
     pub(crate) timers: Timers,
-    /// The node whose rounds this node takes part in, see [`crate::hub`].
+    /// The hub that this node follows. See [`crate::hub`].
     pub(crate) hub: usize,
     pub(crate) start: Instant,
     /// The round-trip time over all links, for links without samples.
@@ -49,15 +49,14 @@ pub(crate) struct Star<T: Item> {
     pub(crate) down: Rounds,
     pub(crate) across: Rounds,
     pub(crate) exchange: Exchange,
-    /// The time at which own items are sent straight to all nodes, and the number of the last item
-    /// before them.
+    /// When this node next sends its items directly to all nodes, and the number of the last item sent that way.
     pub(crate) direct_at: Option<Instant>,
     pub(crate) direct_after: u64,
-    /// The time at which this node sends a hello, unless it receives a message before.
+    /// When this node sends a hello, unless it receives a message first.
     pub(crate) hello_at: Option<Instant>,
     /// Whether the neighbors may have changed since this node last greeted them.
     pub(crate) has_new_neighbors: bool,
-    /// The number of hubs that this node has given up in a row.
+    /// The number of hubs that this node has lost in a row.
     pub(crate) hubs_lost: u32,
     /// Messages that are ready to be sent, with their receivers.
     pub(crate) outgoing: Vec<(usize, Gossip<T>)>,
@@ -73,33 +72,33 @@ pub(crate) struct Up {
     pub(crate) timetable: Option<Timetable>,
 }
 
-/// The state of the rounds that carry items from this node to those that it serves.
+/// The state of the rounds that carry items from this node to the nodes it serves.
 #[derive(Default)]
 pub(crate) struct Rounds {
-    /// The time at which the last round on schedule departed, and the number of these.
+    /// When the last scheduled round departed, and the number of scheduled rounds so far.
     pub(crate) last_round: Option<Instant>,
     pub(crate) round_count: u32,
     /// The time at which an item that missed the last round should depart.
     pub(crate) overdue_at: Option<Instant>,
-    /// The version of the logs at which no peer needed a round, if none has come to need one since.
+    /// The log version at which no peer needed a round. It is cleared when a peer needs one again.
     pub(crate) settled: Option<u64>,
 }
 
-/// What a hub knows of its exchange with the hubs of other groups, see [`crate::exchange`].
+/// The state of a hub's exchange with the hubs of other groups. See [`crate::exchange`].
 #[derive(Default)]
 pub(crate) struct Exchange {
-    /// The version of the logs whose items of this group have been sent straight to the other hubs.
+    /// The log version up to which this group's items have been sent directly to the other hubs.
     pub(crate) sent: u64,
-    /// The hubs of groups that are not, or not only, served by their first nodes.
+    /// The hubs of every group that has a hub other than its first node.
     pub(crate) hubs: Vec<usize>,
 }
 
 /// The nodes to which a round goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Level {
-    /// Those of this node's own group.
+    /// The members of this node's group.
     Group,
-    /// Those of other groups, which are hubs.
+    /// The hubs of other groups.
     Hubs,
 }
 
@@ -150,8 +149,8 @@ impl<T: Item> Star<T> {
         (0..self.groups.node_count()).filter(move |&peer| peer != me)
     }
 
-    /// Returns the number up to which a peer holds an origin's log once everything has arrived that
-    /// is on its way: from this node, or straight from the origin.
+    /// Returns the highest item number that a peer will hold for an origin once all messages in flight have arrived,
+    /// whether from this node or directly from the origin.
     pub(crate) fn held_by(&self, peer: usize, outgoing: &Outgoing, origin: Origin) -> u64 {
         let sent = self.logs.upto_at(origin, outgoing.sent);
         let beyond = outgoing
@@ -166,8 +165,8 @@ impl<T: Item> Star<T> {
         sent.max(beyond).max(direct)
     }
 
-    /// Returns whether an origin's items go to a peer otherwise than over the link with this node:
-    /// straight from the origin, or from the hub of the origin's group to the other hubs.
+    /// Returns whether an origin's items reach a peer without passing through this node: directly from the origin, or
+    /// from the hub of the origin's group to the other hubs.
     fn goes_straight(&self, origin: Origin, peer: usize) -> bool {
         if self.windows.direct.is_some() {
             // This node's own items go to its hub in messages with a head.
@@ -187,7 +186,7 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Returns the rounds of a level, to change them.
+    /// Returns the rounds of a level, mutably.
     pub(crate) fn rounds_mut(&mut self, level: Level) -> &mut Rounds {
         match level {
             Level::Group => &mut self.down,
@@ -210,7 +209,7 @@ impl<T: Item> Star<T> {
         self.links[node].hub.unwrap_or_else(default)
     }
 
-    /// Returns the numbers of items, by origin, that a peer lacks and that are not on their way.
+    /// Returns, for each origin, how many items a peer lacks that are not in flight.
     pub(crate) fn leads_over(&self, peer: usize) -> impl Iterator<Item = u64> {
         let outgoing = &self.links[peer].outgoing;
         let changed = self.logs.changed_since(outgoing.sent.max(outgoing.held));
@@ -221,7 +220,7 @@ impl<T: Item> Star<T> {
         changed.map(lead).filter(|&lead| lead > 0)
     }
 
-    /// Returns whether this node holds something that the peer lacks and that is not on its way.
+    /// Returns whether this node holds something that the peer lacks and that is not in flight.
     pub(crate) fn exceeds(&mut self, peer: usize) -> bool {
         let exceeds = self.leads_over(peer).next().is_some();
         if !exceeds && let Some(link) = self.links.get_used_mut(peer) {
@@ -230,7 +229,7 @@ impl<T: Item> Star<T> {
         exceeds
     }
 
-    /// Returns the round-trip time of a link; of all links together, if it has no sample.
+    /// Returns the round-trip time of a link, or the estimate over all links if this link has no samples.
     pub(crate) fn rtt(&self, peer: usize) -> Rtt {
         let own = self.links[peer].rtt;
         if own.mean().is_some() { own } else { self.rtt }

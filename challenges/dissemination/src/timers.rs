@@ -1,7 +1,7 @@
 //! The times at which something is due on each link.
 //!
-//! The hub of a large cluster has many links, of which an event changes one. So the time of a link
-//! is computed when the link changes, not at each event.
+//! The hub of a large cluster has many links, and an event usually changes only one. A link's deadline is therefore
+//! recomputed only when that link changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,13 +28,13 @@ impl Timers {
         self.all_stale = true;
     }
 
-    /// Takes the peers whose times have to be computed again; `None` stands for all.
+    /// Takes the peers whose deadlines must be recomputed. `None` means all peers.
     pub(crate) fn take_stale(&mut self) -> Option<BTreeSet<usize>> {
         let stale = std::mem::take(&mut self.stale);
         (!std::mem::take(&mut self.all_stale)).then_some(stale)
     }
 
-    /// Sets the time of a link.
+    /// Sets the deadline of a link.
     pub(crate) fn set(&mut self, peer: usize, at: Option<Instant>) {
         let before = match at {
             Some(at) => self.by_peer.insert(peer, at),
@@ -46,7 +46,7 @@ impl Timers {
         self.queue.extend(at.map(|at| (at, peer)));
     }
 
-    /// Returns the earliest time of all links.
+    /// Returns the earliest deadline of any link.
     pub(crate) fn first(&self) -> Option<Instant> {
         self.queue.first().map(|(at, _)| *at)
     }

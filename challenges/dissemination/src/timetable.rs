@@ -1,4 +1,4 @@
-//! The timetable of a hub, and when to send in order to arrive just before a round departs.
+//! Tracks a hub's schedule, so that a node can time its messages to arrive just before a round departs.
 //!
 //! An item that reaches the hub early waits there for the next round. It may as well wait at its
 //! own node, where other items can join it in the same message. So a node sends as late as it can.
@@ -10,18 +10,17 @@ use tokio::time::Instant;
 
 use crate::rtt::Range;
 
-/// The time by which messages arrive before the departure, in addition to the spread of the
-/// link's round-trip times. Real processes are a few milliseconds late; each millisecond costs an
-/// extra message now and then, see [`Timetable::send_at`].
+/// How long before a departure messages should arrive, in addition to the spread of the link's round-trip times. Real
+/// processes run a few milliseconds late. Each millisecond of margin costs an occasional extra message; see
+/// [`Timetable::send_at`].
 const MARGIN: Duration = Duration::from_millis(8);
 
-/// The shortest time before a departure at which a message may still aim for it. A message that
-/// would arrive later waits for the next round.
+/// The minimum time by which a message must arrive before a departure to catch it. A message that would arrive later
+/// waits for the next round.
 const MIN_LEAD: Duration = Duration::from_millis(1);
 
-/// Up to this interval of rounds, a message that misses the margin waits for the next round. That
-/// delays an item only a little, while sending it at once would cost several messages per round
-/// under load.
+/// If rounds are at most this far apart, a message that misses the margin waits for the next round. That adds little
+/// delay, whereas sending immediately would cost several messages per round under load.
 const MAX_SHORT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The times of a hub's rounds, as its last round announced them.
@@ -42,15 +41,15 @@ fn margin(rtt: Range) -> Duration {
     rtt.spread() + MARGIN
 }
 
-/// Returns the time after a round of hubs at which all of its messages have arrived.
+/// Returns how long it takes for all messages of a round between hubs to arrive.
 pub(crate) fn arrival_after(rtt: Range) -> Duration {
     rtt.longest / 2 + margin(rtt)
 }
 
 impl Timetable {
-    /// Returns the time at which to send the items that wait at `now`: as late as is safe for the
-    /// next round. Items that come after that time, but may still catch the round, are sent at
-    /// once, unless rounds are short. At worst, that costs one message.
+    /// Returns when to send the items that are waiting at `now`: as late as is safe for the next round. Items that miss
+    /// that time but may still catch the round are sent immediately, unless rounds are short. At worst, that costs one
+    /// message.
     pub(crate) fn send_at(&self, now: Instant) -> Instant {
         let (margin, expiry) = (margin(self.rtt), self.expiry());
         if now >= expiry || !self.is_reliable() {
@@ -66,13 +65,12 @@ impl Timetable {
         (safe - lead).min(expiry).max(now)
     }
 
-    /// Returns the time at which the hub is known to be idle, if the announced round has not arrived.
-    /// It then forwards items at once.
+    /// Returns the time after which a missing round means that the hub is idle. An idle hub forwards items immediately.
     pub(crate) fn expiry(&self) -> Instant {
         self.next + margin(self.rtt)
     }
 
-    /// Returns whether messages take equally long, so that their arrival can be predicted.
+    /// Returns whether latency is steady enough to predict arrivals.
     pub(crate) fn is_reliable(&self) -> bool {
         margin(self.rtt) <= self.interval / 4
     }
@@ -82,7 +80,7 @@ impl Timetable {
         self.next - self.rtt.longest / 2
     }
 
-    /// Returns the time at which the round should arrive that confirms what is sent at `sent`.
+    /// Returns the expected arrival of the round that confirms a message sent at `sent`.
     pub(crate) fn confirmed_at(&self, sent: Instant) -> Instant {
         self.round_after(sent + self.rtt.longest + MARGIN)
     }

@@ -1,4 +1,5 @@
-//! How much of every origin's log a node holds: one number per origin, since logs have no gaps.
+//! Version vectors, which record how much of each origin's log a node holds. Logs have no gaps, so one number per
+//! origin is enough.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "(usize, u32)", into = "(usize, u32)")]
 pub struct Origin {
-    /// The node's place in the cluster's list of nodes.
+    /// The node's index in the cluster's node list.
     pub node: usize,
     /// A number that differs from one start of the node to the next.
     pub incarnation: u32,
@@ -29,14 +30,14 @@ impl From<Origin> for (usize, u32) {
     }
 }
 
-/// A version vector: for each origin, the number up to which its log is held.
+/// A version vector: the highest item number held for each origin.
 ///
 /// On the wire it is a list of `[node, incarnation, number]`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Vector(BTreeMap<Origin, u64>);
 
 impl Vector {
-    /// Returns the number up to which this origin's log is held; 0 if nothing is.
+    /// Returns the highest item number held for this origin, or 0 if there is none.
     pub fn get(&self, origin: Origin) -> u64 {
         self.0.get(&origin).copied().unwrap_or(0)
     }

@@ -1,4 +1,4 @@
-//! Prints the simulated metrics of DESIGN.md: the cost of budgets and of replicas.
+//! Prints the simulated metrics in DESIGN.md: the cost of different batching budgets and replica counts.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 
 use std::time::Duration;
@@ -16,7 +16,7 @@ const SEEDS: u64 = 5;
 /// Duration of a run, as in the challenges.
 const TIME_LIMIT: Duration = secs(20);
 
-/// Runs the challenges' rate with two clients for each node.
+/// Runs a simulation at the challenges' rate, with two clients per node.
 fn run(nodes: usize, settings: Settings, seed: u64) -> Run {
     let load = Load::of(workload::Kafka).rate(1000.0);
     let run = Simulation::new(Seed(seed))

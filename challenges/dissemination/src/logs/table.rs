@@ -1,4 +1,4 @@
-//! The logs by their places.
+//! Chunked storage for the logs, indexed by position.
 
 use std::collections::VecDeque;
 use std::num::NonZeroU32;
@@ -11,22 +11,22 @@ use crate::vector::Origin;
 pub(super) struct Log<T: Item> {
     pub(super) origin: Origin,
     pub(super) upto: u64,
-    /// The version of this node's logs at the last change of this one.
+    /// The version at which this log last changed.
     pub(super) changed: u64,
-    /// The number up to which the items go straight to others: from the origin to all nodes, or from
-    /// the hub of its group to other hubs.
+    /// The highest item number that is sent directly: from the origin to all nodes, or from the hub of its group to
+    /// other hubs.
     pub(super) direct: u64,
     /// The items, in ascending order. Replaced items tend to be the oldest, so removal at the front is cheap.
     pub(super) items: VecDeque<Held<T>>,
-    /// The places of the logs that have changed last before this one, and first after it.
+    /// The previous and the next log in the list that is ordered by last change.
     pub(super) before: Option<Place>,
     pub(super) after: Option<Place>,
-    /// The place of another log of the same node, of another incarnation.
+    /// The log of another incarnation of the same node.
     pub(super) sibling: Option<Place>,
 }
 
-/// The place of a log, which never changes: one more than its index, so that an optional place is not
-/// larger.
+/// The fixed position of a log in the table. It stores the index plus one, so that wrapping it in an `Option` takes no
+/// extra space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Place(NonZeroU32);
 
@@ -41,10 +41,10 @@ impl Place {
     }
 }
 
-/// An item that is held.
+/// A stored item.
 pub(super) struct Held<T> {
     pub(super) number: u64,
-    /// The version of this node's logs with which the item came.
+    /// The version at which the item was added.
     pub(super) version: u64,
     pub(super) item: T,
 }
@@ -65,8 +65,8 @@ impl<T: Item> Log<T> {
     }
 }
 
-/// The logs by their places. They are stored in chunks of equal size: thousands of simulated nodes with
-/// a vector each, which is reallocated again and again, would leave half of the memory unused.
+/// The logs, stored in fixed-size chunks. With thousands of simulated nodes, one growing vector per node would leave
+/// half of the memory unused.
 pub(super) struct Table<T: Item>(Vec<Vec<Log<T>>>);
 
 /// The number of logs in a chunk.

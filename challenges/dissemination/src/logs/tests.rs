@@ -1,4 +1,4 @@
-//! What logs keep and return, and their form on the wire.
+//! Tests of log storage and of the wire format of runs.
 
 use std::cell::Cell;
 
@@ -117,7 +117,7 @@ fn run_whose_numbers_do_not_fit_is_rejected() {
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(7319), failure_persistence: None, ..ProptestConfig::with_cases(128) })]
 
-    /// Loss, duplication and reordering leave a prefix of the log, each item once.
+    /// Despite loss, duplication and reordering, the receiver gets a prefix of the log, with each item once.
     #[test]
     fn runs_in_any_order_yield_a_prefix(cuts in prop::collection::vec((0..30_u64, 1..9_usize), 0..40)) {
         let full = logs(0..30_i64);

@@ -1,4 +1,4 @@
-//! The protocol among several nodes, on a minimal network without runtime and workload.
+//! Tests of the protocol on a minimal simulated network, without the runtime or a workload.
 
 mod levels;
 mod restarts;
@@ -27,19 +27,19 @@ struct Cluster<T: Item> {
     stars: Vec<Star<T>>,
     /// The items that each node received, in order.
     learnt: Vec<Vec<(Origin, T)>>,
-    /// The arrival of each of these items.
+    /// The arrival time of each of these items.
     learnt_at: Vec<Vec<Instant>>,
     /// The time at which each item was published, in order.
     published_at: Vec<Instant>,
     /// Messages in flight, by arrival and number.
     in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
     sent: u64,
-    /// The messages that each node has sent and received.
+    /// The number of messages that each node has sent or received.
     handled: Vec<u64>,
     start: Instant,
     now: Instant,
     lost: Faults,
-    /// The greatest random delay of a message, and the delay of every message, beside the hop.
+    /// The maximum random delay and the fixed delay that are added to `HOP`.
     jitter: Duration,
     delay: Duration,
     rng: ChaCha8Rng,
@@ -88,7 +88,7 @@ impl<T: Item> Cluster<T> {
         }
     }
 
-    /// Lets time pass until `end` after the start. Returns whether any message was sent.
+    /// Runs the cluster until `end`, measured from the start. Returns whether any message was sent.
     fn run_until(&mut self, end: Duration) -> bool {
         let end = self.start + end;
         let sent_before = self.sent;
@@ -122,8 +122,7 @@ impl<T: Item> Cluster<T> {
 }
 
 impl Cluster<i64> {
-    /// Returns the longest time that an item published since then took to any node. Items are
-    /// numbered from 1.
+    /// Returns the maximum delivery latency of the items published at or after `since`. Items are numbered from 1.
     fn slowest_since(&self, since: Instant) -> Duration {
         let arrivals = self
             .learnt
@@ -292,8 +291,8 @@ fn restarted_node_receives_the_full_state() {
     }
 }
 
-/// The hub has all items of node 2 but none of its acknowledgements, so its message accounts for
-/// everything except these items. Another incarnation of node 2 lacks them.
+/// The hub has all of node 2's items but none of its acknowledgements, so the hub's message omits those items. A new
+/// incarnation of node 2 does not have them.
 #[test]
 fn message_for_an_earlier_incarnation_is_not_acknowledged() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
@@ -313,7 +312,7 @@ fn message_for_an_earlier_incarnation_is_not_acknowledged() {
     assert_eq!(cluster.learnt[2].len(), 5);
 }
 
-/// The old message makes the hub discard what it knows of the restarted node.
+/// The late message makes the hub discard its state for the restarted node.
 #[test]
 fn late_message_of_an_earlier_incarnation_does_not_stop_delivery() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
@@ -363,7 +362,7 @@ fn message_names_only_what_has_changed() {
     assert!(largest.is_some_and(|it| it < 250), "{largest:?} bytes");
 }
 
-/// 5,000 items within one window of direct sending are more than fit into one message.
+/// 5,000 items published within one direct-send window do not fit into one message.
 #[test]
 fn burst_larger_than_a_message_is_sent_directly_in_full() {
     let mut cluster = Cluster::new(4, Windows::swift(), 0);
@@ -377,8 +376,8 @@ fn burst_larger_than_a_message_is_sent_directly_in_full() {
     }
 }
 
-/// A message that took longer than planned misses its round. Its items depart once they have waited
-/// for the interval of rounds, not one interval after the missed round.
+/// A message that takes longer than planned misses its round. Its items depart once they have waited one round interval
+/// in total, not one interval after the missed round.
 #[test]
 fn items_that_missed_their_round_depart_when_they_have_waited_enough() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);

@@ -58,7 +58,7 @@ pub struct Committed {
     pub offset: u64,
 }
 
-/// The journal of a shard, as far as this node has it.
+/// This node's copy of a shard's journal.
 #[derive(Debug, Default)]
 pub struct Journal {
     entries: Vec<Entry>,
@@ -91,8 +91,8 @@ impl Journal {
         &self.entries[range]
     }
 
-    /// Appends a new request if it is its origin's next one, and returns whether it is. A request
-    /// may therefore be sent again without being stored twice.
+    /// Appends a request if it is the next one from its origin, and returns whether it was appended. A request can
+    /// therefore be retried without being stored twice.
     pub fn append_next(&mut self, entry: Entry) -> bool {
         let Member { node, incarnation } = entry.origin;
         let next = match self.latest.get(&node) {

@@ -1,10 +1,9 @@
 //! Leadership records: which node leads a shard, and which nodes are in sync with it.
 //!
-//! All nodes must agree on these records, so they live in lin-kv. A change is a compare-and-set from
-//! the version that the proposer knew: of two changes to one version, one fails. This is the
-//! division of labour of PacificA (Lin et al., 2008) and of Kafka with its controller. A small
-//! linearizable store decides which node may act, and is used only when that changes; the data
-//! never pass through it.
+//! All nodes must agree on these records, so they live in lin-kv. A change is a compare-and-set on the version that the
+//! proposer last saw, so only one of two concurrent changes succeeds. PacificA (Lin et al., 2008) and Kafka's
+//! controller divide the work in the same way. A small linearizable store decides which node may act. It is used only
+//! when that decision changes, and the data never passes through it.
 
 use glomers::prelude::*;
 
@@ -66,7 +65,7 @@ impl Leadership {
         }
     }
 
-    /// Returns the next version, with other members in sync.
+    /// Returns the next version, with a different set of in-sync replicas.
     pub fn with_in_sync(&self, in_sync: Vec<Member>) -> Self {
         Self {
             version: self.version + 1,
@@ -98,7 +97,7 @@ pub struct Proposal {
     pub shard: usize,
     /// The record that the proposer knows.
     pub from: Leadership,
-    /// The next one; the same one, to learn which is in force.
+    /// The proposed record. Proposing `from` again reveals the current record.
     pub to: Leadership,
 }
 
@@ -106,8 +105,7 @@ pub struct Proposal {
 #[derive(Serialize, Deserialize)]
 struct Incarnations {
     count: u64,
-    /// Random number of the latest incarnation, by which it recognises its own entry after a reply
-    /// was lost.
+    /// A random number chosen by the latest incarnation, which lets it recognize its own write after a lost reply.
     token: u32,
 }
 
@@ -116,7 +114,7 @@ struct Incarnations {
 ///
 /// # Errors
 ///
-/// Any other error of lin-kv. The incarnation may have been counted.
+/// Returns an error if lin-kv reports a non-transient error. The incarnation may still have been counted.
 pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
     let key = format!("kafka/incarnations/{}", cx.id());
     let token = cx.rng().random();
@@ -146,8 +144,8 @@ pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
 ///
 /// # Errors
 ///
-/// Any other error of lin-kv. The change may have been made by an earlier attempt, or may still be
-/// made.
+/// Returns an error if lin-kv reports a non-transient error. The change may have been made by an earlier attempt, or
+/// may still be made.
 pub async fn change(cx: &Context, proposal: &Proposal) -> Result<Leadership> {
     let Proposal { shard, from, to } = proposal;
     let key = format!("kafka/leadership/{shard}");

@@ -1,5 +1,4 @@
-//! A broker's connection to another broker. It decides when to send, knows what is unacknowledged,
-//! and detects that the other side no longer answers.
+//! A broker's connection to another broker. It schedules messages, tracks acknowledgements, and detects failures.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
@@ -9,8 +8,7 @@ use tokio::time::Instant;
 
 use crate::hardened::retry::RetryTimer;
 
-/// How long data that no client waits for may wait for a batch to join. It bounds the lag of polls
-/// on other nodes.
+/// The maximum batching delay for data that no client is waiting for. It bounds the lag of polls on other nodes.
 pub const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
 
 /// Interval after which an idle link asks for an acknowledgement.
@@ -24,9 +22,9 @@ const SUSPECT_AFTER: Duration = Duration::from_millis(300);
 /// considered dead.
 pub const DEAD_AFTER: Duration = Duration::from_secs(1);
 
-/// The most by which one sample may exceed the average round trip. An acknowledgement that waited for the end of a
-/// partition or a pause then delays the next failover by at most a quarter of this time. A lower limit would adapt
-/// more slowly to a network that really is slow.
+/// The most by which one sample may exceed the average round trip. With this cap, an acknowledgement delayed by
+/// a partition or a pause delays the next failover by at most a quarter of this time. A lower cap would adapt more
+/// slowly to a network that really is slow.
 const MAX_ROUND_TRIP_EXCESS: Duration = Duration::from_secs(1);
 
 /// Number of unacknowledged messages whose times are kept.
@@ -44,8 +42,8 @@ pub struct Link {
     pub offsets: BTreeMap<Rc<str>, Option<u64>>,
     /// Retries of those offsets.
     pub offsets_retry: RetryTimer,
-    /// Keys whose committed offsets came from a third node, which may crash before it has sent them to the other
-    /// side. They join the next message that wants an acknowledgement anyway.
+    /// Keys whose committed offsets came from a third node, which may crash before it has sent them to the other side.
+    /// The offsets are piggybacked on the next message that requests an acknowledgement.
     pub relayed_offsets: BTreeSet<Rc<str>>,
     /// Shards for which the other side may know only an older leadership record.
     pub stale_leaderships: BTreeSet<usize>,
@@ -89,7 +87,7 @@ impl Link {
         }
     }
 
-    /// Starts over with a new incarnation of the other side, which knows nothing.
+    /// Resets the link for a new incarnation of the other side, which has lost its state.
     pub fn restart(&mut self, incarnation: u64, now: Instant) {
         let (latest_number, round_trip) = (self.latest_number, self.round_trip);
         *self = Self {
@@ -111,9 +109,8 @@ impl Link {
         self.reply_at = Some(self.reply_at.map_or(reply_at, |at| at.min(reply_at)));
     }
 
-    /// Schedules a message that is answered within `budget`, of which half may be spent waiting for
-    /// other requests here, and half at the other side. On a link without recent requests nothing
-    /// would join the batch, so the message leaves at once.
+    /// Schedules a message that must be answered within `budget`. Each side may spend half of the budget on batching.
+    /// If the link has had no recent requests, waiting would gain nothing, so the message is sent immediately.
     pub fn request_within(&mut self, budget: Duration, now: Instant) {
         let is_busy = self.last_request_at.is_some_and(|at| now - at < 4 * budget);
         self.last_request_at = Some(now);
@@ -156,12 +153,12 @@ impl Link {
         self.heartbeat_at <= now
     }
 
-    /// Returns whether a message of the other side is not acknowledged yet.
+    /// Returns whether a message from the other side still needs an acknowledgement.
     pub fn owes_ack(&self) -> bool {
         self.owes_ack
     }
 
-    /// Returns the number for a message that leaves now and wants an acknowledgement.
+    /// Returns the number for a message that is sent now and requests an acknowledgement.
     pub fn next_number(&mut self, now: Instant) -> u64 {
         self.latest_number += 1;
         self.heartbeat_at = now + HEARTBEAT_INTERVAL;

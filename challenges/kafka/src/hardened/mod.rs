@@ -48,12 +48,11 @@ const REFUSE_AFTER: Duration = Duration::from_millis(900);
 /// Time after which the outcome of a send is reported as unknown. Clients wait a little longer.
 const SEND_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Time after the start during which a node sends nothing unless it has received a message: the
-/// other nodes may not run yet, and Maelstrom ends a run on a message to a node that does
-/// not.
+/// How long a node waits after starting before it sends anything, unless it receives a message first. The other nodes
+/// may not be running yet, and Maelstrom aborts a run if a message is sent to such a node.
 const STARTUP_DELAY: Duration = Duration::from_millis(100);
 
-/// Delay before the node retries to register its incarnation after an error from lin-kv.
+/// Delay before the node tries again to register its incarnation after an error from lin-kv.
 const START_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The requests of clients and other brokers.
@@ -214,7 +213,7 @@ impl Kafka {
         }
     }
 
-    /// Makes the broker's proposals in lin-kv, one after the other.
+    /// Submits the broker's proposals to lin-kv, one at a time.
     async fn run_proposals(&self, cx: &Context) {
         loop {
             self.proposed.notified().await;
@@ -293,8 +292,8 @@ impl Node for Kafka {
     }
 }
 
-/// Returns whether no number in a message may have lost digits. The runtime reads integers that do
-/// not fit in 64 bits as floats, and no float below 2⁶³ can have been such an integer.
+/// Returns whether all numbers in a message were parsed exactly. The runtime reads integers that do not fit in 64 bits
+/// as floats, so only floats of magnitude 2⁶³ or more may have lost digits.
 fn is_exact(msg: &Value) -> bool {
     const LIMIT: f64 = (1_u64 << 63) as f64;
     match msg {

@@ -12,20 +12,20 @@ use glomers::stable_hash;
 ///
 /// # Panics
 ///
-/// If there are no shards.
+/// Panics if there are no shards.
 pub fn shard_of(key: &str, shards: usize) -> usize {
     (0..shards)
         .max_by_key(|shard| hash(key, *shard))
         .expect("a cluster has nodes, so it has shards")
 }
 
-/// Returns the nodes that store a shard when the cluster starts, the first leader first.
+/// Returns the nodes that store a shard when the cluster starts, beginning with its leader.
 pub fn replicas(shard: usize, nodes: usize, replicas: usize) -> impl Iterator<Item = usize> {
     preference(shard, nodes).take(replicas)
 }
 
-/// Returns all nodes in order of preference as replicas of a shard: the node of the shard's number
-/// and its successors on a ring.
+/// Returns all nodes in order of preference as replicas of a shard. Shard *n* prefers node *n*, followed by that node's
+/// successors on a ring.
 pub fn preference(shard: usize, nodes: usize) -> impl Iterator<Item = usize> {
     (0..nodes).map(move |distance| (shard + distance) % nodes)
 }

@@ -1,8 +1,8 @@
 //! The unanswered sends of this node's clients for one shard.
 //!
-//! A request is *held* until the shard's leader can be reached, and *in flight* from the moment
-//! when it has a number and may be in a journal. A held request can be withdrawn, and then
-//! certainly has no effect. One that is in flight is retried until it is committed.
+//! A request is *held* until the shard's leader is reachable. It is *in flight* once it has a number and may be in a
+//! journal. A held request can be withdrawn, and then definitely has no effect. A request in flight is retried until it
+//! is committed.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -54,7 +54,7 @@ impl Requests {
         (ticket, offset)
     }
 
-    /// Removes a request that is still held, and returns whether it was.
+    /// Removes a request if it is still held, and returns whether it was removed.
     pub fn withdraw(&mut self, ticket: u64) -> bool {
         let position = self.held.iter().position(|held| held.ticket == ticket);
         position.and_then(|held| self.held.remove(held)).is_some()
@@ -118,9 +118,8 @@ impl Requests {
     ///
     /// # Panics
     ///
-    /// If it is not the first one in flight: the journal holds the requests of an origin in order,
-    /// each once. Answering another request would give a client the offset of a message that is not
-    /// its own.
+    /// Panics if the request is not the oldest one in flight. The journal holds an origin's requests in order and
+    /// without duplicates, so answering any other request would give a client the offset of another message.
     pub fn resolve(&mut self, number: u64, offset: u64) {
         assert_eq!(
             number,

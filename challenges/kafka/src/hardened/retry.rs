@@ -1,10 +1,10 @@
-//! Timers for sending again what was not acknowledged.
+//! Retransmission timers.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Delay of the first retry, longer than an acknowledgement may wait for a batch to join.
+/// Delay of the first retry. It exceeds the time for which an acknowledgement may be delayed by batching.
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// Longest delay between two retries, in excess of round trips.
@@ -37,7 +37,7 @@ impl RetryTimer {
         }
     }
 
-    /// Returns whether the timer has fired; true once each time.
+    /// Returns true once each time the timer fires.
     pub fn take_fired(&mut self, now: Instant) -> bool {
         let fired = self.fires_at.is_some_and(|at| at <= now);
         if fired {

@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
-/// Number of replicas of a message, and the time that batching may cost.
+/// The replication factor and the batching delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// Number of nodes that store a message before it is acknowledged; at least 1. All other nodes
     /// replicate it later, for their readers. With one replica a message is acknowledged as soon as its
     /// leader has it, and is lost if that node is killed.
     pub replicas: usize,
-    /// Time for which a send may wait to share a batch with others, on the way to the leader and
-    /// back together.
+    /// The total time that a send may be delayed for batching, on the way to the leader and back.
     pub budget: Duration,
 }
 

@@ -1,8 +1,8 @@
-//! The message between brokers: one type of message, which carries everything that is owed.
+//! The single message type between brokers, which carries all pending data.
 //!
-//! A message may be lost, duplicated or reordered. Entries and requests are numbered,
-//! acknowledgements are cumulative, and committed offsets are merged by maximum. Every part is a
-//! statement about the moment when it was sent, and the receiver concludes nothing more from it.
+//! A message may be lost, duplicated or reordered. Entries and requests are numbered, acknowledgements are cumulative,
+//! and committed offsets are merged by maximum. Each part describes only the state at the time it was sent, and the
+//! receiver assumes nothing more.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -12,7 +12,7 @@ use glomers::prelude::*;
 use crate::hardened::journal::Entry;
 use crate::hardened::leadership::Leadership;
 
-/// Pairs of a shard's number and something about that shard.
+/// Values paired with their shard numbers.
 pub type ByShard<T> = Vec<(usize, T)>;
 
 /// Everything that one broker has to send to another at one time.
@@ -54,7 +54,7 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// Returns in a few characters what the message brings: the most important of its parts.
+    /// Returns a short label for the most important part of the message.
     pub fn describe(&self) -> String {
         let mut appended = self.appended.iter().map(|(_, appended)| appended);
         if let Some(new) = appended.find(|appended| !appended.entries.is_empty()) {
@@ -80,7 +80,7 @@ impl Batch {
 pub struct Appended {
     /// The version of the leadership record under which this was sent.
     pub version: u64,
-    /// Its epoch.
+    /// The epoch of that record.
     pub epoch: u64,
     /// Length of the leader's journal at the beginning of the epoch.
     pub base: usize,
@@ -91,7 +91,7 @@ pub struct Appended {
     pub entries: Vec<Entry>,
     /// Number of entries that were committed.
     pub committed: usize,
-    /// Whether a member was joining those in sync, without which nothing could be committed.
+    /// Whether a member was joining the in-sync replicas, so that nothing could be committed without it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub joining: bool,
 }
@@ -120,7 +120,7 @@ pub struct Ack {
     pub resend: bool,
 }
 
-/// Requests that a node took from its clients for a shard of another leader.
+/// Client requests that a node forwards to the shard's leader.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Forwarded {
     /// The number of the first request; the others have the numbers after it.

@@ -1,4 +1,4 @@
-//! Every order of a few events: all schedules of a small cluster.
+//! Exhaustive search over all schedules of a small cluster.
 
 use std::time::Duration;
 
@@ -11,13 +11,13 @@ use kafka::{Kafka, Settings};
 
 use crate::analysis;
 
-/// Messages may stay unseen in so short a run.
+/// The run is so short that a message may never be polled.
 #[test]
 fn logs_keep_their_order_in_every_order() {
     let scope = Scope::new();
     let scope = scope.or_in_sim(|scope| scope.timeouts(1));
     let explored = explore(&scope, |order| {
-        // Nothing waits to share a batch.
+        // Disable batching.
         let settings = Settings {
             budget: Duration::ZERO,
             ..Settings::default()

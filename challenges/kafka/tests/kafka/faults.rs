@@ -1,5 +1,5 @@
-//! Behaviour under faults: acknowledged messages stay in their logs, in order and once; refused
-//! ones have no effect; and all sends succeed again after the faults have ended.
+//! Tests of behavior under faults. Acknowledged messages stay in their logs, in order and without duplicates. Refused
+//! messages have no effect. All sends succeed again after the faults have ended.
 
 use std::time::Duration;
 
@@ -161,8 +161,8 @@ fn lost_repeated_and_reordered_messages_are_tolerated() {
     });
 }
 
-/// The other members in sync are silent, and the only one left is killed while it takes over,
-/// before another node can join. The silent members have missed no committed entry.
+/// Two in-sync replicas are silent. The third is killed during its takeover, before another node can join. The silent
+/// replicas have not missed any committed entry.
 #[test]
 fn leader_crash_during_takeover_loses_no_acks() {
     for_each_seed(|seed| {
@@ -180,7 +180,7 @@ fn leader_crash_during_takeover_loses_no_acks() {
 /// Time from the start of one wave of faults to the next.
 const WAVE_PERIOD: Duration = secs(10);
 
-/// The part of each wave in which faults happen. In the rest a killed node can get in sync again.
+/// The part of each wave in which faults happen. The remainder lets a killed node catch up.
 const FAULT_PERIOD: Duration = secs(6);
 
 /// Three waves of faults. In each, one node is killed, and others are cut off and paused, at random

@@ -1,5 +1,5 @@
-//! The specification of the logs: the challenges with their options and targets ([`official`]), under
-//! faults ([`faults`], [`swarm`]), the steps of the lesson ([`steps`]), and the options of the binary ([`options`]).
+//! Integration tests of the challenges' targets ([`official`]), of faults ([`faults`], [`swarm`]), of the lesson's
+//! steps ([`steps`]), and of the command line ([`options`]).
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -65,7 +65,7 @@ fn requests(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
     pairs.filter_map(|(invocation, completion)| Some((invocation, completion?)))
 }
 
-/// Numbers of outcomes of one kind of operation.
+/// The outcome counts for one kind of operation.
 #[derive(Debug, Default)]
 struct Outcomes {
     ok: usize,

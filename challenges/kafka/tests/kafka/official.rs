@@ -1,4 +1,4 @@
-//! The challenges with their options and the targets of this project.
+//! Tests of the challenges, with their official options and this project's targets.
 
 use eddy_bench::simulation::{Simulation, for_each_seed, for_seeds, ms, secs};
 use glomers::Context;
@@ -9,7 +9,7 @@ use eddy_bench::history::Kind;
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Run};
 
-/// Returns the rate of the challenges for as long as it takes to measure the costs.
+/// Returns a load at the challenges' rate that runs just long enough to measure the costs.
 fn full_load(nodes: usize) -> Load {
     load(nodes, 1000.0).time_limit(secs(8))
 }
@@ -69,7 +69,7 @@ fn three_and_five_nodes_meet_latency_targets() {
     }
 }
 
-/// At a low rate no other request would join a batch, so none waits for one.
+/// At a low rate there is nothing to batch with, so requests are not delayed.
 #[test]
 fn send_without_concurrent_requests_does_not_wait() {
     for_seeds(2, |seed| {

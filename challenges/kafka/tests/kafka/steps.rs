@@ -23,7 +23,7 @@ fn cluster(seed: Seed, nodes: usize, strategy: Variant) -> Simulation {
         .latency(Latency::constant(ms(1)))
 }
 
-/// Challenges 5a to 5c, for a shorter time.
+/// Runs a shortened version of challenges 5a to 5c.
 fn without_faults(seed: Seed, nodes: usize, strategy: Variant) -> Run {
     let load = load(nodes, 1000.0).time_limit(secs(2));
     cluster(seed, nodes, strategy).run(load)
@@ -116,12 +116,12 @@ fn sent_while_one_is_down(run: &Run) -> usize {
     sends.filter(|end| span.contains(&end.time)).count()
 }
 
-/// The node restarts at once, so that clients go on with its logs.
+/// The node restarts almost immediately, so that clients keep using its logs.
 #[test]
 fn leader_loses_the_logs_of_a_killed_node() {
     for_seeds(1, |seed| {
         let errors = errors(&with_a_kill(seed, Variant::Leader, ms(100)));
-        // Acknowledged messages are gone, or others have their offsets.
+        // Acknowledged messages are gone, or their offsets were reused.
         let is_loss = [ErrorType::Unseen, ErrorType::InconsistentOffsets];
         assert!(
             is_loss.iter().any(|error| errors.contains(error)),

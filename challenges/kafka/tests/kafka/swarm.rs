@@ -6,7 +6,7 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use kafka::{Kafka, Settings};
 
-/// Generates no kills: [`run`] adds one, since two replicas promise to survive one at a time.
+/// Returns a swarm without kills. [`run`] adds a single kill, since two replicas survive only one at a time.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Kafka)
         .nodes(2..=5)

@@ -4,7 +4,7 @@ use super::*;
 
 const COUNT: usize = 100;
 
-/// The time by which hubs and nodes allow messages to be late.
+/// The allowance for the safety margins of hubs and nodes.
 const MARGINS: Duration = Duration::from_millis(20);
 
 fn cluster(seed: u64) -> Cluster<i64> {
@@ -12,8 +12,8 @@ fn cluster(seed: u64) -> Cluster<i64> {
 }
 
 impl Cluster<i64> {
-    /// Publishes an item at a random node every 20 ms until `end` after the start. A node that
-    /// `is_down` publishes nothing.
+    /// Publishes an item at a random node every 20 ms until `end`, measured from the start. Nodes for which `is_down`
+    /// returns true publish nothing.
     fn publish_until(&mut self, end: Duration, is_down: impl Fn(usize) -> bool) {
         while self.now - self.start < end {
             let node = self.rng.random_range(0..COUNT);
@@ -106,7 +106,7 @@ fn dead_hubs_of_both_levels_are_replaced_and_return() {
         cluster.run_until(back);
         let live: Vec<usize> = (0..COUNT).filter(|&node| !is_down(node)).collect();
         for node in &live {
-            // The last items of the nodes that are down may be known to these only.
+            // The last items of a down node may not have reached any other node, so only live origins are checked.
             for origin in live.iter().map(|&node| cluster.stars[node].origin) {
                 let held = cluster.stars[*node].logs.upto(origin);
                 let published = cluster.stars[origin.node].logs.upto(origin);

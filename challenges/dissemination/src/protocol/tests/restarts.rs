@@ -14,7 +14,7 @@ fn idle_cluster(count: usize, windows: Windows) -> Cluster<i64> {
 }
 
 impl Cluster<i64> {
-    /// Restarts some nodes, and cuts others off for good.
+    /// Restarts some nodes, and permanently disconnects others.
     fn crash(&mut self, restarted: &[usize], down: &[usize]) {
         for &node in restarted {
             let (count, windows) = (self.stars.len(), self.stars[node].windows);
@@ -71,7 +71,7 @@ fn restarted_hubs_and_their_successors_are_refilled_on_both_levels() {
     }
 }
 
-/// The hub is the only node that knows of the item besides its origin, which believes it is delivered.
+/// Only the origin and the hub have the item, and the origin considers it delivered.
 #[test]
 fn item_that_a_restarted_hub_had_acknowledged_is_sent_again() {
     let mut cluster = Cluster::<i64>::new(4, WINDOWS, 0);

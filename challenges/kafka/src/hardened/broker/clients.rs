@@ -1,4 +1,4 @@
-//! The requests of clients: sends, polls, and consumers' committed offsets.
+//! Handles client requests: sends, polls, and consumers' committed offsets.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -22,7 +22,7 @@ pub struct Ticket {
 }
 
 impl Broker {
-    /// Takes a message for a log. Its offset is sent on the channel once it is committed.
+    /// Accepts a message for a log. Its offset is sent on the channel once it is committed.
     pub fn submit(
         &mut self,
         key: Rc<str>,
@@ -40,8 +40,7 @@ impl Broker {
         self.shards[ticket.shard].requests.withdraw(ticket.number)
     }
 
-    /// Returns the committed messages from these offsets on that this node has. Keys without such
-    /// messages are left out.
+    /// Returns this node's committed messages, starting at the given offsets. Keys without such messages are omitted.
     pub fn poll(&self, from: &BTreeMap<Rc<str>, u64>) -> BTreeMap<Rc<str>, Vec<(u64, Value)>> {
         let tail = |(key, from): (&Rc<str>, &u64)| {
             let journal = &self.shards[self.shard_of(key)].journal;
@@ -52,7 +51,7 @@ impl Broker {
         from.iter().filter_map(tail).collect()
     }
 
-    /// Commits consumers' offsets, here at once and on other nodes soon. The highest one counts.
+    /// Commits consumers' offsets locally, and schedules their replication. The highest offset wins.
     pub fn commit_offsets(&mut self, offsets: BTreeMap<Rc<str>, u64>, now: Instant) {
         for (key, offset) in offsets {
             if !self.raise_offset(&key, offset) {
@@ -65,7 +64,7 @@ impl Broker {
         }
     }
 
-    /// Returns the committed offsets of these keys that this node knows.
+    /// Returns the committed offsets that this node has for these keys.
     pub fn committed_offsets(&self, keys: Vec<Rc<str>>) -> BTreeMap<Rc<str>, u64> {
         let known = keys
             .into_iter()

@@ -1,4 +1,4 @@
-//! Messages from other brokers: what each part of one changes.
+//! Handles messages from other brokers.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -13,8 +13,8 @@ use crate::hardened::shard::{Progress, Role};
 use crate::hardened::wire::{Ack, Appended, Batch, Forwarded};
 
 impl Broker {
-    /// Handles a message of another node. It is ignored before this broker has started, and if it
-    /// is from or for an earlier incarnation.
+    /// Handles a message from another node. The message is ignored if this broker has not started, or if it is from or
+    /// for an earlier incarnation.
     pub fn receive(&mut self, node: usize, batch: Batch, now: Instant) {
         if self.me.incarnation == 0 || batch.incarnation < self.links[node].incarnation {
             return;
@@ -52,7 +52,7 @@ impl Broker {
         }
     }
 
-    /// Handles the first message of an incarnation of another node, which has no data.
+    /// Handles the first message from a new incarnation of another node, which starts without data.
     fn on_new_incarnation(&mut self, node: usize, incarnation: u64, now: Instant) {
         // State that relied on the previous incarnation must be checked.
         self.check_at = now;
@@ -70,7 +70,7 @@ impl Broker {
         }
     }
 
-    /// Merges a committed offset from another node, and relays it to the remaining nodes if it is news.
+    /// Merges a committed offset from another node, and relays it to the remaining nodes if it is new.
     fn on_offset(&mut self, node: usize, key: &Rc<str>, offset: u64) {
         if self.raise_offset(key, offset) {
             for link in self.other_links() {
@@ -134,8 +134,8 @@ impl Broker {
         }
     }
 
-    /// Leader: appends the requests of another node's clients, and schedules their replication so
-    /// that the node has its reply `within` this time.
+    /// Leader: appends requests that another node forwarded, and schedules their replication so that the node gets its
+    /// reply `within` this time.
     fn on_forwarded(
         &mut self,
         node: usize,
@@ -174,7 +174,7 @@ impl Broker {
         self.replicate(number, now);
     }
 
-    /// Returns a node in the incarnation that was last heard from.
+    /// Returns the latest known incarnation of a node.
     fn member(&self, node: usize) -> Member {
         Member {
             node,

@@ -10,11 +10,11 @@ use crate::hardened::link::DEAD_AFTER;
 use crate::hardened::placement;
 use crate::hardened::shard::{Pending, Role};
 
-/// Head start that each possible successor of a leader gives to the one before it.
+/// The delay between the takeover attempts of consecutive successors to a leader.
 const TAKEOVER_STAGGER: Duration = Duration::from_millis(200);
 
-/// The time of silence after which a node that hears only a minority replaces members. In a partition, the majority
-/// has taken over by then, so its clients can reach the leaders. A longer time would prolong the outage if most nodes
+/// How long a node that can reach only a minority waits before it replaces silent members. In a partition, the majority
+/// has taken over by then, so its clients can reach the leaders. A longer delay would prolong the outage if most nodes
 /// really are dead.
 const MINORITY_DELAY: Duration = Duration::from_secs(4);
 
@@ -63,7 +63,7 @@ impl Broker {
     /// Handles the outcome of a proposal: the record that is in force.
     pub fn on_decided(&mut self, proposal: &Proposal, leadership: Leadership, now: Instant) {
         let shard = proposal.shard;
-        // Another proposal may be pending by now, about which this outcome says nothing.
+        // A different proposal may be pending by now, and this outcome does not apply to it.
         self.shards[shard]
             .pending
             .take_if(|pending| pending.proposal == *proposal);
@@ -71,8 +71,8 @@ impl Broker {
         self.release(shard, now);
     }
 
-    /// Handles an error of lin-kv. The change may have been made despite the error, so the proposal
-    /// stays pending and is retried until its outcome is known.
+    /// Handles an error from lin-kv. The change may have been made despite the error, so the proposal stays pending and
+    /// is retried until its outcome is known.
     pub fn on_proposal_failed(&mut self, proposal: &Proposal, now: Instant) {
         let pending = self.shards[proposal.shard].pending.as_mut();
         if let Some(pending) = pending.filter(|pending| pending.proposal == *proposal) {
@@ -115,11 +115,11 @@ impl Broker {
         }
     }
 
-    /// Leader: returns the record without dead members and with those that have caught up, if it
-    /// differs.
+    /// Leader: returns a new record that drops dead members and adds members that have caught up, or `None` if nothing
+    /// changes.
     ///
-    /// A node joins in two steps: first nothing more is committed without it, then it is written
-    /// into the record, once it has every entry that may have been committed before.
+    /// A node joins in two steps. First, the leader stops committing entries without it. Then the node is added to the
+    /// record, once it has every entry that may have been committed earlier.
     fn update_in_sync(
         &mut self,
         number: usize,
@@ -152,7 +152,7 @@ impl Broker {
         is_better.then(|| known.with_in_sync(in_sync))
     }
 
-    /// Returns the nodes that should join those in sync, in order of preference.
+    /// Returns the nodes that should join the in-sync replicas, in order of preference.
     fn candidates(&self, number: usize, in_sync: &[Member], now: Instant) -> Vec<Member> {
         let others = placement::preference(number, self.shards.len())
             .filter(|node| *node != self.me.node)
@@ -207,12 +207,11 @@ impl Broker {
             .then(|| known.led_by(self.me, in_sync))
     }
 
-    /// Follower: returns a proposal of the unchanged record, whose outcome shows which record is in
-    /// force. The leader may have added this node to those in sync and died before it could
-    /// announce that.
+    /// Follower: returns the unchanged record as a proposal, whose outcome reveals the current record. The leader may
+    /// have added this node to the in-sync replicas and died before announcing it.
     ///
-    /// It also sends the record to the members in sync. If the leader died right after its takeover, they may
-    /// still follow its predecessor, and no other node can replace it.
+    /// Also sends the record to the in-sync replicas. If the leader died right after its takeover, they may still
+    /// follow its predecessor, and no other node can replace it.
     fn inquire(
         &mut self,
         number: usize,
@@ -239,10 +238,10 @@ impl Broker {
 
 /// Detection of failed members.
 impl Broker {
-    /// Returns whether silent members are dead, rather than this node being cut off. A node that is
-    /// cut off sees all others fall silent within a short time. So every living member must have
-    /// answered long after the silent ones did. Unless a majority of all nodes has, this node also leaves
-    /// the first move to the other side.
+    /// Returns whether the silent members are dead, as opposed to this node being cut off. To a node that is cut off,
+    /// all peers go silent at about the same time. Every live member must therefore have answered long after the silent
+    /// ones last did. If fewer than a majority of all nodes have answered, this node also waits so that the other side
+    /// can act first.
     fn failures_are_certain(&self, known: &Leadership, now: Instant) -> bool {
         let others = known.in_sync.iter().filter(|m| m.node != self.me.node);
         let (living, dead): (Vec<&Member>, Vec<&Member>) =

@@ -1,7 +1,7 @@
 //! A broker: the state of one node, and how events change it.
 //!
-//! A broker does not wait, send or read a clock. Events come in with the time at which they happen;
-//! messages and proposals are fetched by [`Kafka`](crate::Kafka). The parts are
+//! A broker does not wait, send or read a clock. The caller passes in each event with its time, and
+//! [`Kafka`](crate::Kafka) collects the resulting messages and proposals. The code is divided as follows:
 //!
 //! - this file: start, timers, and the path of a request from held to committed;
 //! - [`clients`]: the requests of clients;
@@ -39,7 +39,7 @@ pub struct Broker {
     me: Member,
     settings: Settings,
     shards: Vec<Shard>,
-    /// By the other node's number; this node's own is not used.
+    /// The links, by node index. The entry for this node is unused.
     links: Vec<Link>,
     /// The highest offset that consumers committed, by key.
     offsets: BTreeMap<Rc<str>, u64>,
@@ -128,12 +128,12 @@ impl Broker {
         !self.proposals.is_empty()
     }
 
-    /// Returns the new lines for the log.
+    /// Returns the log lines produced since the last call.
     pub fn take_log(&mut self) -> Vec<String> {
         std::mem::take(&mut self.log)
     }
 
-    /// Sends the held requests of a shard on their way, if they can be committed soon.
+    /// Releases the held requests of a shard, if they can be committed soon.
     fn release(&mut self, number: usize, now: Instant) {
         if !self.shards[number].requests.is_holding() || !self.can_commit_soon(number, now) {
             return;
@@ -152,7 +152,7 @@ impl Broker {
         }
     }
 
-    /// Returns whether all members answer that are needed to commit a request of this node.
+    /// Returns whether all members needed to commit this node's requests are responsive.
     fn can_commit_soon(&self, number: usize, now: Instant) -> bool {
         let shard = &self.shards[number];
         let answers = |member: Member| {
@@ -206,7 +206,7 @@ impl Broker {
         }
         let is_only_replica = self.required_others(number).is_empty();
         for Committed { origin, .. } in &committed {
-            // A client has waited for all other members, and now waits for this message alone.
+            // The entry is on all other members, so the client is now waiting only for this message.
             let shard = &self.shards[number];
             if *origin != self.me && !is_only_replica && !shard.commits_on_receipt(self.me, *origin)
             {

@@ -1,4 +1,4 @@
-//! Messages to other brokers: when one leaves, and what it carries.
+//! Composes and schedules messages to other brokers.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::hardened::shard::{Role, Shard};
 use crate::hardened::wire::Batch;
 
 impl Broker {
-    /// Returns the messages that must leave now, with the nodes that they are for.
+    /// Returns the messages that are due, with their destination nodes.
     pub fn take_due(&mut self, now: Instant) -> Vec<(usize, Batch)> {
         let mut due = Vec::new();
         for node in 0..self.links.len() {
@@ -22,7 +22,7 @@ impl Broker {
         due
     }
 
-    /// Returns the message with everything that is owed to a node, if anything is.
+    /// Returns a message with everything that is pending for a node, or `None` if nothing is.
     fn compose(&mut self, node: usize, now: Instant) -> Option<Batch> {
         let link = &mut self.links[node];
         let mut batch = Batch {
@@ -62,7 +62,7 @@ impl Broker {
         Some(batch)
     }
 
-    /// Schedules again what a node has not acknowledged for too long.
+    /// Schedules a retransmission if a node's acknowledgement is overdue.
     pub(super) fn send_again_if_overdue(&mut self, node: usize, now: Instant) {
         let link = &mut self.links[node];
         let mut is_overdue = link.offsets_retry.take_fired(now);
@@ -82,7 +82,7 @@ impl Broker {
 }
 
 impl Shard {
-    /// Adds to a message what this shard owes to a node: a leader its entries, a follower its
+    /// Adds this shard's pending data for a node to a message. A leader adds entries. A follower adds its
     /// acknowledgement and its clients' requests.
     fn add_owed(
         &mut self,

@@ -8,10 +8,10 @@ use glomers::prelude::*;
 use super::Broker;
 use crate::hardened::leadership::Leadership;
 
-/// Number of the last keys that are shown.
+/// The maximum number of keys shown. The last keys in sort order are kept.
 const KEYS_MAX: usize = 12;
 
-/// The logs as a broker has them.
+/// A broker's view of the logs.
 #[derive(Debug, Serialize)]
 pub struct ShownState {
     /// The keys that this node leads.
@@ -25,7 +25,7 @@ struct ShownLog {
     leader: Option<NodeId>,
     /// The in-sync replicas, which are the only nodes that may take over.
     in_sync: Vec<NodeId>,
-    /// The version of the leadership record, which tells whose view is the latest.
+    /// The version of the leadership record, which identifies the most recent view.
     version: u64,
     committed: usize,
     /// Number of messages that not all replicas have, as far as this node knows.
@@ -36,7 +36,7 @@ struct ShownLog {
 }
 
 impl Broker {
-    /// Returns the last keys with their leaders, and how far their logs are committed.
+    /// Returns the last few keys, with their leaders and committed log lengths.
     pub fn shown(&self, nodes: &[NodeId]) -> ShownState {
         let mut logs: BTreeMap<Rc<str>, ShownLog> = BTreeMap::new();
         for shard in &self.shards {

@@ -1,4 +1,4 @@
-//! The follower's part: replicating the leader's journal, and acknowledging it.
+//! The follower role: replicates and acknowledges the leader's journal.
 
 use super::{Role, Shard, is_pair};
 use crate::hardened::journal::{Committed, Journal};
@@ -8,7 +8,7 @@ use crate::hardened::wire::{Ack, Appended};
 /// The state of a follower.
 #[derive(Debug, Default)]
 pub struct Follower {
-    /// Whether the journal is a prefix of the leader's. Before that only its committed part is.
+    /// Whether the whole journal is known to be a prefix of the leader's. Otherwise only its committed part is.
     pub is_prefix: bool,
     pub owes_ack: bool,
     /// Whether the leader must send again from the acknowledged position on.
@@ -131,8 +131,8 @@ mod tests {
         assert_eq!(shard.replicate(appended(0, 2, false), FOLLOWER).len(), 2);
     }
 
-    /// While a third node joins, the leader commits nothing without it. A message from before says
-    /// nothing about entries that came after.
+    /// While a third node joins, the leader commits nothing without it. A message sent before the join must not commit
+    /// later entries.
     #[test]
     fn retried_batch_from_before_a_join_commits_no_later_entry() {
         let mut shard = follower_of_a_pair();

@@ -1,4 +1,4 @@
-//! The leader's part: what each follower has, and what is committed.
+//! The leader role: tracks each follower's progress and commits entries.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,18 +21,18 @@ pub struct Leader {
     pub base: usize,
     /// The progress of every node, by its number; this node's own is not used.
     pub progress: Vec<Progress>,
-    /// Members that are about to be in sync, with the number of entries they must have for it.
+    /// Members that are joining the in-sync replicas, with the number of entries that each needs first.
     pub joining: BTreeMap<Member, usize>,
 }
 
-/// How far a follower is in this epoch.
+/// A follower's replication progress in this epoch.
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
     /// Number of entries that it acknowledged.
     pub acked: usize,
     /// Number of entries that were sent.
     pub sent: usize,
-    /// Number of entries that it has if it was in sync, before its first acknowledgement.
+    /// Number of entries that an in-sync follower is assumed to have before its first acknowledgement.
     pub presumed: usize,
     /// Number of entries that it acknowledged as committed.
     pub committed_acked: usize,
@@ -40,7 +40,7 @@ pub struct Progress {
     pub committed_sent: usize,
     /// The version of the leadership record that it acknowledged.
     pub acked_version: Option<u64>,
-    /// Retries of what it has not acknowledged.
+    /// The retransmission timer for unacknowledged data.
     pub retry: RetryTimer,
 }
 
@@ -69,8 +69,7 @@ impl Leader {
             || progress.acked_version < Some(version)
     }
 
-    /// Marks as unsent what a follower has left unacknowledged for too long, and returns whether
-    /// there is anything.
+    /// Marks a follower's unacknowledged data as unsent if it is overdue, and returns whether it was.
     pub fn rewind_if_overdue(&mut self, follower: usize, now: Instant) -> bool {
         let progress = &mut self.progress[follower];
         if !progress.retry.take_fired(now) {
@@ -136,8 +135,8 @@ impl Leader {
 }
 
 impl Shard {
-    /// Returns the members that must have an entry before it is committed: those in sync, and those
-    /// that may be in sync before this node learns of it.
+    /// Returns the members that must have an entry before it is committed: the in-sync replicas, and joining members
+    /// that may become in sync before this node learns of it.
     pub fn required(&self) -> impl Iterator<Item = Member> {
         let in_sync = self.leadership.iter().flat_map(|known| &known.in_sync);
         let joining = match &self.role {

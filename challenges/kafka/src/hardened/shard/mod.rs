@@ -17,7 +17,7 @@ use crate::hardened::journal::Journal;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
 use crate::hardened::requests::Requests;
 
-/// A shard as one node has it.
+/// One node's state for a shard.
 #[derive(Debug)]
 pub struct Shard {
     /// The latest leadership record known; `None` on a restarted node that has received none.
@@ -73,7 +73,7 @@ impl Shard {
         } else if let Role::Leader(leader) = &mut self.role {
             leader.joining.retain(|joiner, _| !newer.includes(*joiner));
         }
-        // Versions in force only grow: the proposal has become this one, or has failed.
+        // Versions only increase, so the proposal has either produced this record or failed.
         self.pending
             .take_if(|pending| pending.proposal.to.version <= newer.version);
         self.leadership = Some(newer);
@@ -91,8 +91,8 @@ impl Shard {
         (!self.is_led_here()).then_some(leader)
     }
 
-    /// Returns whether this follower may already be the leader without knowing it. Then its journal
-    /// is that of the new epoch, and it must neither replicate nor acknowledge anything else.
+    /// Returns whether this follower may already be the leader without knowing it. If so, its journal starts the new
+    /// epoch, and it must not replicate or acknowledge anything else.
     pub fn is_taking_over(&self, me: Member) -> bool {
         let pending = self.pending.as_ref();
         !self.is_led_here() && pending.is_some_and(|pending| pending.proposal.to.leader == me)
@@ -111,7 +111,7 @@ impl Shard {
     }
 }
 
-/// Returns whether an iterator yields two members, and these are `a` and `b`.
+/// Returns whether an iterator yields exactly the two members `a` and `b`.
 fn is_pair(mut members: impl Iterator<Item = Member>, a: Member, b: Member) -> bool {
     let mut count = 0;
     members.all(|member| {

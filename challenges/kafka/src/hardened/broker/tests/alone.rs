@@ -1,4 +1,4 @@
-//! One broker whose peers the test plays. The tests look at shard 0, which `n0` leads at first.
+//! A fixture with one broker, whose peers are simulated by the test. The tests use shard 0, which `n0` leads initially.
 
 use std::time::Duration;
 
@@ -52,7 +52,7 @@ impl Alone {
         self.broker.receive(node, batch, self.now);
     }
 
-    /// Returns the message that leaves for a node now, or an empty one. Drops those for other nodes.
+    /// Returns the message that is due for a node, or an empty one. Discards messages for other nodes.
     pub fn sent_to(&mut self, node: usize) -> Batch {
         let mut due = self.broker.take_due(self.now).into_iter();
         let sent = due.find(|(to, _)| *to == node);

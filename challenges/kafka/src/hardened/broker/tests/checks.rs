@@ -7,7 +7,7 @@ use tokio::sync::oneshot::error::TryRecvError;
 use super::faults::FaultRates;
 use super::world::World;
 
-/// Entries before the last ones that are compared again whenever a journal changes.
+/// The number of already checked entries that are compared again whenever a journal changes.
 const COMPARED: usize = 50;
 
 /// Milliseconds without faults after which all brokers must agree.

@@ -67,8 +67,8 @@ impl World {
         }
     }
 
-    /// Plans the most dangerous fault after a node has joined: the leader dies, and the followers
-    /// that were in sync before are cut off, so that the new one has to take over.
+    /// Plans the most dangerous fault after a node has joined: the leader dies and the previous in-sync followers are
+    /// cut off, so that the new follower has to take over.
     pub fn plan_leader_kill(&mut self, before: &Leadership) {
         if !self.rng.random_bool(self.rates.leader_kills) {
             return;
@@ -116,8 +116,8 @@ impl World {
         }
     }
 
-    /// Returns whether each shard has a running node in sync besides this one. Only then does
-    /// DESIGN.md promise that a kill loses nothing.
+    /// Returns whether every shard has another running in-sync replica. Only then does DESIGN.md guarantee that a kill
+    /// loses nothing.
     fn may_die(&self, node: usize) -> bool {
         let survives = |leadership: &Leadership| {
             leadership.in_sync.iter().any(|member| {

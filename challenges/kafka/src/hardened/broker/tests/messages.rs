@@ -1,4 +1,4 @@
-//! Which messages a broker ignores, and which it sends without delay.
+//! Tests of which messages a broker ignores, and which it sends without delay.
 
 use tokio::time::Instant;
 

@@ -1,8 +1,8 @@
-//! Brokers without a runtime, in a random world.
+//! Randomized tests of brokers, without a runtime.
 //!
-//! Every message between brokers and every reply of lin-kv may be lost, duplicated, delayed and
-//! reordered, far more often than on a real network; nodes are cut off and killed. [`world`] holds
-//! the brokers and moves time, [`faults`] disturbs them, [`checks`] states what must hold.
+//! Messages between brokers and replies from lin-kv are lost, duplicated, delayed and reordered far more often than on
+//! a real network. Nodes are cut off and killed. [`world`] holds the brokers and advances time, [`faults`] injects the
+//! faults, and [`checks`] asserts the invariants.
 //!
 //! [`messages`], [`proposals`], [`recovery`] and [`takeover`] test single rules on one broker.
 
@@ -62,7 +62,7 @@ fn assert_replicas_agree(nodes: usize, replicas: usize, rates: FaultRates, send_
     eprintln!("{total:?}");
     assert!(total.kills > 10, "{total:?}");
     assert!(total.changes > 20, "{total:?}");
-    // Only where a third node can join a pair can a batch arrive after one that announces a join.
+    // A batch can be overtaken by the announcement of a join only if a third node can join a pair.
     if replicas > 2 {
         assert!(total.joins > 10, "{total:?}");
         assert!(total.overtaken_by_join > 0, "{total:?}");

@@ -12,8 +12,7 @@ use crate::hardened::shard::Pending;
 
 const TICK: Duration = Duration::from_millis(50);
 
-/// Advances time until the broker makes a proposal for shard 0, in which all other members are
-/// silent.
+/// Advances time, with all other members silent, until the broker makes a proposal for shard 0.
 fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
     for _ in 0..200 {
         *now += TICK;
@@ -27,7 +26,7 @@ fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
     panic!("the broker made no proposal");
 }
 
-/// Creates a node that follows n0 and is not in sync, so it inquires when n0 is silent.
+/// Creates a node that follows n0 and is not in sync, so it queries lin-kv when n0 is silent.
 fn broker_outside(now: Instant) -> Broker {
     let settings = Settings {
         replicas: 2,
@@ -55,7 +54,7 @@ fn proposal_is_repeated_after_an_error_of_lin_kv() {
     assert_eq!(broker.shards[0].leadership, Some(in_force));
 }
 
-/// The outcome of a proposal that was overtaken by a newer record says nothing about the next one.
+/// The outcome of a superseded proposal does not apply to the next proposal.
 #[test]
 fn late_outcome_does_not_clear_a_later_proposal() {
     let mut now = Instant::now();

@@ -1,4 +1,4 @@
-//! What a broker must pass on or forget, so that the cluster recovers without new requests.
+//! Tests that a cluster recovers from faults without new client requests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::hardened::broker::Broker;
 use crate::hardened::wire::Batch;
 
 impl Alone {
-    /// Lets this many milliseconds pass in silence. Returns the messages sent to a node.
+    /// Advances time by `ms` milliseconds without incoming messages. Returns the messages sent to a node.
     fn sent_within(&mut self, ms: u64, node: usize) -> Vec<Batch> {
         let tick = |_| {
             self.now += Duration::from_millis(10);

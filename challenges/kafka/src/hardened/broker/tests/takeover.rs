@@ -1,4 +1,4 @@
-//! When a broker proposes a new leadership record, and which.
+//! Tests of when a broker proposes a new leadership record, and what it proposes.
 
 use super::alone::{Alone, batch, member};
 
@@ -35,7 +35,7 @@ fn successors_of_a_restarted_leader_take_over_one_after_the_other() {
     assert_eq!(leader(&mut n2, 60), Some(member(2)));
 }
 
-/// They have the only other replicas of the committed entries.
+/// The silent members have the only other replicas of the committed entries.
 #[test]
 fn silent_members_stay_in_sync_if_the_new_leader_has_no_quorum_without_them() {
     let record = Alone::start(1, 4).run(5000, &[3]).expect("n3 can join");

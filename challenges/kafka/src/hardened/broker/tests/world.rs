@@ -1,4 +1,4 @@
-//! Brokers, the messages between them, and their calls of lin-kv, in steps of a millisecond.
+//! Simulates brokers, their network and their lin-kv calls, in steps of one millisecond.
 
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
@@ -16,11 +16,11 @@ use crate::hardened::journal::Entry;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
 use crate::hardened::wire::{Appended, Batch};
 
-/// A compare-and-set of a leadership in lin-kv. It may take effect after its caller was killed.
+/// A compare-and-set of a leadership record in lin-kv. It may take effect after its caller was killed.
 pub struct LinKvCall {
     caller: Member,
     pub proposal: Proposal,
-    /// When it takes effect, and after that when its reply arrives.
+    /// When the call takes effect or, once it has, when its reply arrives.
     at: Instant,
     /// The record in force, or `None` for an error, once the call has taken effect.
     reply: Option<Option<Leadership>>,
@@ -38,12 +38,12 @@ struct InFlight {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Counts {
     pub kills: u64,
-    /// Changes of leaderships.
+    /// Changes to leadership records.
     pub changes: u64,
-    /// Changes by which a node got in sync.
+    /// Changes that added an in-sync replica.
     pub joins: u64,
-    /// Batches from before a join that arrived after one that announced it, while entries of the
-    /// latter were uncommitted.
+    /// Batches sent before a join that arrived after the batch announcing the join, while that batch's entries were
+    /// uncommitted.
     pub overtaken_by_join: u64,
 }
 
@@ -69,7 +69,7 @@ pub struct World {
     network: Vec<InFlight>,
     /// Pairs of a sender and a receiver whose messages are dropped.
     pub cuts: Vec<(usize, usize)>,
-    /// The leadership of each shard that is in force.
+    /// The current leadership record of each shard.
     pub lin_kv: Vec<Leadership>,
     pub lin_kv_calls: Vec<LinKvCall>,
     /// For each shard, all entries that any broker ever committed.
@@ -80,8 +80,8 @@ pub struct World {
     pub sends: Vec<(String, u64, oneshot::Receiver<u64>)>,
     /// The messages that were acknowledged, by key and offset.
     pub acknowledged: BTreeMap<String, BTreeMap<u64, u64>>,
-    /// By receiver and shard, the leadership's version and the end of the longest batch that
-    /// announced a join under it.
+    /// For each receiver and shard, the record version and the end position of the longest batch that announced a join
+    /// under that version.
     announced: BTreeMap<(Member, usize), (u64, usize)>,
     pub counts: Counts,
 }
@@ -206,7 +206,7 @@ impl World {
         }
     }
 
-    /// Counts batches from before a join that arrive after one that announced it.
+    /// Counts batches that were sent before a join but arrive after its announcement.
     fn count_overtaken(&mut self, to: usize, shard: usize, appended: &Appended) {
         let receiver = self.member(to);
         let until = appended.until();
@@ -256,7 +256,7 @@ impl World {
         }
     }
 
-    /// Changes a leadership unless it has changed already, and returns the one in force.
+    /// Changes a leadership record unless it has already changed, and returns the current record.
     fn compare_and_set(&mut self, proposal: &Proposal) -> Leadership {
         let Proposal { shard, from, to } = proposal;
         if self.lin_kv[*shard] == *from {

@@ -1,4 +1,4 @@
-//! The writes that the cluster has acknowledged, in the run and in the check, and the queries that look for them.
+//! Tracks the writes made during the run and the check, and builds the queries that read them back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,13 +10,13 @@ use crate::generator::Access;
 use crate::history::{History, Kind, Operation};
 use crate::runner::audit::txn::steps;
 
-/// The first key and value that the check writes if it does not know those of the run.
+/// The first key and value that the check writes if it cannot determine which ones the run used.
 const FIRST_UNUSED: u64 = 1_000_000;
 
 /// The number of registers in one request. A node that makes one call to a service per key must not time out.
 const REGISTERS_PER_REQUEST: usize = 20;
 
-/// The most registers that are compared. The official tests write about 2,000.
+/// The maximum number of registers that are compared. The official tests write about 2,000.
 const REGISTERS_MAX: usize = 4_000;
 
 /// The number of lists in one request, which is the length of the workload's longest transaction.
@@ -33,7 +33,7 @@ pub(super) struct Ledger {
     store: Store,
     /// Every write that may have taken effect, by key. A set has only key 0.
     writes: BTreeMap<i64, Vec<Write>>,
-    /// The values that a counter may have, as closed ranges. Empty if they are too many to list.
+    /// The possible values of a counter, as closed ranges. Empty if there are too many to list.
     sums: Vec<(i128, i128)>,
     has_negative_deltas: bool,
     next_key: u64,
@@ -71,7 +71,7 @@ impl Ledger {
         ledger
     }
 
-    /// Notes how an operation on a node ended.
+    /// Records the outcome of an operation on a node.
     pub fn note(&mut self, node: usize, operation: &Operation) {
         let is_acknowledged = operation.kind == Kind::Ok;
         if self.store == Store::Counter {
@@ -130,7 +130,7 @@ impl Ledger {
         }
     }
 
-    /// Forgets the writes so far, which the cluster need not have kept.
+    /// Discards the writes so far, for cases in which the cluster was allowed to lose them.
     pub fn forget(&mut self) {
         self.writes.clear();
     }
@@ -152,8 +152,8 @@ impl Ledger {
         Access::Write(key, self.next_value - 1)
     }
 
-    /// Returns the queries that look for the acknowledged writes to `first_key` and later keys. A set and a counter are
-    /// always read whole.
+    /// Returns the queries that read back the acknowledged writes to `first_key` and later keys. Sets and counters are
+    /// always read in full.
     pub fn queries(&self, first_key: u64) -> Vec<Box<dyn Query>> {
         let keys: Vec<(i64, &[Write])> = self
             .writes

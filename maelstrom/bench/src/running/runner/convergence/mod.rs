@@ -1,14 +1,15 @@
-//! The end of a run: whether the cluster recovered, is slow, is stuck, or lost a value.
+//! The convergence check, which determines after a run whether the cluster recovered, is slow, is stuck, or lost a
+//! value.
 //!
-//! A history shows that nothing bad happened, but not that the cluster still works. So the check heals all faults and
-//! then waits for three things in turn, each for as long as the cluster makes progress:
+//! A history can show that nothing bad happened, but not that the cluster still works. The check therefore heals all
+//! faults and then waits for three conditions in turn, each for as long as the cluster makes progress:
 //!
-//! 1. Every node shows what was acknowledged. This comes first, because a write often repairs what a read does not.
+//! 1. Every node returns the acknowledged writes. This comes first, because a new write often triggers a repair.
 //! 2. The cluster accepts new writes.
-//! 3. Every node shows those too.
+//! 3. Every node returns the new writes too.
 //!
-//! The same steps follow each [`Outage`] of the plan. The outcome of the run is complete before the check begins. Its
-//! requests are in no history, metric or record, and it can only add warnings.
+//! The same steps follow each [`Outage`] in the plan. The outcome of the run is complete before the check begins. The
+//! check's requests do not appear in any history, metric or record, and it can only add warnings.
 
 mod ledger;
 mod outage;
@@ -44,17 +45,17 @@ pub use outage::Outage;
 pub use recovery::{Failover, Recovery, RecoveryStatus};
 pub(super) use traffic::Activity;
 
-/// How long the cluster may make no progress in virtual time. That is a dozen election timeouts of 5 s.
+/// How long the cluster may go without progress in virtual time. This allows for a dozen election timeouts of 5 s.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The same in real time, where a person waits.
+/// How long the cluster may go without progress in real time. This is shorter because a person is waiting.
 const REAL_TIME_PATIENCE: Duration = Duration::from_secs(15);
 
-/// The time that new elements of a set get before the first read. Reading large sets is the main cost of the check, and
-/// most solutions spread a value within it.
+/// How long new set elements may propagate before the first read. Reading large sets is the main cost of the check, and
+/// most solutions propagate a value within this time.
 const SPREAD_TIME: Duration = Duration::from_secs(1);
 
-/// The last seconds of the wait before a final phase. A cluster that sent nothing in them was not catching up.
+/// The number of seconds before a final phase in which a cluster must be silent to count as caught up.
 const IDLE_SECONDS: u64 = 8;
 
 /// The state of the check.
@@ -65,11 +66,11 @@ struct Check<'h, 'a> {
     ledger: Ledger,
     /// The nodes that had clients in the run.
     nodes: Vec<usize>,
-    /// The time at which the run's last fault ended; `None` if it had none.
+    /// When the run's last fault ended, or `None` if there were no faults.
     faults_ended: Option<Duration>,
     /// The time without progress after which the cluster is stuck.
     patience: Duration,
-    /// Whether every node has accepted writes at one time, which shows that the program does not redirect.
+    /// Whether all nodes have accepted writes during the same period, which shows that the program does not redirect.
     serves_everywhere: bool,
     had_endless_retries: bool,
     has_lowered_latency: bool,
@@ -79,11 +80,11 @@ struct Check<'h, 'a> {
     warnings: Warnings,
 }
 
-/// The time after a fault.
+/// A recovery period that follows a fault.
 struct Phase {
-    /// The time from which the recovery counts.
+    /// The time from which recovery is measured.
     began: Duration,
-    /// The same in words, such as `after n1 was restarted`.
+    /// A description of that time, such as `after n1 was restarted`.
     when: String,
 }
 
@@ -94,7 +95,7 @@ impl Phase {
     }
 }
 
-/// The error of a check that ends early because it can add nothing to what the run has shown.
+/// The error with which the check ends early if it cannot add anything to the run's result.
 #[derive(Debug)]
 struct Moot(&'static str);
 
@@ -133,7 +134,7 @@ impl Run<'_> {
             outcome.warnings.retain(|it| !is_refuted(it));
         }
         outcome.warnings.extend(warnings);
-        // An interruption or a crash leaves the question open.
+        // After an interruption or a crash, it is unknown whether the cluster recovered.
         outcome.recovery = result
             .map(|()| recovery)
             .map_err(|error| format!("{error:#}"));
@@ -145,13 +146,13 @@ impl<'h, 'a> Check<'h, 'a> {
     ///
     /// # Errors
     ///
-    /// The check cannot add anything to this run.
+    /// Returns an error if the check cannot add anything to this run's result.
     fn new(run: &'h mut Run<'a>, outcome: &'h Outcome) -> Result<Check<'h, 'a>> {
         let (history, workload) = (&outcome.history, run.plan.workload.name());
         let store = Store::of(workload)
             .with_context(|| format!("the check does not know the workload {workload}"))?;
         let is_real_time = run.host.is_real_time();
-        // Registers that the run never read may only be late.
+        // Register writes that the run never read back may just be late.
         let can_refute = store == Store::Registers && !is_real_time;
         let is_open = |kind: WarningKind| match kind {
             WarningKind::UnreadableWrites => can_refute,
@@ -229,7 +230,7 @@ impl<'h, 'a> Check<'h, 'a> {
         self.inject_outages().await
     }
 
-    /// Returns how long after the last fault a node still failed requests, before it served its first one.
+    /// Returns how long after the last fault nodes kept failing requests before they first served one.
     fn outage_in_history(&self) -> Duration {
         let Some(healed) = self.faults_ended else {
             return Duration::ZERO;
@@ -247,7 +248,7 @@ impl<'h, 'a> Check<'h, 'a> {
                 outages.entry(node).or_default();
             }
         }
-        // A node that redirects refuses for as long as another node leads.
+        // A node that redirects keeps refusing requests for as long as another node is the leader.
         let outages = outages.into_values();
         let outage = if self.store.allows_redirects() && !self.serves_everywhere {
             outages.min()
@@ -293,7 +294,7 @@ impl<'h, 'a> Check<'h, 'a> {
         self.recover(&phase, queries).await
     }
 
-    /// Shows the queries what the reads after the last fault returned, which need not be read again.
+    /// Passes the run's final reads to the queries, so that their values need not be read again.
     fn recall_final_reads(&self, queries: &mut [Box<dyn Query>]) {
         let from = self.run.final_wait_began.unwrap_or_default();
         let reads = self.history.clients();
@@ -306,7 +307,7 @@ impl<'h, 'a> Check<'h, 'a> {
         }
     }
 
-    /// Returns whether a node answered without some value, or no node answered at all.
+    /// Returns whether a node's answer was missing a value, or no node answered at all.
     fn lacks_values(&self, queries: &[Box<dyn Query>]) -> bool {
         queries.iter().any(|query| {
             let deficits = self.nodes.iter().filter_map(|node| query.deficit(*node));
@@ -314,8 +315,9 @@ impl<'h, 'a> Check<'h, 'a> {
         })
     }
 
-    /// Returns whether the cluster had nothing to catch up on, and fetched the values of its final reads. If those were
-    /// stale all the same, as reads from seq-kv can be, then a later read may be right although nothing was late.
+    /// Returns whether the final reads were stale rather than too early: the cluster was idle before them, and sent
+    /// messages to serve them. Reads from seq-kv can be stale in this way. A later correct read then does not show that
+    /// the values were late.
     fn has_stale_reads(&self, outcome: &Outcome) -> bool {
         let Some(began) = self.run.final_wait_began else {
             return false;
@@ -329,7 +331,7 @@ impl<'h, 'a> Check<'h, 'a> {
             && activity.count(second_of_reads, u64::MAX) > 0
     }
 
-    /// Waits for values that the run's own reads lacked, and notes if they were only late.
+    /// Waits for values that the run's own reads missed, and reports if they were only late.
     async fn await_late_values(
         &mut self,
         phase: &Phase,
@@ -369,9 +371,9 @@ impl<'h, 'a> Check<'h, 'a> {
             .await
     }
 
-    /// Waits until every node answers the queries, accepts a write, and shows the new writes.
+    /// Waits until every node answers the queries, accepts a write, and returns the new writes.
     async fn recover(&mut self, phase: &Phase, queries: Vec<Box<dyn Query>>) -> Result<()> {
-        // Success at the first attempt says nothing about the time before it, unless the fault has just ended.
+        // Success on the first attempt does not show when the cluster recovered, unless the fault has just ended.
         let counts = |ending: &Ending| !matches!(ending, Ending::Done(done) if done.is_first_round && done.at > phase.began);
         let reads = self.await_values(queries).await?;
         if counts(&reads) && !self.conclude(phase, reads) {
@@ -385,7 +387,7 @@ impl<'h, 'a> Check<'h, 'a> {
             return Ok(());
         }
 
-        // Nobody should have to wait in real time for a second round of gossip.
+        // In real time, waiting for a second round of gossip would take too long.
         if self.run.host.is_real_time() && matches!(self.store, Store::Set(_) | Store::Counter) {
             return Ok(());
         }
@@ -459,7 +461,7 @@ impl<'h, 'a> Check<'h, 'a> {
             && !self.has_lowered_latency
     }
 
-    /// Adds a warning, which also sets the status if it shows a worse one.
+    /// Adds a warning, and worsens the recovery status if the warning calls for it.
     fn report(&mut self, kind: WarningKind, count: u64, text: &str) {
         self.warnings.add_many(kind, None, count, text);
         if let Some(status) = kind

@@ -1,7 +1,7 @@
 //! Faults that hit a quiet cluster after it has recovered from its run.
 //!
-//! The faults of a run are short, always heal, and have requests around them that trigger repairs. An outage stays
-//! until the majority serves, and no write follows it until every node has caught up.
+//! The faults during a run are short and always heal, and the surrounding requests trigger repairs. An outage instead
+//! lasts until the majority serves requests. After it ends, nothing is written until every node has caught up.
 
 use std::time::Duration;
 
@@ -26,17 +26,17 @@ const FAILOVER_PATIENCE: Duration = Duration::from_secs(20);
 const LAG: Duration = Duration::from_millis(600);
 
 /// The number of writes during [`Outage::Lag`], and the time between them. The audit needs 16 different messages on a
-/// link to tell endless retries from heartbeats.
+/// link to distinguish endless retries from heartbeats.
 const LAGGING_WRITES: usize = 20;
 const LAGGING_WRITE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The time after those writes in which their retries must end.
 const LAG_SILENCE: Duration = Duration::from_secs(10);
 
-/// One seed of a swarm in so many has outages. They make a run up to twice as long.
+/// One in this many seeds of a swarm has outages. Outages make a run up to twice as long.
 const SEEDS_PER_OUTAGE: u64 = 4;
 
-/// The lengths of a sampled partition, as often as they should be chosen. The long one outlasts most retry limits.
+/// The partition lengths to sample from, repeated according to their weight. The long one outlasts most retry limits.
 const PARTITION_SECONDS: [u64; 3] = [2, 2, 30];
 
 /// A fault that hits a quiet cluster after its run.
@@ -48,21 +48,22 @@ const PARTITION_SECONDS: [u64; 3] = [2, 2, 30];
 pub enum Outage {
     /// A minority is cut off until the majority serves, and for at least this long.
     Partition(Duration),
-    /// The same in one direction: the minority receives nothing from the majority.
+    /// A one-way partition in which the minority receives nothing from the majority.
     Deaf(Duration),
-    /// The same in the other direction: the majority receives nothing from the minority.
+    /// A one-way partition in which the majority receives nothing from the minority.
     Mute(Duration),
     /// Every round trip between nodes takes more than a second, while clients write and for 10 s afterwards.
     Lag,
     /// The largest minority is killed and restarted at once. Its nodes must get every value back without a new write.
     Restart,
-    /// A minority is killed for good. No outage can follow.
+    /// A minority is killed permanently. No other outage can follow.
     Crash,
 }
 
 impl Outage {
-    /// Returns the outages of a swarm's seed, which for most seeds are none. The arguments say whether the nodes claim
-    /// to survive partitions and kills. A crash needs only the first, because nothing must recover from it.
+    /// Returns the outages for a swarm's seed. Most seeds have none. The flags indicate whether the nodes claim to
+    /// survive partitions and kills. Surviving partitions is enough to include a crash, because the crashed nodes need
+    /// not recover.
     pub fn sample(seed: Seed, survives_partitions: bool, survives_kills: bool) -> Vec<Outage> {
         if seed.0 % SEEDS_PER_OUTAGE != SEEDS_PER_OUTAGE - 1 {
             return Vec::new();
@@ -85,7 +86,7 @@ impl Outage {
         [first].into_iter().chain(crash).collect()
     }
 
-    /// Says what happened to these nodes.
+    /// Describes what happened to these nodes.
     fn describe(self, minority: &[String]) -> String {
         let names = list(minority.iter().cloned());
         let was = if minority.len() == 1 { "was" } else { "were" };
@@ -99,7 +100,7 @@ impl Outage {
         }
     }
 
-    /// Returns the links that it cuts.
+    /// Returns the links that this outage cuts.
     fn blocked(self, minority: &[usize], majority: &[usize]) -> Blocked {
         let directions = match self {
             Outage::Partition(_) => vec![(minority, majority), (majority, minority)],
@@ -191,7 +192,7 @@ impl Check<'_, '_> {
         self.run.idle_until(began + length).await?;
         drop(cut);
         let now = self.run.now();
-        // As after the faults of the run, a retry with exponential backoff can be this far away.
+        // As with the run's own faults, exponential backoff can delay the next retry by the length of the fault.
         self.patience = self.patience.max(PATIENCE + (now - began));
         let when = format!(
             "after a partition in which {} for {} s",
@@ -202,7 +203,7 @@ impl Check<'_, '_> {
             .await
     }
 
-    /// Measures how long the majority takes to accept writes, and notes if it does not.
+    /// Measures how long the majority takes to accept writes, and reports if it never does.
     async fn await_failover(&mut self, outage: Outage, minority: &[usize]) -> Result<()> {
         let (began, majority) = (self.run.now(), self.others(minority));
         if majority.len() <= minority.len() {
@@ -271,7 +272,7 @@ impl Check<'_, '_> {
             Outage::Restart.describe(&self.names_of(minority))
         );
         let phase = Phase::new(self.run.now(), when);
-        // These commits reach the restarted nodes right after `init`. They repair no log.
+        // These commits reach the restarted nodes right after `init`. They do not trigger a repair of any log.
         let mut queries = self.commit(offsets).await?;
         queries.extend(self.ledger.queries(0));
         self.recover(&phase, queries).await

@@ -1,4 +1,4 @@
-//! Waits until every node shows what the cluster has acknowledged.
+//! Waits until every node returns the acknowledged writes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,8 +23,8 @@ impl Reading {
         self.query.deficit(node) == Some(0)
     }
 
-    /// Returns the nodes that still owe an answer. Where redirects are allowed, a node that has only refused owes none
-    /// once another node has answered.
+    /// Returns the nodes that have not given a complete answer. If redirects are allowed, a node that refuses is
+    /// excluded once another node's answer is complete.
     fn pending(&self, nodes: &[usize], allows_redirects: bool) -> Vec<usize> {
         let is_served = nodes.iter().any(|node| self.query.deficit(*node).is_some());
         let redirects = |node: usize| {
@@ -42,7 +42,7 @@ impl Reading {
             .collect()
     }
 
-    /// Takes the end of a request, and returns whether the node made progress.
+    /// Records a completed request, and returns whether the node made progress.
     fn observe(&mut self, exchange: Exchange) -> Result<bool> {
         let node = exchange.node;
         let reply = exchange.reply.as_ref();
@@ -114,7 +114,7 @@ impl Check<'_, '_> {
         reading.pending(&self.nodes, self.store.allows_redirects())
     }
 
-    /// Sends a query to the nodes that owe an answer, and returns the time that the slowest request took.
+    /// Sends a query to the pending nodes, and returns the latency of the slowest request.
     async fn read(&mut self, reading: &mut Reading, wait: &mut Wait) -> Result<Duration> {
         let pending = self.pending(reading).into_iter();
         let requests = pending
@@ -131,8 +131,8 @@ impl Check<'_, '_> {
         Ok(took.unwrap_or_default())
     }
 
-    /// Explains the readings that never became complete. A node that does not answer may hold what the others lack, so
-    /// that comes before any missing value.
+    /// Explains why the remaining queries never completed. Unresponsive nodes are reported before missing values,
+    /// because such a node may hold the values that the others lack.
     fn failure_of(&self, mut readings: Vec<Reading>) -> Result<Failure> {
         let mut gaps: Vec<Gap> = Vec::new();
         for reading in &mut readings {

@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use super::Outage;
 
-/// Whether a cluster came back after its faults.
+/// Whether a cluster recovered from its faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecoveryStatus {
-    /// Every node served and showed all acknowledged values within the 10 s that Maelstrom waits.
+    /// Every node served requests and returned all acknowledged values within the 10 s that Maelstrom waits.
     Recovered,
-    /// The cluster got there later, or was still making progress when Eddy stopped waiting.
+    /// The cluster took longer to recover, or was still making progress when Eddy stopped waiting.
     Slow,
     /// Requests kept failing, or replicas kept differing, without any progress.
     Stuck,
-    /// The nodes answered, and none of them had an acknowledged value.
+    /// The nodes answered, but an acknowledged value was missing from all of them.
     Lost,
 }
 
@@ -29,7 +29,7 @@ impl RecoveryStatus {
     }
 }
 
-/// How a cluster came back from the faults of its run, and from each [`Outage`] after it.
+/// How a cluster recovered from the faults of its run, and from each later [`Outage`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Recovery {
@@ -37,12 +37,12 @@ pub struct Recovery {
     pub status: RecoveryStatus,
     /// The longest time from the end of a fault to full service. A wait that ended without service does not count.
     ///
-    /// Eddy polls, so it can be too high by 100 ms or a quarter, whichever is more, and by a request that timed out. Of
-    /// the run's own faults it counts only what a client noticed.
+    /// Because Eddy polls, the time can be too high by 100 ms or 25%, whichever is more, plus one request timeout. The
+    /// run's own faults count only to the extent that a client noticed them.
     pub time: Duration,
-    /// What shows the status, unless that is [`RecoveryStatus::Recovered`].
+    /// The evidence for the status, unless the status is [`RecoveryStatus::Recovered`].
     pub evidence: Option<String>,
-    /// What the majority did during each outage that left one.
+    /// The failover result of each outage that left a majority intact.
     pub failovers: Vec<Failover>,
 }
 
@@ -52,9 +52,9 @@ pub struct Recovery {
 pub struct Failover {
     /// The fault.
     pub outage: Outage,
-    /// The names of the nodes that it hit.
+    /// The names of the affected nodes.
     pub minority: Vec<String>,
-    /// The time from its start until the other nodes accepted writes; `None` if they did not within 20 s.
+    /// The time from the start of the outage until the other nodes accepted writes, or `None` if that took over 20 s.
     pub time: Option<Duration>,
 }
 
@@ -73,7 +73,7 @@ impl Recovery {
     ///
     /// # Panics
     ///
-    /// If it is stuck, lost a value, or took longer.
+    /// Panics if the cluster is stuck, lost a value, or took longer.
     #[track_caller]
     pub fn assert_within(&self, bound: Duration) {
         let evidence = self.evidence.as_deref().unwrap_or("no further evidence");
@@ -93,7 +93,7 @@ impl Recovery {
     ///
     /// # Panics
     ///
-    /// If it took longer, or no outage left a majority.
+    /// Panics if a failover took longer, or if no outage left a majority intact.
     #[track_caller]
     pub fn assert_fails_over_within(&self, bound: Duration) {
         assert!(

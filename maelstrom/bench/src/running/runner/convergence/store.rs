@@ -1,4 +1,4 @@
-//! What the nodes of a workload store, and what they promise about serving it.
+//! The kind of data that each workload stores, and how nodes are allowed to serve it.
 
 /// The kind of data that clients write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,12 +16,12 @@ pub(super) enum Store {
     Registers,
     /// Unique IDs, which cannot be read back.
     Ids,
-    /// The state of a shop or an election, which the workload's final phase reads. Only its service is checked.
+    /// The state of a shop or an election, which the workload's final phase reads. Only availability is checked.
     Coordinated,
 }
 
 impl Store {
-    /// Returns the store of a workload; `None` if the check does not know what a correct node owes its clients.
+    /// Returns the store of a workload, or `None` if the check does not support the workload.
     pub fn of(workload: &str) -> Option<Store> {
         Some(match workload {
             "broadcast" => Store::Set("messages"),

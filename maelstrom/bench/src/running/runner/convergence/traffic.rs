@@ -1,4 +1,4 @@
-//! Traffic that keeps growing long after the last request, as in a retry storm.
+//! Detects traffic that keeps growing long after the last request, as in a retry storm.
 
 use std::time::Duration;
 
@@ -10,17 +10,19 @@ use crate::runner::WarningKind;
 /// The length of the three windows in which growth is first suspected. They fit into the wait before a final phase.
 const SHORT_WINDOW_S: u64 = 3;
 
-/// The length of the three windows that confirm it. Gossip every few seconds falls evenly enough into them.
+/// The length of the three windows that confirm growth. They are long enough to average out gossip that is sent every
+/// few seconds.
 const LONG_WINDOW_S: u64 = 10;
 
 /// The factor by which each window must exceed the one before. Traffic that has grown linearly for half a minute still
 /// grows by a tenth in a short window.
 const GROWTH_MIN: f64 = 1.05;
 
-/// The fewest messages per second that are worth a note. Randomized elections vary by more than that factor.
+/// The minimum number of messages per second worth reporting. Below it, randomized elections alone vary by more than
+/// the growth factor.
 const RATE_MIN: u64 = 50;
 
-/// The messages that nodes have sent to nodes and services.
+/// Counts of the messages that nodes have sent to nodes and services.
 pub(in super::super) struct Activity {
     by_second: Vec<u64>,
     by_node: Vec<u64>,
@@ -57,7 +59,7 @@ impl Activity {
         busiest.unwrap_or_default()
     }
 
-    /// Returns the messages per second in the first and the last of three windows, if each had more than the one before.
+    /// Returns the messages per second in the first and the last of three windows, if traffic grew in each window.
     fn growth(&self, first_second: u64, window_s: u64) -> Option<[u64; 2]> {
         let counts = [0, 1, 2].map(|window| self.count(first_second + window * window_s, window_s));
         let grows = counts
@@ -69,8 +71,8 @@ impl Activity {
 }
 
 impl Check<'_, '_> {
-    /// Notes growing traffic. A workload without a final phase has no quiet time to look at, so it is checked only in runs
-    /// with outages, which spend extra time anyway.
+    /// Reports growing traffic. A workload without a final phase has no idle period to examine, so it is checked only
+    /// in runs with outages, which take extra time anyway.
     pub(super) async fn check_traffic(&mut self) -> Result<()> {
         let first_second = match self.run.final_wait_began {
             Some(began) => began.as_secs() + 1,

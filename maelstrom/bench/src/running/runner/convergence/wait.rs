@@ -1,4 +1,4 @@
-//! Requests to the nodes, and the clock of a wait that lasts as long as the cluster makes progress.
+//! Sends the check's requests, and times waits that last as long as the cluster makes progress.
 
 use std::sync::mpsc::channel;
 use std::time::Duration;
@@ -16,8 +16,8 @@ use crate::runner::calls::Purpose;
 use crate::steering::Response;
 use crate::text::list;
 
-/// The shortest and the longest pause between two rounds of requests. Between them it is a quarter of the time without
-/// progress, so a wait of a minute takes about 30 rounds.
+/// The minimum and maximum pause between two rounds of requests. Within these bounds, the pause is a quarter of the
+/// time without progress, so a one-minute wait takes about 30 rounds.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
@@ -25,25 +25,25 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// the recovery time.
 const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
-/// Late replies double the timeout up to this, so that a slow node is not taken for a silent one.
+/// Late replies double the timeout up to this limit, so that a slow node is not mistaken for an unresponsive one.
 const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
-/// How many times its patience a wait lasts at most, even if the cluster keeps making progress.
+/// The maximum length of a wait as a multiple of its stall timeout, even if the cluster keeps making progress.
 const PATIENCES_MAX: u32 = 5;
 
-/// After this long without progress, or half of a shorter patience, the network's latency drops to [`LOW_LATENCY`]. A
-/// program whose timeouts are too short for the latency of a run is slow there, not stuck.
+/// After this long without progress, or after half the stall timeout if that is shorter, the network latency drops to
+/// [`LOW_LATENCY`]. A program whose timeouts are too short for the run's latency then counts as slow, not stuck.
 const LOWER_LATENCY_AFTER: Duration = Duration::from_secs(30);
 
-/// Zero would let two nodes that answer each other at once stop the clock.
+/// This is not zero, because two nodes that answer each other immediately would then stop the virtual clock.
 const LOW_LATENCY: Duration = Duration::from_millis(5);
 
-/// A request that has ended.
+/// A completed request.
 pub(super) struct Exchange {
     pub node: usize,
     /// The reply, which may be an error; `None` after a timeout.
     pub reply: Option<Json>,
-    /// The time until this request, and those that were sent with it, had ended.
+    /// The time until this request and the rest of its batch had completed.
     pub took: Duration,
 }
 
@@ -53,7 +53,8 @@ impl Exchange {
         self.reply.as_ref().is_some_and(|it| it["type"] == "error")
     }
 
-    /// Returns whether a failed request may have been redirected: the node replied, and did not report a timeout of its own.
+    /// Returns whether a failure may be a redirect, which means that the node replied with something other than a
+    /// timeout.
     pub fn may_redirect(&self) -> bool {
         self.reply.as_ref().is_some_and(|reply| {
             reply["code"].as_i64().map(ErrorCode::from) != Some(ErrorCode::Timeout)
@@ -63,11 +64,11 @@ impl Exchange {
 
 /// How a wait ended.
 pub(super) enum Ending {
-    /// The cluster did what was asked.
+    /// The awaited condition was met.
     Done(Done),
-    /// It was still making progress at the limit.
+    /// The cluster was still making progress when the wait reached its limit.
     Unfinished,
-    /// It made no progress for this long.
+    /// The cluster made no progress for this long.
     Failed(Duration, Failure),
 }
 
@@ -76,12 +77,12 @@ pub(super) enum Ending {
 pub(super) struct Done {
     /// The start of the round of requests that succeeded.
     pub at: Duration,
-    /// The time that the slowest of them took.
+    /// The latency of the slowest request in that round.
     pub took: Duration,
     pub is_first_round: bool,
 }
 
-/// What kept a wait from ending.
+/// The reason why a wait failed.
 pub(super) enum Failure {
     /// Nodes failed every request of one kind, `read` or `write`. These are the last attempts.
     Unserved(&'static str, Vec<Exchange>),
@@ -127,7 +128,7 @@ fn reason(reply: &Json) -> String {
     }
 }
 
-/// The clock of one wait.
+/// The timing state of one wait.
 pub(super) struct Wait {
     began: Duration,
     progress_at: Duration,
@@ -147,7 +148,7 @@ impl Wait {
         self.progress_at = now;
     }
 
-    /// Returns the time without progress if it has used up the patience.
+    /// Returns the time without progress, if it has reached the stall timeout.
     pub fn stalled_for(&self, now: Duration) -> Option<Duration> {
         Some(now - self.progress_at).filter(|stalled| *stalled >= self.patience)
     }
@@ -175,7 +176,7 @@ impl Check<'_, '_> {
         kinds.map(|kind| self.run.warnings.count(kind)).iter().sum()
     }
 
-    /// Sends each node its request, all at once or one after the other, and waits until they have ended.
+    /// Sends each node its request, concurrently or sequentially, and waits until all requests have completed.
     pub(super) async fn ask(
         &mut self,
         wait: &mut Wait,

@@ -13,13 +13,14 @@ use crate::history::{Kind, Operation, Process};
 use crate::runner::entry;
 use crate::workload::Step;
 
-/// The number of new kafka keys that are committed on each node. Several keys probably have different owners.
+/// The number of new kafka keys that are committed on each node. With several keys, some probably have different
+/// owners.
 const COMMITS_PER_NODE: usize = 4;
 
 /// The number of committed offsets in one request. A node that makes one call to a service per key must not time out.
 const OFFSETS_PER_REQUEST: usize = 20;
 
-/// One write on each of some nodes, all to the same new key.
+/// The outcome of writing to the same new key on several nodes.
 pub(super) struct Round {
     pub served: Vec<usize>,
     pub failed: Vec<Exchange>,
@@ -40,7 +41,7 @@ impl Check<'_, '_> {
         let mut is_first_round = true;
         loop {
             let at = self.run.now();
-            // Redirects show only if the node that serves is asked again.
+            // A redirect can be recognized only if the serving node is asked again.
             let mut asked = nodes.to_vec();
             asked.retain(|node| self.store.allows_redirects() || !has_served.contains(node));
             let mut round = self.write_on(&asked, &mut wait).await?;
@@ -60,7 +61,8 @@ impl Check<'_, '_> {
             if round.failed.is_empty() {
                 return Ok(Ending::Done(done));
             }
-            // One such round can also be an election that ended while the nodes were asked in turn.
+            // A single round is not enough, because an election may have ended while the nodes were being asked in
+            // turn.
             if !self.is_redirected(&round) {
                 first_redirected = None;
             } else if let Some(first) = first_redirected.replace(done) {
@@ -151,7 +153,7 @@ impl Check<'_, '_> {
                     |key: &u64| json!({ "type": "send", "key": key.to_string(), "msg": message });
                 nodes.iter().copied().zip(keys.iter().map(send)).collect()
             };
-            // The second offset is above 0, which a node may also list for a key that it does not know.
+            // Send twice to get an offset above 0, because a node may also list 0 for an unknown key.
             self.ask(&mut wait, sends(1), false).await?;
             let exchanges = self.ask(&mut wait, sends(2), false).await?;
             offsets.extend(exchanges.iter().zip(&keys).filter_map(|(exchange, key)| {

@@ -1,4 +1,4 @@
-//! Registers of transactions. Any write may win, but it must be the same one on every node.
+//! A query for transactional registers. Any write may win, but it must be the same one on every node.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::runner::WarningKind;
 use crate::runner::audit::quoted;
 
 pub(in super::super) struct Agreement {
-    /// The keys, each with every write that a client requested. At least one of them was acknowledged.
+    /// The keys, each with every write that a client requested. Each key has at least one acknowledged write.
     keys: Vec<(i64, Vec<Write>)>,
     /// The values in each node's last answer, in the order of the keys.
     values: BTreeMap<usize, Vec<Json>>,

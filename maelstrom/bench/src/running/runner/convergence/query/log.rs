@@ -1,4 +1,4 @@
-//! The messages of one kafka key, which a node may return over several polls.
+//! A query for the messages of one kafka key, which a node may return over several polls.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ pub(in super::super) struct Log {
     readers: BTreeMap<usize, Reader>,
 }
 
-/// What the polls on one node have returned.
+/// The progress of the polls on one node.
 struct Reader {
     missing: BTreeSet<Message>,
     /// The offset of the next poll. As in the workload's client, it is 0 or follows a message.

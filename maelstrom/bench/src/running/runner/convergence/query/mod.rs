@@ -1,4 +1,4 @@
-//! Queries: a read request, and how far each node's answer is from what the cluster has acknowledged.
+//! Queries, which read from each node and measure how far its answer is from the acknowledged writes.
 
 mod agreement;
 mod log;
@@ -19,18 +19,18 @@ pub(super) use values::{Fact, Shape, Values};
 #[derive(Clone, Copy)]
 pub(super) struct Write {
     pub node: usize,
-    /// The offset with which a log acknowledged it.
+    /// The offset that a log assigned to the write.
     pub offset: Option<i64>,
     pub value: i64,
     pub is_acknowledged: bool,
 }
 
-/// How the answers to a query fall short.
+/// A description of what is missing from the answers to a query.
 pub(super) struct Gap {
     pub kind: WarningKind,
-    /// The number of values or keys.
+    /// The number of affected values or keys.
     pub count: u64,
-    /// The first of them, as a sentence without its period.
+    /// A description of the first affected value or key, as a sentence without a period.
     pub text: String,
 }
 
@@ -38,17 +38,18 @@ pub(super) trait Query {
     /// Returns the body of the next request to a node.
     fn request(&self, node: usize) -> Json;
 
-    /// Takes a node's reply, and returns whether it has the form of an answer. Most errors do not.
+    /// Records a node's reply, and returns whether it is a well-formed answer. Most error replies are not.
     fn observe(&mut self, node: usize, reply: &Json) -> bool;
 
-    /// Takes a read of the run that succeeded on a node.
+    /// Records a successful read from the run's history.
     fn recall(&mut self, _node: usize, _read: &Operation) {}
 
-    /// Returns how far a node's answers are from complete, which is 0; `None` if it has not answered. A new minimum
-    /// counts as progress.
+    /// Returns how far a node's answers are from complete, or `None` if it has not answered. Zero means complete, and a
+    /// new minimum counts as progress.
     fn deficit(&self, node: usize) -> Option<u64>;
 
-    /// Describes what a node with a deficit lacks; `None` if its answer is wrong in a way that only the checker can name.
+    /// Describes what a node with a deficit is missing. Returns `None` if only the checker can explain the wrong
+    /// answer.
     fn gap(&self, node: usize, names: &[String]) -> Option<Gap>;
 }
 
@@ -74,14 +75,14 @@ fn read_keys(keys: impl Iterator<Item = i64>) -> Json {
     serde_json::json!({ "type": "txn", "txn": reads })
 }
 
-/// Returns what the reply to a transaction has for a key.
+/// Returns the value that a transaction's reply contains for a key.
 fn value_of(reply: &Json, key: i64) -> Option<&Json> {
     let reads = reply["txn"].as_array()?;
     let read = reads.iter().find(|read| integer(&read[1]) == Some(key))?;
     Some(&read[2])
 }
 
-/// Returns the kind of warning about a missing value, and a clause that says who else has it.
+/// Returns the warning kind for a missing value, and a clause that states which node has it, if any.
 fn whereabouts(holder: Option<&String>) -> (WarningKind, String) {
     match holder {
         Some(holder) => (WarningKind::Stuck, format!("{holder} had it")),

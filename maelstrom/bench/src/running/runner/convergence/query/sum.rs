@@ -1,4 +1,4 @@
-//! The value of a counter.
+//! A query for the value of a counter.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Values that one reply must show all at once.
+//! A query for values that must all appear in a single reply.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ pub(in super::super) struct Fact {
     pub writer: usize,
 }
 
-/// What is read, and when it shows a fact.
+/// The kind of data that is read, which determines when a write counts as visible.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum Shape {
     /// A set in this field, which must contain the value.
@@ -33,7 +33,7 @@ pub(in super::super) enum Shape {
 pub(in super::super) struct Values {
     shape: Shape,
     facts: Vec<Fact>,
-    /// The positions of the facts that each node's last answer lacked.
+    /// The indexes of the writes that were missing from each node's last answer.
     missing: BTreeMap<usize, Vec<usize>>,
 }
 
