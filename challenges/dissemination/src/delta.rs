@@ -47,16 +47,16 @@ pub(crate) struct Outgoing {
     /// Items beyond `acked` that the peer has sent or has reported holding.
     pub(crate) has: Vector,
     /// Items beyond `sent` that are in flight to the peer.
-    pub(crate) on_the_way: Vector,
+    pub(crate) in_transit: Vector,
     /// Whether items that their origins sent directly to the peer may have been lost.
-    pub(crate) doubts_direct: bool,
+    pub(crate) direct_may_be_lost: bool,
 }
 
 impl Outgoing {
     /// Creates the state about a peer that holds nothing.
     pub(crate) fn of_restarted_peer() -> Self {
         Self {
-            doubts_direct: true,
+            direct_may_be_lost: true,
             ..Self::default()
         }
     }
@@ -79,8 +79,8 @@ impl Outgoing {
     pub(crate) fn rewind(&mut self) {
         self.sent = self.acked;
         self.held = 0;
-        self.on_the_way = Vector::default();
-        self.doubts_direct = true;
+        self.in_transit = Vector::default();
+        self.direct_may_be_lost = true;
     }
 
     /// Records that `seen` is the latest version that the peer holds in full. The version can decrease if a late
@@ -93,8 +93,8 @@ impl Outgoing {
     /// Records that everything up to a version is in flight.
     pub(crate) fn complete(&mut self, version: u64) {
         self.sent = version;
-        self.on_the_way = Vector::default();
-        self.doubts_direct = false;
+        self.in_transit = Vector::default();
+        self.direct_may_be_lost = false;
     }
 }
 
@@ -172,7 +172,7 @@ impl Incoming {
     }
 
     /// Returns the origins of the items in which there may be gaps.
-    pub(crate) fn doubtful_origins(&self) -> impl Iterator<Item = Origin> {
+    pub(crate) fn origins_with_gaps(&self) -> impl Iterator<Item = Origin> {
         let items = self.gaps.iter().flat_map(|gap| &gap.items);
         items.map(|(origin, _)| *origin)
     }
@@ -215,7 +215,7 @@ mod tests {
         let mut incoming = Incoming::default();
         incoming.take(versions(0, 5), vec![(ORIGIN, 2)], &logs(1));
         assert_eq!(incoming.base, 0);
-        assert_eq!(incoming.doubtful_origins().count(), 1);
+        assert_eq!(incoming.origins_with_gaps().count(), 1);
         incoming.close_gaps(&logs(2));
         assert_eq!((incoming.base, incoming.has_gaps()), (5, false));
     }

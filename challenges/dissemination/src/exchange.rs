@@ -17,10 +17,10 @@ use crate::vector::Origin;
 impl<T: Item> Star<T> {
     /// Sends this group's new items to the hubs of all other groups. This node's own hub is skipped, because it gets
     /// the items in a message with a head.
-    pub(crate) fn send_straight(&mut self) {
+    pub(crate) fn send_group_items_to_hubs(&mut self) {
         let version = self.logs.version();
         let after = std::mem::replace(&mut self.exchange.sent, version);
-        let own = |origin: &Origin| self.groups.are_together(origin.node, self.me);
+        let own = |origin: &Origin| self.groups.in_same_group(origin.node, self.me);
         let changed = self.logs.changed_since(after).filter(own);
         let changed: Vec<Origin> = changed.collect();
         let mut messages = Vec::new();
@@ -43,26 +43,29 @@ impl<T: Item> Star<T> {
     }
 
     fn send_to_other_hubs(&mut self, gossip: &Gossip<T>) {
-        let unusual = std::mem::take(&mut self.exchange.hubs);
-        let known: BTreeSet<usize> = unusual.iter().map(|hub| self.groups.group(*hub)).collect();
+        let replacements = std::mem::take(&mut self.exchange.hubs);
+        let known: BTreeSet<usize> = replacements
+            .iter()
+            .map(|hub| self.groups.group(*hub))
+            .collect();
         let firsts = self.groups.firsts();
         let usual = firsts.filter(|&first| !known.contains(&self.groups.group(first)));
         let is_other = |hub: &usize| {
-            let are_together = |node| self.groups.are_together(*hub, node);
-            !are_together(self.me) && !are_together(self.hub)
+            let in_same_group = |node| self.groups.in_same_group(*hub, node);
+            !in_same_group(self.me) && !in_same_group(self.hub)
         };
-        for hub in usual.chain(unusual.iter().copied()).filter(is_other) {
+        for hub in usual.chain(replacements.iter().copied()).filter(is_other) {
             self.outgoing.push((hub, gossip.clone()));
         }
-        self.exchange.hubs = unusual;
+        self.exchange.hubs = replacements;
     }
 
     /// Returns this node's follower hubs in every group that has a hub other than its first node. The list is empty as
     /// long as no node fails.
-    pub(crate) fn unusual_hubs(&self) -> Vec<usize> {
+    pub(crate) fn failover_hubs(&self) -> Vec<usize> {
         let served = || self.served(Level::Hubs);
-        let unusual = served().filter(|&hub| !self.groups.is_first(hub));
-        let groups: BTreeSet<usize> = unusual.map(|hub| self.groups.group(hub)).collect();
+        let replacements = served().filter(|&hub| !self.groups.is_first(hub));
+        let groups: BTreeSet<usize> = replacements.map(|hub| self.groups.group(hub)).collect();
         if groups.is_empty() {
             return Vec::new();
         }
@@ -71,15 +74,15 @@ impl<T: Item> Star<T> {
     }
 
     /// Records items that their origin, or the hub of its group, also sends directly to others.
-    pub(crate) fn note_straight(&mut self, from: usize, items: &[(Origin, u64)]) {
-        let is_straight = |origin: Origin| match self.windows.direct {
+    pub(crate) fn note_direct_items(&mut self, from: usize, items: &[(Origin, u64)]) {
+        let is_direct = |origin: Origin| match self.windows.direct {
             Some(_) => origin.node == from,
-            None => self.groups.are_together(origin.node, from),
+            None => self.groups.in_same_group(origin.node, from),
         };
-        if self.windows.direct.is_none() && self.groups.are_together(from, self.me) {
+        if self.windows.direct.is_none() && self.groups.in_same_group(from, self.me) {
             return;
         }
-        for &(origin, upto) in items.iter().filter(|(origin, _)| is_straight(*origin)) {
+        for &(origin, upto) in items.iter().filter(|(origin, _)| is_direct(*origin)) {
             self.logs.note_direct(origin, upto);
         }
     }

@@ -62,12 +62,13 @@ impl<T: Item> Star<T> {
     pub(crate) fn check_hub(&mut self, from: usize, now: Instant) {
         let hub = self.hub();
         let its_hub = self.hub_of(from);
-        let are_together = |a, b| self.groups.are_together(a, b);
-        let is_hub = its_hub == from || are_together(from, self.me) && !are_together(its_hub, from);
+        let in_same_group = |a, b| self.groups.in_same_group(a, b);
+        let is_hub =
+            its_hub == from || in_same_group(from, self.me) && !in_same_group(its_hub, from);
         let rival = is_hub && self.groups.precedes(hub, from) && hub != self.me;
         // In a large cluster, a node sends so rarely that it may be slow to notice a dead hub. A peer that has already
         // noticed follows the hub's successor.
-        let is_successor = self.groups.are_many() && its_hub == self.me && !self.is_hub();
+        let is_successor = self.groups.are_multiple() && its_hub == self.me && !self.is_hub();
         let link = &self.links[hub];
         let valid_until = link.confirmed.map(|at| at + CONFIRMATION_VALID_FOR);
         if (rival || is_successor)
@@ -97,10 +98,10 @@ impl<T: Item> Star<T> {
         let suspicion = self.links[peer].suspicion()?;
         let hub = self.hub();
         let wanted = if self.groups.precedes(peer, self.me) {
-            let is_of_group = self.groups.are_together(peer, self.me);
+            let is_in_group = self.groups.in_same_group(peer, self.me);
             !self.groups.precedes(hub, self.me)
                 || self.hub_of(hub) == peer
-                || is_of_group && self.is_hub()
+                || is_in_group && self.is_hub()
         } else {
             self.is_responsible_for(peer)
         };

@@ -39,7 +39,7 @@ impl Groups {
     }
 
     /// Returns whether there is more than one group.
-    pub(crate) fn are_many(&self) -> bool {
+    pub(crate) fn are_multiple(&self) -> bool {
         self.size < self.count
     }
 
@@ -54,7 +54,7 @@ impl Groups {
     }
 
     /// Returns whether two nodes are in the same group.
-    pub(crate) fn are_together(&self, a: usize, b: usize) -> bool {
+    pub(crate) fn in_same_group(&self, a: usize, b: usize) -> bool {
         self.group(a) == self.group(b)
     }
 
@@ -102,10 +102,10 @@ impl Groups {
     /// nodes of other groups.
     pub(crate) fn candidates(&self, node: usize) -> impl Iterator<Item = usize> + use<> {
         let groups = *self;
-        let (place, own) = groups.rank(node);
-        let outside = (0..=place).flat_map(move |place| {
+        let (position, own) = groups.rank(node);
+        let outside = (0..=position).flat_map(move |position| {
             let others = (0..groups.count()).filter(move |&group| group != own);
-            others.map(move |group| groups.first(group) + place)
+            others.map(move |group| groups.first(group) + position)
         });
         let outside =
             outside.filter(move |&other| other < groups.count && groups.precedes(other, node));
@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn small_or_direct_cluster_is_one_group() {
         for groups in [groups(1), groups(64), Groups::new(1000, Windows::swift())] {
-            assert!(!groups.are_many());
+            assert!(!groups.are_multiple());
             assert_eq!(groups.count(), 1);
         }
         let one = groups(5);

@@ -38,19 +38,19 @@ impl<T: Item> Star<T> {
             // The new hub has already been sent this node's items directly, like every other node.
             self.links[hub]
                 .outgoing
-                .on_the_way
+                .in_transit
                 .raise(self.origin, direct);
         }
     }
 
     /// Returns whether this node is the hub of its group, or of the part of it that it can reach.
     pub(crate) fn is_hub(&self) -> bool {
-        self.hub == self.me || !self.groups.are_together(self.hub, self.me)
+        self.hub == self.me || !self.groups.in_same_group(self.hub, self.me)
     }
 
     /// Returns whether this node is a hub that follows the hub of another group.
     pub(crate) fn is_group_hub(&self) -> bool {
-        self.groups.are_many() && self.is_hub() && self.hub != self.me
+        self.groups.are_multiple() && self.is_hub() && self.hub != self.me
     }
 
     /// Returns whether the peer is a bridge. A bridge comes after this node, and follows a hub that precedes this node
@@ -99,7 +99,7 @@ impl<T: Item> Star<T> {
 
     /// Returns whether items travel between this node and the peer. Nothing is expected of other
     /// peers.
-    pub(crate) fn is_neighbour(&self, peer: usize) -> bool {
+    pub(crate) fn is_neighbor(&self, peer: usize) -> bool {
         peer == self.hub() || self.serves(peer)
     }
 

@@ -162,7 +162,7 @@ impl<T: Item> Dissemination<T> {
     /// Creates the protocol state for this node. Nothing is sent until [`run`](Dissemination::run) is polled.
     pub fn new(cx: &Context, windows: Windows) -> Self {
         let nodes = cx.nodes();
-        let me = place(nodes, cx.id()).expect("a node is in the list of nodes");
+        let me = node_index(nodes, cx.id()).expect("a node is in the list of nodes");
         let incarnation = cx.rng().random();
         let star = Star::new(me, nodes.len(), incarnation, windows, Instant::now());
         Self {
@@ -187,13 +187,13 @@ impl<T: Item> Dissemination<T> {
     /// A message whose sender is not a node is ignored.
     pub fn handle(&self, sender: &str, gossip: Gossip<T>) -> Vec<(Origin, T)> {
         let mut star = self.star.borrow_mut();
-        let from = place(self.cx.nodes(), sender);
+        let from = node_index(self.cx.nodes(), sender);
         let Some(from) = from.filter(|&from| from != star.me) else {
             return Vec::new();
         };
-        let learnt = star.receive(from, gossip, Instant::now());
+        let learned = star.receive(from, gossip, Instant::now());
         self.changed.notify_one();
-        learnt
+        learned
     }
 
     /// Sends messages when they are due. This is the node's `background`; it never returns.
@@ -224,10 +224,10 @@ impl<T: Item> Dissemination<T> {
 }
 
 /// Returns the index of a node in the list. A name usually ends with its index, so that index is tried first.
-fn place(nodes: &[NodeId], name: &str) -> Option<usize> {
-    let is_it = |place: &usize| nodes.get(*place).is_some_and(|node| **node == *name);
+fn node_index(nodes: &[NodeId], name: &str) -> Option<usize> {
+    let has_name = |index: &usize| nodes.get(*index).is_some_and(|node| **node == *name);
     let digits = name.trim_start_matches(|c: char| !c.is_ascii_digit());
-    let guess = digits.parse().ok().filter(is_it);
+    let guess = digits.parse().ok().filter(has_name);
     guess.or_else(|| nodes.iter().position(|node| **node == *name))
 }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::log::{Item, Run};
 use crate::vector::{Origin, Vector};
 
-use table::{Held, Log, Place, Table};
+use table::{Held, Log, Position, Table};
 
 /// The maximum number of out-of-order runs buffered per origin. Further runs are dropped and requested again.
 const MAX_EARLY_RUNS: usize = 64;
@@ -19,9 +19,9 @@ const MAX_EARLY_RUNS: usize = 64;
 pub(crate) struct Logs<T: Item> {
     logs: Table<T>,
     /// For each node, the position of one of its logs. The node's other logs are linked from there.
-    by_node: Vec<Option<Place>>,
+    by_node: Vec<Option<Position>>,
     /// The position of the most recently changed log. The logs form a linked list, ordered by last change.
-    last_changed: Option<Place>,
+    last_changed: Option<Position>,
     /// The number of the item to which each key belongs.
     holders: BTreeMap<(Origin, T::Key), u64>,
     /// The number of keys that still belong to each item that has keys.
@@ -55,16 +55,16 @@ impl<T: Item> Logs<T> {
     }
 
     /// Returns the position of an origin's log, if there is one.
-    fn find(&self, origin: Origin) -> Option<Place> {
-        let mut place = self.by_node.get(origin.node).copied()??;
-        while self.logs[place].origin != origin {
-            place = self.logs[place].sibling?;
+    fn find(&self, origin: Origin) -> Option<Position> {
+        let mut position = self.by_node.get(origin.node).copied()??;
+        while self.logs[position].origin != origin {
+            position = self.logs[position].sibling?;
         }
-        Some(place)
+        Some(position)
     }
 
     fn get(&self, origin: Origin) -> Option<&Log<T>> {
-        self.find(origin).map(|place| &self.logs[place])
+        self.find(origin).map(|position| &self.logs[position])
     }
 
     /// Returns the current version; 0 if nothing is held.
@@ -98,15 +98,15 @@ impl<T: Item> Logs<T> {
 
     /// Returns the origins whose logs have changed since a version, ordered by last change.
     pub(crate) fn changed_since(&self, version: u64) -> impl Iterator<Item = Origin> {
-        let log = |place: Place| &self.logs[place];
+        let log = |position: Position| &self.logs[position];
         let mut first = None;
-        let mut place = self.last_changed;
-        while let Some(changed) = place.filter(|&place| log(place).changed > version) {
-            first = place;
-            place = log(changed).before;
+        let mut position = self.last_changed;
+        while let Some(changed) = position.filter(|&position| log(position).changed > version) {
+            first = position;
+            position = log(changed).before;
         }
-        std::iter::successors(first, move |&place| log(place).after)
-            .map(move |place| log(place).origin)
+        std::iter::successors(first, move |&position| log(position).after)
+            .map(move |position| log(position).origin)
     }
 
     /// Returns the number up to which an origin has sent its items directly to all nodes.
@@ -116,8 +116,8 @@ impl<T: Item> Logs<T> {
 
     /// Records that an origin has sent its items up to a number directly to all nodes.
     pub(crate) fn note_direct(&mut self, origin: Origin, upto: u64) {
-        if let Some(place) = self.find(origin) {
-            let log = &mut self.logs[place];
+        if let Some(position) = self.find(origin) {
+            let log = &mut self.logs[position];
             log.direct = upto.max(log.direct);
         }
     }
@@ -141,20 +141,20 @@ impl<T: Item> Logs<T> {
     }
 
     /// Adds a run and any buffered runs that continue it. Appends each new item once, in order, to `learned`.
-    pub(crate) fn learn(&mut self, run: Run<T>, learnt: &mut Vec<(Origin, T)>) {
+    pub(crate) fn learn(&mut self, run: Run<T>, learned: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
         if run.after > self.upto(origin) {
             self.keep_early(run);
             return;
         }
-        self.append(run, learnt);
+        self.append(run, learned);
         while !self.early.is_empty() {
             let continuing = (origin, 0)..=(origin, self.upto(origin));
             let Some((&key, _)) = self.early.range(continuing).next() else {
                 return;
             };
             if let Some(run) = self.early.remove(&key) {
-                self.append(run, learnt);
+                self.append(run, learned);
             }
         }
     }
@@ -170,33 +170,33 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    fn append(&mut self, run: Run<T>, learnt: &mut Vec<(Origin, T)>) {
+    fn append(&mut self, run: Run<T>, learned: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
         if run.upto == 0 {
             return;
         }
-        let place = self.place(origin);
-        let upto = self.logs[place].upto;
+        let position = self.position(origin);
+        let upto = self.logs[position].upto;
         if run.upto <= upto {
             return;
         }
         self.version += 1;
         for (number, item) in run.items {
             if number > upto {
-                learnt.push((origin, item.clone()));
-                self.insert(place, number, item);
+                learned.push((origin, item.clone()));
+                self.insert(position, number, item);
             }
         }
-        self.logs[place].upto = run.upto;
-        self.note_change(place);
+        self.logs[position].upto = run.upto;
+        self.note_change(position);
     }
 
     /// Moves a log to the end of the list of changes.
-    fn note_change(&mut self, place: Place) {
+    fn note_change(&mut self, position: Position) {
         let version = self.version;
-        let log = &mut self.logs[place];
+        let log = &mut self.logs[position];
         log.changed = version;
-        if self.last_changed == Some(place) {
+        if self.last_changed == Some(position) {
             return;
         }
         let (before, after) = (log.before.take(), log.after.take());
@@ -206,17 +206,17 @@ impl<T: Item> Logs<T> {
         if let Some(after) = after {
             self.logs[after].before = before;
         }
-        let last = self.last_changed.replace(place);
-        self.logs[place].before = last;
+        let last = self.last_changed.replace(position);
+        self.logs[position].before = last;
         if let Some(last) = last {
-            self.logs[last].after = Some(place);
+            self.logs[last].after = Some(position);
         }
     }
 
-    fn insert(&mut self, place: Place, number: u64, item: T) {
+    fn insert(&mut self, position: Position, number: u64, item: T) {
         let keys = item.keys();
         let version = self.version;
-        let log = &mut self.logs[place];
+        let log = &mut self.logs[position];
         let origin = log.origin;
         log.push(Held {
             number,
@@ -228,14 +228,14 @@ impl<T: Item> Logs<T> {
         }
         for key in keys {
             if let Some(former) = self.holders.insert((origin, key), number) {
-                self.release(place, former);
+                self.release(position, former);
             }
         }
     }
 
     /// Removes one key from an item, and drops the item if it has no keys left.
-    fn release(&mut self, place: Place, number: u64) {
-        let log = &mut self.logs[place];
+    fn release(&mut self, position: Position, number: u64) {
+        let log = &mut self.logs[position];
         let Entry::Occupied(mut count) = self.key_counts.entry((log.origin, number)) else {
             return;
         };
@@ -247,11 +247,11 @@ impl<T: Item> Logs<T> {
     }
 
     /// Returns the position of an origin's log, and creates the log if necessary.
-    fn place(&mut self, origin: Origin) -> Place {
-        if let Some(place) = self.find(origin) {
-            return place;
+    fn position(&mut self, origin: Origin) -> Position {
+        if let Some(position) = self.find(origin) {
+            return position;
         }
-        let place = self.logs.push(Log {
+        let position = self.logs.push(Log {
             origin,
             upto: 0,
             changed: 0,
@@ -261,8 +261,8 @@ impl<T: Item> Logs<T> {
             after: None,
             sibling: self.by_node[origin.node],
         });
-        self.by_node[origin.node] = Some(place);
-        place
+        self.by_node[origin.node] = Some(position);
+        position
     }
 
     /// Returns the part of one origin's log after a number, up to `limit` items.

@@ -105,7 +105,7 @@ impl<T: Item> Star<T> {
 
     /// Returns how long before a round to its group this hub sends to other hubs, if all hubs share a schedule.
     pub(crate) fn lead(&self) -> Option<Duration> {
-        if !self.groups.are_many() {
+        if !self.groups.are_multiple() {
             return None;
         }
         if self.is_group_hub() {
@@ -127,7 +127,7 @@ impl<T: Item> Star<T> {
     /// Records that the items just received had already waited at the sender. They get no extra round if latency is
     /// random or if there are several hubs, because extra rounds would then cost too many messages.
     pub(crate) fn note_waited(&mut self, waited: Duration, now: Instant) {
-        let is_rare = self.rtt.jitter() < MAX_JITTER && !self.groups.are_many();
+        let is_rare = self.rtt.jitter() < MAX_JITTER && !self.groups.are_multiple();
         if !waited.is_zero() && is_rare {
             self.note_overdue(waited, now);
         }

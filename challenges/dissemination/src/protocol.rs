@@ -33,27 +33,27 @@ impl<T: Item> Star<T> {
         let awaited_round = self.awaits_round(from);
         let waited = Duration::from_millis(gossip.head.as_ref().map_or(0, |head| head.waited));
         let direct = gossip.head.is_none();
-        let (mut learnt, mut items) = (Vec::new(), Vec::new());
+        let (mut learned, mut items) = (Vec::new(), Vec::new());
         let node_count = self.groups.node_count();
         for run in gossip.news {
             if run.origin.node >= node_count {
                 continue;
             }
             items.push((run.origin, run.upto));
-            self.logs.learn(run, &mut learnt);
+            self.logs.learn(run, &mut learned);
         }
-        self.note_straight(from, &items);
+        self.note_direct_items(from, &items);
         match gossip.head {
             Some(head) => self.read_head(from, head, items, now),
-            None if self.groups.are_many() => {}
+            None if self.groups.are_multiple() => {}
             None => self.read_direct(from, items),
         }
-        if direct && !self.groups.are_many() || self.is_neighbour(from) {
+        if direct && !self.groups.are_multiple() || self.is_neighbor(from) {
             // If an answer was too long for one message, ask for the rest at once.
-            let more = was_asked && !self.links[from].is_asked() && !learnt.is_empty();
+            let more = was_asked && !self.links[from].is_asked() && !learned.is_empty();
             self.look_for_gaps(from, more, now);
         }
-        if !learnt.is_empty() {
+        if !learned.is_empty() {
             self.note_waited(waited, now);
             if was_suspected && !self.links[from].is_suspected() {
                 self.note_reconnect(now);
@@ -65,7 +65,7 @@ impl<T: Item> Star<T> {
             self.rounds_mut(level).settled = None;
         }
         self.timers.invalidate(from);
-        learnt
+        learned
     }
 
     /// Records items that came directly from their origin.
@@ -145,11 +145,11 @@ impl<T: Item> Star<T> {
             // The peer lacks what it does not list, even if it was sent.
             link.outgoing.rewind_to(seen.unwrap_or(0));
         }
-        let is_meant = head.peer.is_none_or(|it| it == incarnation);
+        let is_addressed_to_us = head.peer.is_none_or(|it| it == incarnation);
         if current {
-            link.incoming.set_mismatched(!is_meant);
+            link.incoming.set_mismatched(!is_addressed_to_us);
         }
-        if let Some(versions) = head.versions.filter(|_| is_meant) {
+        if let Some(versions) = head.versions.filter(|_| is_addressed_to_us) {
             link.incoming.take(versions, items, &self.logs);
         }
     }

@@ -79,12 +79,12 @@ impl<T: Item> Star<T> {
         if !is_due(self.confirm_at(peer), now) {
             return;
         }
-        if !self.is_neighbour(peer) {
+        if !self.is_neighbor(peer) {
             return self.send_state(peer, now);
         }
         // In a large cluster, a node publishes rarely and would be slow to notice a dead hub. However, every round
         // brings it the other nodes' items, so a missing round is a reason to check on the hub.
-        let wants = if self.groups.are_many() && peer == self.hub() {
+        let wants = if self.groups.are_multiple() && peer == self.hub() {
             Wants::Answer
         } else {
             Wants::Nothing

@@ -16,7 +16,7 @@ impl<T: Item> Star<T> {
     /// Schedules the message that sends the hub what it lacks, unless one is scheduled.
     pub(crate) fn schedule_send_to_hub(&mut self, now: Instant) {
         let hub = self.hub();
-        if hub == self.me || !self.exceeds(hub) {
+        if hub == self.me || !self.has_items_for(hub) {
             return;
         }
         self.up.waiting_since.get_or_insert(now);
@@ -64,10 +64,10 @@ impl<T: Item> Star<T> {
         let hub = self.hub();
         if self.is_group_hub() {
             self.note_round(Level::Hubs, now);
-            self.send_straight();
+            self.send_group_items_to_hubs();
         }
         // Another message may have carried the items.
-        if hub != self.me && self.exceeds(hub) && self.links[hub].state == State::Open {
+        if hub != self.me && self.has_items_for(hub) && self.links[hub].state == State::Open {
             self.send_news(hub, Wants::Confirmation, now);
         }
     }

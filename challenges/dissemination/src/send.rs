@@ -34,7 +34,7 @@ impl<T: Item> Star<T> {
             outgoing.complete(self.logs.version());
         } else {
             for run in &content.news {
-                outgoing.on_the_way.raise(run.origin, run.upto);
+                outgoing.in_transit.raise(run.origin, run.upto);
             }
         }
         self.send(peer, content, wants, now);
@@ -61,7 +61,7 @@ impl<T: Item> Star<T> {
     /// check, a restarted hub would send all nodes the items that they had just sent it.
     pub(crate) fn is_unknown(&self, peer: usize) -> bool {
         let introduced = self.links[peer].incoming.introduced;
-        !introduced && self.leads_over(peer).sum::<u64>() > MAX_UNASKED_ITEMS
+        !introduced && self.missing_item_counts(peer).sum::<u64>() > MAX_UNASKED_ITEMS
     }
 
     /// Describes all changes to the logs since a version. Items that the peer has reported holding are omitted. Up to
@@ -122,7 +122,7 @@ impl<T: Item> Star<T> {
         let round_at = timetable.map(|timetable| timetable.confirmed_at(now));
         let level = self.level_of(peer);
         let hubs = match level {
-            Level::Hubs if self.hub == self.me => self.unusual_hubs(),
+            Level::Hubs if self.hub == self.me => self.failover_hubs(),
             _ => Vec::new(),
         };
         let next_round = self.announced_round(level);
@@ -130,7 +130,7 @@ impl<T: Item> Star<T> {
         let link = &mut self.links[peer];
         if wants == Wants::Answer {
             // This lets the answer omit the items that did arrive from incomplete intervals.
-            for origin in link.incoming.doubtful_origins() {
+            for origin in link.incoming.origins_with_gaps() {
                 have.raise(origin, self.logs.upto(origin));
             }
         }

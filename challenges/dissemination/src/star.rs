@@ -156,8 +156,8 @@ impl<T: Item> Star<T> {
         let beyond = outgoing
             .has
             .get(origin)
-            .max(outgoing.on_the_way.get(origin));
-        let direct = if !outgoing.doubts_direct && self.goes_straight(origin, peer) {
+            .max(outgoing.in_transit.get(origin));
+        let direct = if !outgoing.direct_may_be_lost && self.is_sent_directly(origin, peer) {
             self.logs.direct(origin)
         } else {
             0
@@ -167,15 +167,15 @@ impl<T: Item> Star<T> {
 
     /// Returns whether an origin's items reach a peer without passing through this node: directly from the origin, or
     /// from the hub of the origin's group to the other hubs.
-    fn goes_straight(&self, origin: Origin, peer: usize) -> bool {
+    fn is_sent_directly(&self, origin: Origin, peer: usize) -> bool {
         if self.windows.direct.is_some() {
             // This node's own items go to its hub in messages with a head.
             return (origin, peer) != (self.origin, self.hub);
         }
-        let are_together = |a, b| self.groups.are_together(a, b);
-        !are_together(peer, self.me)
-            && !are_together(origin.node, self.me)
-            && !are_together(origin.node, peer)
+        let in_same_group = |a, b| self.groups.in_same_group(a, b);
+        !in_same_group(peer, self.me)
+            && !in_same_group(origin.node, self.me)
+            && !in_same_group(origin.node, peer)
     }
 
     /// Returns the rounds of a level.
@@ -196,7 +196,7 @@ impl<T: Item> Star<T> {
 
     /// Returns the level of the rounds that would go to a peer.
     pub(crate) fn level_of(&self, peer: usize) -> Level {
-        if self.groups.are_together(peer, self.me) {
+        if self.groups.in_same_group(peer, self.me) {
             Level::Group
         } else {
             Level::Hubs
@@ -210,23 +210,23 @@ impl<T: Item> Star<T> {
     }
 
     /// Returns, for each origin, how many items a peer lacks that are not in flight.
-    pub(crate) fn leads_over(&self, peer: usize) -> impl Iterator<Item = u64> {
+    pub(crate) fn missing_item_counts(&self, peer: usize) -> impl Iterator<Item = u64> {
         let outgoing = &self.links[peer].outgoing;
         let changed = self.logs.changed_since(outgoing.sent.max(outgoing.held));
-        let lead = move |origin| {
+        let missing = move |origin| {
             let upto = self.logs.upto(origin);
             upto.saturating_sub(self.held_by(peer, outgoing, origin))
         };
-        changed.map(lead).filter(|&lead| lead > 0)
+        changed.map(missing).filter(|&missing| missing > 0)
     }
 
     /// Returns whether this node holds something that the peer lacks and that is not in flight.
-    pub(crate) fn exceeds(&mut self, peer: usize) -> bool {
-        let exceeds = self.leads_over(peer).next().is_some();
-        if !exceeds && let Some(link) = self.links.get_used_mut(peer) {
+    pub(crate) fn has_items_for(&mut self, peer: usize) -> bool {
+        let has_items_for = self.missing_item_counts(peer).next().is_some();
+        if !has_items_for && let Some(link) = self.links.get_used_mut(peer) {
             link.outgoing.held = self.logs.version();
         }
-        exceeds
+        has_items_for
     }
 
     /// Returns the round-trip time of a link, or the estimate over all links if this link has no samples.

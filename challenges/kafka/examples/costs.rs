@@ -37,7 +37,7 @@ fn worst_lag(run: &Run) -> Duration {
 fn row(nodes: usize, replicas: usize, budget: Duration) {
     let settings = Settings { replicas, budget };
     let runs: Vec<Run> = (0..SEEDS).map(|seed| run(nodes, settings, seed)).collect();
-    let mean = |figure: &dyn Fn(&Run) -> f64| runs.iter().map(figure).sum::<f64>() / SEEDS as f64;
+    let mean = |metric: &dyn Fn(&Run) -> f64| runs.iter().map(metric).sum::<f64>() / SEEDS as f64;
     let mean_ms =
         |latency: &dyn Fn(&Run) -> Duration| mean(&|run| latency(run).as_secs_f64() * 1e3);
     println!(

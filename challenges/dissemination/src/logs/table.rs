@@ -19,21 +19,21 @@ pub(super) struct Log<T: Item> {
     /// The items, in ascending order. Replaced items tend to be the oldest, so removal at the front is cheap.
     pub(super) items: VecDeque<Held<T>>,
     /// The previous and the next log in the list that is ordered by last change.
-    pub(super) before: Option<Place>,
-    pub(super) after: Option<Place>,
+    pub(super) before: Option<Position>,
+    pub(super) after: Option<Position>,
     /// The log of another incarnation of the same node.
-    pub(super) sibling: Option<Place>,
+    pub(super) sibling: Option<Position>,
 }
 
 /// The fixed position of a log in the table. It stores the index plus one, so that wrapping it in an `Option` takes no
 /// extra space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Place(NonZeroU32);
+pub(super) struct Position(NonZeroU32);
 
-impl Place {
+impl Position {
     fn of(index: usize) -> Self {
-        let place = u32::try_from(index + 1).ok().and_then(NonZeroU32::new);
-        Self(place.expect("the number of origins fits into 32 bits"))
+        let position = u32::try_from(index + 1).ok().and_then(NonZeroU32::new);
+        Self(position.expect("the number of origins fits into 32 bits"))
     }
 
     fn index(self) -> usize {
@@ -77,14 +77,14 @@ impl<T: Item> Table<T> {
         Self(Vec::new())
     }
 
-    pub(super) fn push(&mut self, log: Log<T>) -> Place {
+    pub(super) fn push(&mut self, log: Log<T>) -> Position {
         if self.0.last().is_none_or(|chunk| chunk.len() == CHUNK) {
             self.0.push(Vec::with_capacity(CHUNK));
         }
         let chunk = self.0.len() - 1;
         let logs = &mut self.0[chunk];
         logs.push(log);
-        Place::of(chunk * CHUNK + logs.len() - 1)
+        Position::of(chunk * CHUNK + logs.len() - 1)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Log<T>> {
@@ -92,16 +92,16 @@ impl<T: Item> Table<T> {
     }
 }
 
-impl<T: Item> Index<Place> for Table<T> {
+impl<T: Item> Index<Position> for Table<T> {
     type Output = Log<T>;
 
-    fn index(&self, place: Place) -> &Log<T> {
-        &self.0[place.index() / CHUNK][place.index() % CHUNK]
+    fn index(&self, position: Position) -> &Log<T> {
+        &self.0[position.index() / CHUNK][position.index() % CHUNK]
     }
 }
 
-impl<T: Item> IndexMut<Place> for Table<T> {
-    fn index_mut(&mut self, place: Place) -> &mut Log<T> {
-        &mut self.0[place.index() / CHUNK][place.index() % CHUNK]
+impl<T: Item> IndexMut<Position> for Table<T> {
+    fn index_mut(&mut self, position: Position) -> &mut Log<T> {
+        &mut self.0[position.index() / CHUNK][position.index() % CHUNK]
     }
 }

@@ -15,9 +15,9 @@ const ORIGIN: Origin = Origin {
 
 /// An item with keys.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct About(Vec<u8>);
+struct Keyed(Vec<u8>);
 
-impl Item for About {
+impl Item for Keyed {
     type Key = u8;
 
     fn keys(&self) -> Vec<u8> {
@@ -35,20 +35,20 @@ fn logs<T: Item>(items: impl IntoIterator<Item = T>) -> Logs<T> {
 
 #[test]
 fn item_is_dropped_once_all_its_keys_are_replaced() {
-    let mut held = logs([About(vec![1, 2]), About(vec![1])]);
+    let mut held = logs([Keyed(vec![1, 2]), Keyed(vec![1])]);
     assert_eq!(held.count(), 2, "key 2 still belongs to the first item");
-    held.push(ORIGIN, About(vec![2, 3]));
+    held.push(ORIGIN, Keyed(vec![2, 3]));
     assert_eq!(held.count(), 2, "the first item has lost both keys");
-    held.push(ORIGIN, About(vec![]));
-    held.push(ORIGIN, About(vec![]));
+    held.push(ORIGIN, Keyed(vec![]));
+    held.push(ORIGIN, Keyed(vec![]));
     assert_eq!(held.count(), 4, "items without keys are kept");
 }
 
 #[test]
 fn item_that_lists_a_key_twice_is_dropped_when_the_key_is_replaced() {
-    let mut held = logs([About(vec![1, 1])]);
+    let mut held = logs([Keyed(vec![1, 1])]);
     assert_eq!(held.count(), 1);
-    held.push(ORIGIN, About(vec![1]));
+    held.push(ORIGIN, Keyed(vec![1]));
     assert_eq!(held.count(), 1);
 }
 
@@ -74,7 +74,7 @@ fn keys_of_an_item_are_listed_once() {
 }
 
 #[test]
-fn version_names_what_was_held() {
+fn version_identifies_an_earlier_state() {
     const OTHER: Origin = Origin { node: 2, ..ORIGIN };
     let mut held = logs([5_i64, 6]);
     held.push(OTHER, 7);
@@ -95,7 +95,7 @@ fn run_survives_serialization_and_omits_numbers_if_whole() {
     let json = serde_json::to_string(&whole).unwrap();
     assert_eq!(json, r#"{"origin":[1,9],"after":0,"items":[5,6]}"#);
     assert_eq!(serde_json::from_str::<Run<i64>>(&json).unwrap(), whole);
-    let sparse = logs([About(vec![1]), About(vec![1])])
+    let sparse = logs([Keyed(vec![1]), Keyed(vec![1])])
         .run(ORIGIN, 0, 9)
         .unwrap();
     let json = serde_json::to_string(&sparse).unwrap();
@@ -103,7 +103,7 @@ fn run_survives_serialization_and_omits_numbers_if_whole() {
         json,
         r#"{"origin":[1,9],"after":0,"items":[[1]],"numbers":[[2],2]}"#
     );
-    assert_eq!(serde_json::from_str::<Run<About>>(&json).unwrap(), sparse);
+    assert_eq!(serde_json::from_str::<Run<Keyed>>(&json).unwrap(), sparse);
 }
 
 #[test]
@@ -122,18 +122,18 @@ proptest! {
     fn runs_in_any_order_yield_a_prefix(cuts in prop::collection::vec((0..30_u64, 1..9_usize), 0..40)) {
         let full = logs(0..30_i64);
         let mut other = Logs::new(3);
-        let mut learnt = Vec::new();
+        let mut learned = Vec::new();
         for (after, limit) in cuts {
             if let Some(run) = full.run(ORIGIN, after, limit) {
-                other.learn(run, &mut learnt);
+                other.learn(run, &mut learned);
             }
         }
-        let items: Vec<i64> = learnt.iter().map(|(_, item)| *item).collect();
+        let items: Vec<i64> = learned.iter().map(|(_, item)| *item).collect();
         prop_assert_eq!(&items, &Vec::from_iter(0..items.len() as i64));
         prop_assert_eq!(other.upto(ORIGIN), items.len() as u64);
         if let Some(run) = full.run(ORIGIN, other.upto(ORIGIN), 100) {
-            other.learn(run, &mut learnt);
+            other.learn(run, &mut learned);
         }
-        prop_assert_eq!(learnt.len(), 30);
+        prop_assert_eq!(learned.len(), 30);
     }
 }

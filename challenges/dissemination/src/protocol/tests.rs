@@ -26,9 +26,9 @@ type Faults = Box<dyn Fn(Duration, usize, usize, &mut ChaCha8Rng) -> bool>;
 struct Cluster<T: Item> {
     stars: Vec<Star<T>>,
     /// The items that each node received, in order.
-    learnt: Vec<Vec<(Origin, T)>>,
+    learned: Vec<Vec<(Origin, T)>>,
     /// The arrival time of each of these items.
-    learnt_at: Vec<Vec<Instant>>,
+    learned_at: Vec<Vec<Instant>>,
     /// The time at which each item was published, in order.
     published_at: Vec<Instant>,
     /// Messages in flight, by arrival and number.
@@ -51,8 +51,8 @@ impl<T: Item> Cluster<T> {
         let star = |me| Star::new(me, count, 7, windows, now);
         Self {
             stars: (0..count).map(star).collect(),
-            learnt: (0..count).map(|_| Vec::new()).collect(),
-            learnt_at: vec![Vec::new(); count],
+            learned: (0..count).map(|_| Vec::new()).collect(),
+            learned_at: vec![Vec::new(); count],
             published_at: Vec::new(),
             in_flight: BTreeMap::new(),
             sent: 0,
@@ -108,9 +108,9 @@ impl<T: Item> Cluster<T> {
             {
                 let (from, to, gossip) = entry.remove();
                 self.handled[to] += 1;
-                let learnt = self.stars[to].receive(from, gossip, self.now);
-                self.learnt_at[to].extend(learnt.iter().map(|_| self.now));
-                self.learnt[to].extend(learnt);
+                let learned = self.stars[to].receive(from, gossip, self.now);
+                self.learned_at[to].extend(learned.iter().map(|_| self.now));
+                self.learned[to].extend(learned);
             }
         }
     }
@@ -125,10 +125,10 @@ impl Cluster<i64> {
     /// Returns the maximum delivery latency of the items published at or after `since`. Items are numbered from 1.
     fn slowest_since(&self, since: Instant) -> Duration {
         let arrivals = self
-            .learnt
+            .learned
             .iter()
             .flatten()
-            .zip(self.learnt_at.iter().flatten());
+            .zip(self.learned_at.iter().flatten());
         let times = arrivals.filter_map(|((_, item), at)| {
             let published = self.published_at[*item as usize - 1];
             (published >= since).then(|| *at - published)
@@ -156,14 +156,14 @@ fn items_under_loss_and_reordering_arrive_once_and_in_order() {
         }
         cluster.run_until(secs(60));
         assert!(cluster.agree(), "seed {seed}");
-        for (node, learnt) in cluster.learnt.iter().enumerate() {
+        for (node, learned) in cluster.learned.iter().enumerate() {
             let own = cluster.stars[node]
                 .logs
                 .vector()
                 .get(cluster.stars[node].origin);
-            assert_eq!(learnt.len() as u64 + own, published);
+            assert_eq!(learned.len() as u64 + own, published);
             let mut last = BTreeMap::new();
-            for (origin, item) in learnt {
+            for (origin, item) in learned {
                 let before = last.insert(*origin, *item);
                 assert!(before < Some(*item), "{before:?} before {item}");
             }
@@ -218,7 +218,7 @@ fn long_backlog_arrives_in_messages_of_limited_size() {
         cluster.publish(1, item);
     }
     cluster.run_until(secs(10));
-    assert!(cluster.learnt[2].is_empty());
+    assert!(cluster.learned[2].is_empty());
     while !cluster.agree() {
         cluster.send();
         let largest = cluster
@@ -258,7 +258,7 @@ fn replaced_items_are_dropped_on_every_node() {
         assert_eq!(star.logs.count(), 1);
     }
     assert_eq!(
-        cluster.learnt[2].last().map(|(_, it)| it),
+        cluster.learned[2].last().map(|(_, it)| it),
         Some(&Total(999))
     );
 }
@@ -274,10 +274,10 @@ fn restarted_node_receives_the_full_state() {
         assert!(cluster.agree());
         let now = cluster.now;
         cluster.stars[victim] = Star::new(victim, 4, 8, WINDOWS, now);
-        cluster.learnt[victim].clear();
+        cluster.learned[victim].clear();
         cluster.run_until(secs(10));
         assert_eq!(
-            cluster.learnt[victim].len(),
+            cluster.learned[victim].len(),
             100,
             "n{victim}, its own items too"
         );
@@ -306,10 +306,10 @@ fn message_for_an_earlier_incarnation_is_not_acknowledged() {
     }
     cluster.run_until(secs(3));
     cluster.stars[2] = Star::new(2, 3, 8, WINDOWS, cluster.now);
-    cluster.learnt[2].clear();
+    cluster.learned[2].clear();
     cluster.run_until(secs(20));
     assert!(cluster.agree());
-    assert_eq!(cluster.learnt[2].len(), 5);
+    assert_eq!(cluster.learned[2].len(), 5);
 }
 
 /// The late message makes the hub discard its state for the restarted node.
@@ -342,7 +342,7 @@ fn late_message_of_an_earlier_incarnation_does_not_stop_delivery() {
 }
 
 #[test]
-fn message_names_only_what_has_changed() {
+fn message_lists_only_changed_logs() {
     let mut cluster = Cluster::<i64>::new(50, WINDOWS, 0);
     for node in 0..50 {
         cluster.publish(node, node as i64);
@@ -372,7 +372,7 @@ fn burst_larger_than_a_message_is_sent_directly_in_full() {
     }
     cluster.run_until(secs(5) + HOP + Duration::from_millis(10));
     for node in [2, 3] {
-        assert_eq!(cluster.learnt[node].len(), 5000, "n{node}");
+        assert_eq!(cluster.learned[node].len(), 5000, "n{node}");
     }
 }
 

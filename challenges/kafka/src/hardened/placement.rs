@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shards_get_equal_parts_of_the_keys() {
+    fn keys_are_spread_evenly_over_shards() {
         for shards in [1, 2, 3, 5] {
             let mut load = vec![0; shards];
             for key in 0..3000 {

@@ -14,11 +14,11 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().rate(20.0..=60.0)
 }
 
-fn run_step(drawn: &Configuration, step: Variant) -> Run {
-    drawn
+fn run_step(config: &Configuration, step: Variant) -> Run {
+    config
         .simulation()
-        .nodes(drawn.nodes, move |cx: &Context| step.node(cx))
-        .run(drawn.load())
+        .nodes(config.nodes, move |cx: &Context| step.node(cx))
+        .run(config.load())
 }
 
 /// If faults block every send, the checker calls the run invalid only because it has nothing to check.
@@ -32,7 +32,7 @@ fn assert_step_survives(step: Variant, traffic: Traffic) {
     let swarm = swarm()
         .time_limit(secs(10), secs(3))
         .without(&[FaultKind::Duplication]);
-    assert_survives_unless_vacuous(swarm, traffic, is_vacuous, |drawn| run_step(drawn, step));
+    assert_survives_unless_vacuous(swarm, traffic, is_vacuous, |config| run_step(config, step));
 }
 
 #[test]
@@ -68,8 +68,8 @@ fn compare_and_set_loses_no_message() {
 /// No step fails only under partitions, so here the adversary also kills nodes.
 #[test]
 fn lost_log_of_a_killed_leader_is_found() {
-    assert_finds(Swarm::of(workload::Kafka).nodes(2..=5), |drawn| {
-        let run = run_step(drawn, Variant::Leader);
+    assert_finds(Swarm::of(workload::Kafka).nodes(2..=5), |config| {
+        let run = run_step(config, Variant::Leader);
         has_anomaly(&run) && !is_vacuous(&run)
     });
 }

@@ -13,7 +13,7 @@ use crate::analysis;
 
 /// The run is so short that a message may never be polled.
 #[test]
-fn logs_keep_their_order_in_every_order() {
+fn logs_stay_consistent_under_every_schedule() {
     let scope = Scope::new();
     let scope = scope.or_in_sim(|scope| scope.timeouts(1));
     let explored = explore(&scope, |order| {
@@ -27,10 +27,10 @@ fn logs_keep_their_order_in_every_order() {
             .client(0, [r#"send [[:send "k" 1]]"#])
             .client(1, [r#"assign ["k"]"#, "poll [[:poll]]"]);
         let run = order.simulation().nodes(2, make).run(load);
-        let says_nothing = [ErrorType::Unseen, ErrorType::EmptyTransactionGraph];
+        let inconclusive = [ErrorType::Unseen, ErrorType::EmptyTransactionGraph];
         let errors = analysis(&run).errors().keys();
         let errors: Vec<_> = errors
-            .filter(|error| !says_nothing.contains(error))
+            .filter(|error| !inconclusive.contains(error))
             .collect();
         assert!(errors.is_empty(), "{errors:?}");
     });

@@ -47,7 +47,7 @@ fn one_kill_at_a_time(simulation: Simulation) -> Simulation {
 }
 
 #[test]
-fn partition_of_two_nodes_loses_and_repeats_no_message() {
+fn partition_of_two_nodes_causes_no_loss_or_duplicates() {
     for_each_seed(|seed| {
         let simulation = cluster(seed, 2).nemesis(Partition::halves().every(secs(3)));
         let run = survive(2, 300.0, simulation);
@@ -74,7 +74,7 @@ fn send_without_a_reachable_leader_is_refused_within_a_second() {
 }
 
 #[test]
-fn partition_of_three_or_five_nodes_loses_and_repeats_no_message() {
+fn partition_of_three_or_five_nodes_causes_no_loss_or_duplicates() {
     for nodes in [3, 5] {
         for_each_seed(|seed| {
             let partition = Partition::of([PartitionKind::One, PartitionKind::MajoritiesRing]);
@@ -86,7 +86,7 @@ fn partition_of_three_or_five_nodes_loses_and_repeats_no_message() {
 }
 
 #[test]
-fn one_way_partition_loses_and_repeats_no_message() {
+fn one_way_partition_causes_no_loss_or_duplicates() {
     for_each_seed(|seed| {
         let simulation = cluster(seed, 3).nemesis(Partition::one_way().every(secs(2)));
         let run = survive(3, 300.0, simulation);
@@ -148,7 +148,7 @@ fn paused_node_does_no_harm_after_resuming() {
 }
 
 #[test]
-fn lost_repeated_and_reordered_messages_are_tolerated() {
+fn lost_duplicated_and_reordered_messages_are_tolerated() {
     for_each_seed(|seed| {
         let simulation = cluster(seed, 3)
             .nemesis(Loss::of(0.1).between(secs(0), secs(14)))
@@ -206,7 +206,7 @@ fn waves(seed: Seed, simulation: Simulation) -> Simulation {
 /// Checks the promise of DESIGN.md: any one node may be killed under any other faults, and the
 /// next one after four seconds without faults.
 #[test]
-fn all_faults_at_once_lose_and_repeat_no_message() {
+fn all_faults_at_once_cause_no_loss_or_duplicates() {
     for nodes in [3, 5] {
         for_seeds(4, |seed| {
             let simulation = waves(seed, cluster(seed, nodes))

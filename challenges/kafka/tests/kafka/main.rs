@@ -92,7 +92,7 @@ impl Outcomes {
 fn node_of(operation: &Operation, nodes: usize) -> usize {
     match operation.process {
         Process::Client(process) => process as usize % nodes,
-        Process::Nemesis => unreachable!("the nemesis is no client"),
+        Process::Nemesis => unreachable!("the nemesis is not a client"),
     }
 }
 

@@ -41,7 +41,7 @@ fn memory_serves_one_node() {
 }
 
 #[test]
-fn memory_of_two_nodes_and_read_write_repeat_offsets() {
+fn memory_and_read_write_reuse_offsets_on_two_nodes() {
     for_seeds(1, |seed| {
         for step in [Variant::Memory, Variant::ReadWrite] {
             let errors = errors(&without_faults(seed, 2, step));
@@ -54,7 +54,7 @@ fn memory_of_two_nodes_and_read_write_repeat_offsets() {
 }
 
 #[test]
-fn each_step_from_compare_and_set_on_serves_two_nodes() {
+fn compare_and_set_and_later_steps_are_valid_on_two_nodes() {
     let steps = [
         (Variant::CompareAndSet, 20.0),
         (Variant::Leader, 2.0),

@@ -17,20 +17,20 @@ pub fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
-pub fn run(drawn: &Configuration) -> Run {
+pub fn run(config: &Configuration) -> Run {
     let settings = Settings::default();
-    let at = ms(drawn.rng().random_range(0..12_000));
-    drawn
+    let at = ms(config.rng().random_range(0..12_000));
+    config
         .simulation()
-        .nodes(drawn.nodes, move |cx: &Context| Kafka::new(cx, settings))
+        .nodes(config.nodes, move |cx: &Context| Kafka::new(cx, settings))
         .nemesis(Kill::one().between(at, at + secs(1)))
-        .run(drawn.load())
+        .run(config.load())
 }
 
 #[test]
-fn random_faults_lose_and_repeat_no_message() {
-    swarm().for_each(10, |drawn| {
-        let run = run(drawn);
+fn random_faults_cause_no_loss_or_duplicates() {
+    swarm().for_each(10, |config| {
+        let run = run(config);
         run.assert_valid();
         assert_eq!(run.kills(), 1);
     });

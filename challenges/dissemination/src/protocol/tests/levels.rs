@@ -80,9 +80,9 @@ fn lost_and_late_messages_are_repaired() {
         cluster.run_until(secs(25));
         assert!(cluster.agree(), "seed {seed}");
         let count = cluster.published_at.len() as u64;
-        for (star, learnt) in cluster.stars.iter().zip(&cluster.learnt) {
+        for (star, learned) in cluster.stars.iter().zip(&cluster.learned) {
             let own = star.logs.upto(star.origin);
-            assert_eq!(learnt.len() as u64 + own, count);
+            assert_eq!(learned.len() as u64 + own, count);
         }
     }
 }
@@ -138,9 +138,9 @@ fn restarted_hub_receives_the_full_state() {
         cluster.run_until(secs(8));
         let count = cluster.published_at.len();
         cluster.stars[victim] = Star::new(victim, COUNT, 8, WINDOWS, cluster.now);
-        cluster.learnt[victim].clear();
+        cluster.learned[victim].clear();
         cluster.run_until(secs(12));
-        assert_eq!(cluster.learnt[victim].len(), count, "n{victim}");
+        assert_eq!(cluster.learned[victim].len(), count, "n{victim}");
         cluster.publish(victim, count as i64 + 1);
         cluster.run_until(secs(16));
         assert!(cluster.agree());

@@ -113,11 +113,11 @@ impl Broker {
     /// Leader: records an acknowledgement of a follower.
     fn on_ack(&mut self, node: usize, number: usize, ack: &Ack, now: Instant) {
         let shard = &mut self.shards[number];
-        let is_news = shard.record_ack(node, ack);
+        let is_new = shard.record_ack(node, ack);
         match (&mut shard.role, &shard.leadership) {
             (Role::Leader(leader), Some(known)) => {
                 let round_trip = self.links[node].round_trip();
-                leader.update_retry(node, known.version, is_news, round_trip, now);
+                leader.update_retry(node, known.version, is_new, round_trip, now);
                 if ack.resend {
                     self.links[node].send_by(now);
                 } else if leader.progress[node].sent < shard.journal.len() {
@@ -151,16 +151,16 @@ impl Broker {
             self.links[node].send_by(now + within);
             return;
         }
-        let mut is_news = false;
+        let mut is_new = false;
         for (number, (key, msg)) in (forwarded.first..).zip(forwarded.requests) {
-            is_news |= shard.journal.append_next(Entry {
+            is_new |= shard.journal.append_next(Entry {
                 key,
                 msg,
                 origin,
                 number,
             });
         }
-        if !is_news {
+        if !is_new {
             return;
         }
         if !shard.commits_on_receipt(self.me, origin) {

@@ -193,7 +193,7 @@ impl Broker {
         if in_sync.len() < self.settings.quorum() {
             // Nothing can be committed until other nodes have joined. Until then silent members
             // miss nothing, and they have the only other replicas, so they stay in sync.
-            let silent = known.in_sync.iter().filter(|m| self.is_silent(m));
+            let silent = known.in_sync.iter().filter(|m| self.may_have_data(m));
             let silent: Vec<_> = silent.filter(|m| !in_sync.contains(m)).copied().collect();
             in_sync.extend(silent);
         }
@@ -247,7 +247,7 @@ impl Broker {
         let (living, dead): (Vec<&Member>, Vec<&Member>) =
             others.partition(|m| self.is_alive(**m, now));
         let acked_at = |member: &Member| self.links[member.node].acked_at();
-        let silent = dead.into_iter().filter(|m| self.is_silent(m));
+        let silent = dead.into_iter().filter(|m| self.may_have_data(m));
         let Some(silent_since) = silent.map(acked_at).max() else {
             return true;
         };
@@ -261,7 +261,7 @@ impl Broker {
     }
 
     /// Returns whether a member may still have its data, as far as this node knows.
-    fn is_silent(&self, member: &Member) -> bool {
+    fn may_have_data(&self, member: &Member) -> bool {
         self.links[member.node].incarnation <= member.incarnation
     }
 

@@ -186,7 +186,7 @@ impl Shard {
             return false;
         }
         let progress = &mut leader.progress[follower];
-        let is_news = ack.position > progress.acked
+        let is_new = ack.position > progress.acked
             || ack.committed > progress.committed_acked
             || Some(ack.version) > progress.acked_version;
         progress.presumed = 0;
@@ -198,7 +198,7 @@ impl Shard {
         } else {
             progress.sent.max(progress.acked)
         };
-        is_news
+        is_new
     }
 }
 
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn leader_awaits_each_kind_of_acknowledgement_by_itself() {
+    fn leader_awaits_each_kind_of_acknowledgement_separately() {
         assert!(!settled().awaits(1, 0));
         assert!(settled().awaits(1, 1), "a newer record");
 

@@ -11,7 +11,7 @@ use crate::hardened::wire::Batch;
 
 const TICK: Duration = Duration::from_millis(10);
 
-pub struct Alone {
+pub struct SingleBroker {
     pub broker: Broker,
     pub now: Instant,
 }
@@ -32,7 +32,7 @@ pub fn batch(incarnation: u64) -> Batch {
     }
 }
 
-impl Alone {
+impl SingleBroker {
     /// Starts a broker with three replicas, and drops its first messages.
     pub fn start(node: usize, nodes: usize) -> Self {
         let now = Instant::now();

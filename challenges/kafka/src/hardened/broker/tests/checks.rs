@@ -31,7 +31,7 @@ impl World {
                 assert_eq!(
                     ours[begin..known],
                     committed[begin..known],
-                    "n{node} committed another journal of shard {number}"
+                    "n{node} committed a different journal for shard {number}"
                 );
                 committed.extend_from_slice(&ours[known..]);
             }

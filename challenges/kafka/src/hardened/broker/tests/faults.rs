@@ -39,7 +39,7 @@ const MAX_DOWNTIME_MS: u64 = 3000;
 
 impl World {
     /// Generates the faults of this millisecond.
-    pub fn disturb(&mut self) {
+    pub fn inject_faults(&mut self) {
         let nodes = self.brokers.len();
         if self.rng.random_bool(self.rates.cuts) {
             let a = self.rng.random_range(0..nodes);

@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 
-use super::alone::{Alone, batch, member};
+use super::alone::{SingleBroker, batch, member};
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::Entry;
@@ -61,11 +61,11 @@ fn entries_in(batch: &Batch) -> usize {
 }
 
 /// Starts a follower that has sent a client's message to `n0`, and then learns that `n1` leads.
-fn after_change_of_leader(node: usize) -> Alone {
+fn after_change_of_leader(node: usize) -> SingleBroker {
     let mut keys = (0..).map(|key: u32| key.to_string());
     let key = keys.find(|key| placement::shard_of(key, 3) == 0);
     let key = key.expect("shard 0 has keys");
-    let mut alone = Alone::start(node, 3);
+    let mut alone = SingleBroker::start(node, 3);
     alone.broker.submit(key.into(), 1.into(), alone.now);
     assert_eq!(alone.sent_to(0).forwarded.len(), 1);
     let newer = alone
@@ -84,7 +84,7 @@ fn message_before_the_start_is_ignored() {
 
 #[test]
 fn message_from_an_earlier_incarnation_is_ignored() {
-    let mut n0 = Alone::start(0, 3);
+    let mut n0 = SingleBroker::start(0, 3);
     n0.receive(1, batch(2));
     n0.receive(1, with_offset(1));
     assert!(n0.broker.offsets.is_empty());
@@ -94,7 +94,7 @@ fn message_from_an_earlier_incarnation_is_ignored() {
 
 #[test]
 fn follower_stores_only_entries_of_the_leader_and_epoch_that_it_knows() {
-    let mut n2 = Alone::start(2, 3);
+    let mut n2 = SingleBroker::start(2, 3);
     n2.receive(1, with_entry(0));
     n2.receive(0, with_entry(1));
     assert_eq!(n2.broker.shards[0].journal.len(), 0);
@@ -104,7 +104,7 @@ fn follower_stores_only_entries_of_the_leader_and_epoch_that_it_knows() {
 
 #[test]
 fn follower_sends_its_record_only_for_an_ack_of_an_earlier_epoch() {
-    let mut n0 = Alone::start(0, 3);
+    let mut n0 = SingleBroker::start(0, 3);
     let newer = n0
         .leadership()
         .led_by(member(1), vec![member(1), member(2)]);
@@ -117,7 +117,7 @@ fn follower_sends_its_record_only_for_an_ack_of_an_earlier_epoch() {
 
 #[test]
 fn leader_replicates_a_forwarded_request_at_once() {
-    let mut n0 = Alone::start(0, 3);
+    let mut n0 = SingleBroker::start(0, 3);
     let request = Forwarded {
         first: 1,
         requests: vec![("a".into(), 1.into())],

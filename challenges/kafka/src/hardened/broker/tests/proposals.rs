@@ -38,7 +38,7 @@ fn broker_outside(now: Instant) -> Broker {
 }
 
 #[test]
-fn proposal_is_repeated_after_an_error_of_lin_kv() {
+fn proposal_is_retried_after_a_lin_kv_error() {
     let mut now = Instant::now();
     let mut broker = broker_outside(now);
     let first = next_proposal(&mut broker, &mut now);

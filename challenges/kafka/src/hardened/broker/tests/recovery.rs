@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::alone::{Alone, batch, member};
+use super::alone::{SingleBroker, batch, member};
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::wire::Batch;
 
-impl Alone {
+impl SingleBroker {
     /// Advances time by `ms` milliseconds without incoming messages. Returns the messages sent to a node.
     fn sent_within(&mut self, ms: u64, node: usize) -> Vec<Batch> {
         let tick = |_| {
@@ -29,13 +29,13 @@ fn offset_committed_before_the_start_is_replicated() {
     let offsets = BTreeMap::from([("k".into(), 5)]);
     broker.commit_offsets(offsets.clone(), now);
     broker.start(1, now);
-    assert_eq!(Alone { broker, now }.sent_to(1).offsets, offsets);
+    assert_eq!(SingleBroker { broker, now }.sent_to(1).offsets, offsets);
 }
 
 #[test]
 fn received_offset_is_relayed_with_the_next_heartbeat_but_not_returned() {
     for (node, is_relayed) in [(0, false), (2, true)] {
-        let mut n1 = Alone::start(1, 3);
+        let mut n1 = SingleBroker::start(1, 3);
         n1.run(50, &[0, 2]);
         let offsets = BTreeMap::from([("k".into(), 5)]);
         n1.receive(
@@ -55,7 +55,7 @@ fn received_offset_is_relayed_with_the_next_heartbeat_but_not_returned() {
 /// `n1` has taken over and died. `n0` knows that from lin-kv, but only `n2` can take over.
 #[test]
 fn record_of_a_dead_leader_is_sent_to_its_successors() {
-    let mut n0 = Alone::start(0, 3);
+    let mut n0 = SingleBroker::start(0, 3);
     let newer = n0
         .leadership()
         .led_by(member(1), vec![member(1), member(2)]);
@@ -73,7 +73,7 @@ fn record_of_a_dead_leader_is_sent_to_its_successors() {
 #[test]
 fn long_partition_does_not_delay_the_next_failover() {
     for received in [u64::MAX, 1] {
-        let mut n0 = Alone::start(0, 3);
+        let mut n0 = SingleBroker::start(0, 3);
         n0.sent_within(30_000, 2);
         n0.receive(
             2,

@@ -1,17 +1,21 @@
 //! Tests of when a broker proposes a new leadership record, and what it proposes.
 
-use super::alone::{Alone, batch, member};
+use super::alone::{SingleBroker, batch, member};
 
 #[test]
 fn healthy_cluster_changes_no_record() {
     for (node, others) in [(0, [1, 2]), (1, [0, 2]), (2, [0, 1])] {
-        assert_eq!(Alone::start(node, 3).run(3000, &others), None, "n{node}");
+        assert_eq!(
+            SingleBroker::start(node, 3).run(3000, &others),
+            None,
+            "n{node}"
+        );
     }
 }
 
 #[test]
 fn successor_takes_over_from_a_silent_leader() {
-    let mut n1 = Alone::start(1, 3);
+    let mut n1 = SingleBroker::start(1, 3);
     let expected = n1
         .leadership()
         .led_by(member(1), vec![member(1), member(2)]);
@@ -21,15 +25,15 @@ fn successor_takes_over_from_a_silent_leader() {
 
 #[test]
 fn isolated_follower_does_not_take_over() {
-    assert_eq!(Alone::start(1, 3).run(5000, &[]), None);
+    assert_eq!(SingleBroker::start(1, 3).run(5000, &[]), None);
 }
 
 #[test]
 fn successors_of_a_restarted_leader_take_over_one_after_the_other() {
-    let [mut n1, mut n2] = [1, 2].map(|node| Alone::start(node, 3));
+    let [mut n1, mut n2] = [1, 2].map(|node| SingleBroker::start(node, 3));
     n1.receive(0, batch(2));
     n2.receive(0, batch(2));
-    let leader = |node: &mut Alone, ms| node.run(ms, &[]).map(|record| record.leader);
+    let leader = |node: &mut SingleBroker, ms| node.run(ms, &[]).map(|record| record.leader);
     assert_eq!(leader(&mut n1, 10), Some(member(1)));
     assert_eq!(leader(&mut n2, 190), None);
     assert_eq!(leader(&mut n2, 60), Some(member(2)));
@@ -38,14 +42,16 @@ fn successors_of_a_restarted_leader_take_over_one_after_the_other() {
 /// The silent members have the only other replicas of the committed entries.
 #[test]
 fn silent_members_stay_in_sync_if_the_new_leader_has_no_quorum_without_them() {
-    let record = Alone::start(1, 4).run(5000, &[3]).expect("n3 can join");
+    let record = SingleBroker::start(1, 4)
+        .run(5000, &[3])
+        .expect("n3 can join");
     assert_eq!(record.in_sync, [1, 0, 2].map(member));
 }
 
 /// Otherwise two nodes that are cut off together would keep the shard from the other three.
 #[test]
-fn minority_leaves_the_first_move_to_the_majority() {
-    let mut n0 = Alone::start(0, 5);
+fn minority_waits_for_the_majority_to_act_first() {
+    let mut n0 = SingleBroker::start(0, 5);
     assert_eq!(n0.run(3500, &[1]), None);
     let record = n0.run(1000, &[1]).expect("the majority is dead");
     assert_eq!(record.in_sync, [0, 1].map(member));
@@ -53,21 +59,23 @@ fn minority_leaves_the_first_move_to_the_majority() {
 
 #[test]
 fn leader_removes_a_silent_follower() {
-    let record = Alone::start(0, 3).run(2000, &[2]).expect("n1 is dead");
+    let record = SingleBroker::start(0, 3)
+        .run(2000, &[2])
+        .expect("n1 is dead");
     assert_eq!(record.in_sync, [0, 2].map(member));
 }
 
 /// For a moment `n1` counts as dead and `n2` as alive, only because `n2` answered last.
 #[test]
 fn isolated_leader_removes_no_follower() {
-    let mut n0 = Alone::start(0, 3);
+    let mut n0 = SingleBroker::start(0, 3);
     assert_eq!(n0.run(450, &[2]), None);
     assert_eq!(n0.run(5000, &[]), None);
 }
 
 #[test]
 fn only_changed_records_are_logged() {
-    let mut n2 = Alone::start(2, 3);
+    let mut n2 = SingleBroker::start(2, 3);
     assert!(n2.broker.take_log().is_empty());
     let newer = n2
         .leadership()

@@ -124,7 +124,7 @@ impl World {
     /// Advances by a millisecond, in which each client sends with probability `send_rate`.
     pub fn step(&mut self, send_rate: f64) {
         self.now += Duration::from_millis(1);
-        self.disturb();
+        self.inject_faults();
         for node in 0..self.brokers.len() {
             if self.brokers[node].is_none() && self.restart_at[node] <= self.now {
                 self.incarnations[node] += 1;

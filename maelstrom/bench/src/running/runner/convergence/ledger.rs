@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::query::{Agreement, Fact, Log, Query, Shape, Sum, Values, Write};
+use super::query::{AckedWrite, Agreement, Log, Query, Shape, Sum, Values, Write};
 use super::store::Store;
 use crate::check::counter;
 use crate::edn::Value;
@@ -203,15 +203,15 @@ impl Ledger {
 }
 
 fn values(shape: Shape, keys: &[(i64, &[Write])]) -> Box<dyn Query> {
-    let facts = keys.iter().flat_map(|(key, writes)| {
+    let acked_writes = keys.iter().flat_map(|(key, writes)| {
         let acknowledged = writes.iter().filter(|write| write.is_acknowledged);
-        acknowledged.map(|write| Fact {
+        acknowledged.map(|write| AckedWrite {
             key: *key,
             value: write.value,
             writer: write.node,
         })
     });
-    Box::new(Values::new(shape, facts.collect()))
+    Box::new(Values::new(shape, acked_writes.collect()))
 }
 
 fn log(key: i64, writes: &[Write]) -> Box<dyn Query> {

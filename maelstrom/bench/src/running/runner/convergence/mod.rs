@@ -97,15 +97,15 @@ impl Phase {
 
 /// The error with which the check ends early if it cannot add anything to the run's result.
 #[derive(Debug)]
-struct Moot(&'static str);
+struct Redundant(&'static str);
 
-impl fmt::Display for Moot {
+impl fmt::Display for Redundant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.0)
     }
 }
 
-impl std::error::Error for Moot {}
+impl std::error::Error for Redundant {}
 
 impl Run<'_> {
     /// Checks whether the cluster recovers, and adds the result and its warnings to the outcome.
@@ -119,7 +119,9 @@ impl Run<'_> {
         };
         let result = check.perform(outcome).await;
         if let Err(error) = &result
-            && !(error.is::<Moot>() || error.is::<Interrupted>() || error.is::<TooManyMessages>())
+            && !(error.is::<Redundant>()
+                || error.is::<Interrupted>()
+                || error.is::<TooManyMessages>())
         {
             let text = format!("after the run, {error:#}");
             check.report(WarningKind::AbortedCheck, 1, &text);
@@ -273,35 +275,38 @@ impl<'h, 'a> Check<'h, 'a> {
 
         let mut queries = self.ledger.queries(0);
         if final_wait.is_some() {
-            self.recall_final_reads(&mut queries);
+            self.observe_final_reads(&mut queries);
             if self.lacks_values(&queries) {
-                let moot = Moot("the final reads lack values, which the verdict shows");
+                let redundant = Redundant("the final reads lack values, which the verdict shows");
                 let may_wait = !self.run.host.is_real_time() || self.run.plan.awaits_late_values;
-                ensure!(may_wait, moot);
+                ensure!(may_wait, redundant);
                 if !self.has_stale_reads(outcome) {
                     return self.await_late_values(&phase, queries).await;
                 }
                 let ending @ Ending::Failed(..) = self.await_values(queries).await? else {
-                    bail!(moot);
+                    bail!(redundant);
                 };
                 self.conclude(&phase, ending);
                 return Ok(());
             }
         } else if has_warning(outcome, WarningKind::UnreadableWrites) {
-            ensure!(!queries.is_empty(), Moot("a warning already proves a bug"));
+            ensure!(
+                !queries.is_empty(),
+                Redundant("a warning already proves a bug")
+            );
             return self.await_late_values(&phase, queries).await;
         }
         self.recover(&phase, queries).await
     }
 
     /// Passes the run's final reads to the queries, so that their values need not be read again.
-    fn recall_final_reads(&self, queries: &mut [Box<dyn Query>]) {
+    fn observe_final_reads(&self, queries: &mut [Box<dyn Query>]) {
         let from = self.run.final_wait_began.unwrap_or_default();
         let reads = self.history.clients();
         for read in reads.filter(|it| it.kind == Kind::Ok && it.time >= from) {
             if let Some(node) = self.node_of(read) {
                 for query in queries.iter_mut() {
-                    query.recall(node, read);
+                    query.observe_history(node, read);
                 }
             }
         }

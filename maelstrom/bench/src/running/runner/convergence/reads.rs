@@ -7,10 +7,10 @@ use anyhow::{Context, Result, ensure};
 
 use super::query::{Gap, Query};
 use super::wait::{Done, Ending, Exchange, Failure, Wait};
-use super::{Check, Moot};
+use super::{Check, Redundant};
 
 /// A query, and how the nodes have answered it.
-struct Reading {
+struct QueryState {
     query: Box<dyn Query>,
     /// The lowest deficit of each node.
     best: BTreeMap<usize, u64>,
@@ -18,7 +18,7 @@ struct Reading {
     failed: BTreeMap<usize, Exchange>,
 }
 
-impl Reading {
+impl QueryState {
     fn is_complete_on(&self, node: usize) -> bool {
         self.query.deficit(node) == Some(0)
     }
@@ -70,9 +70,9 @@ impl Reading {
 impl Check<'_, '_> {
     /// Repeats the queries until every node's answers are complete. It writes nothing.
     pub(super) async fn await_values(&mut self, queries: Vec<Box<dyn Query>>) -> Result<Ending> {
-        let mut readings: Vec<Reading> = queries
+        let mut states: Vec<QueryState> = queries
             .into_iter()
-            .map(|query| Reading {
+            .map(|query| QueryState {
                 query,
                 best: BTreeMap::new(),
                 failed: BTreeMap::new(),
@@ -86,21 +86,21 @@ impl Check<'_, '_> {
                 took: Duration::ZERO,
                 is_first_round,
             };
-            for reading in &mut readings {
-                let took = self.read(reading, &mut wait).await?;
+            for state in &mut states {
+                let took = self.read(state, &mut wait).await?;
                 done.took = done.took.max(took);
                 let now = self.run.now();
                 if wait.stalled_for(now).is_some() || wait.is_at_limit(now) {
                     break;
                 }
             }
-            readings.retain(|reading| !self.pending(reading).is_empty());
+            states.retain(|state| !self.pending(state).is_empty());
             let now = self.run.now();
-            if readings.is_empty() {
+            if states.is_empty() {
                 return Ok(Ending::Done(done));
             }
             if let Some(stalled) = wait.stalled_for(now) {
-                return Ok(Ending::Failed(stalled, self.failure_of(readings)?));
+                return Ok(Ending::Failed(stalled, self.failure_of(states)?));
             }
             if wait.is_at_limit(now) {
                 return Ok(Ending::Unfinished);
@@ -110,21 +110,21 @@ impl Check<'_, '_> {
         }
     }
 
-    fn pending(&self, reading: &Reading) -> Vec<usize> {
-        reading.pending(&self.nodes, self.store.allows_redirects())
+    fn pending(&self, state: &QueryState) -> Vec<usize> {
+        state.pending(&self.nodes, self.store.allows_redirects())
     }
 
     /// Sends a query to the pending nodes, and returns the latency of the slowest request.
-    async fn read(&mut self, reading: &mut Reading, wait: &mut Wait) -> Result<Duration> {
-        let pending = self.pending(reading).into_iter();
+    async fn read(&mut self, state: &mut QueryState, wait: &mut Wait) -> Result<Duration> {
+        let pending = self.pending(state).into_iter();
         let requests = pending
-            .map(|node| (node, reading.query.request(node)))
+            .map(|node| (node, state.query.request(node)))
             .collect();
         let is_sequential = self.store.has_conflicting_reads();
         let exchanges = self.ask(wait, requests, is_sequential).await?;
         let took = exchanges.iter().map(|exchange| exchange.took).max();
         for exchange in exchanges {
-            if reading.observe(exchange)? {
+            if state.observe(exchange)? {
                 wait.note_progress(self.run.now());
             }
         }
@@ -133,27 +133,27 @@ impl Check<'_, '_> {
 
     /// Explains why the remaining queries never completed. Unresponsive nodes are reported before missing values,
     /// because such a node may hold the values that the others lack.
-    fn failure_of(&self, mut readings: Vec<Reading>) -> Result<Failure> {
+    fn failure_of(&self, mut states: Vec<QueryState>) -> Result<Failure> {
         let mut gaps: Vec<Gap> = Vec::new();
-        for reading in &mut readings {
-            let pending = self.pending(reading);
+        for state in &mut states {
+            let pending = self.pending(state);
             let behind = pending.iter().find(|node| {
-                !reading.failed.contains_key(node) && reading.query.deficit(**node).is_some()
+                !state.failed.contains_key(node) && state.query.deficit(**node).is_some()
             });
             let is_explained = self.store.allows_redirects() && behind.is_some();
             let unserved: Vec<Exchange> = pending
                 .iter()
-                .filter_map(|node| reading.failed.remove(node))
+                .filter_map(|node| state.failed.remove(node))
                 .filter(|exchange| !(is_explained && exchange.may_redirect()))
                 .collect();
             if !unserved.is_empty() {
                 return Ok(Failure::Unserved("read", unserved));
             }
-            gaps.extend(behind.and_then(|node| reading.query.gap(*node, self.names())));
+            gaps.extend(behind.and_then(|node| state.query.gap(*node, self.names())));
         }
         let count = gaps.iter().map(|gap| gap.count).sum();
         let first = gaps.into_iter().next();
-        let first = first.ok_or(Moot("the nodes agree on a wrong value"))?;
+        let first = first.ok_or(Redundant("the nodes agree on a wrong value"))?;
         Ok(Failure::Behind(Gap { count, ..first }))
     }
 }

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value as Json, json};
 
 use super::Check;
-use super::query::{Fact, Query, Shape, Values};
+use super::query::{AckedWrite, Query, Shape, Values};
 use super::wait::{Done, Ending, Exchange, Failure, Wait};
 use crate::history::{Kind, Operation, Process};
 use crate::runner::entry;
@@ -142,7 +142,7 @@ impl Check<'_, '_> {
     }
 
     /// Sends messages to new kafka keys through each node, and returns the last offset of each key.
-    pub(super) async fn send_to_new_keys(&mut self) -> Result<Vec<Fact>> {
+    pub(super) async fn send_to_new_keys(&mut self) -> Result<Vec<AckedWrite>> {
         let mut wait = self.begin_wait(self.patience);
         let mut offsets = Vec::new();
         for _ in 0..COMMITS_PER_NODE {
@@ -157,7 +157,7 @@ impl Check<'_, '_> {
             self.ask(&mut wait, sends(1), false).await?;
             let exchanges = self.ask(&mut wait, sends(2), false).await?;
             offsets.extend(exchanges.iter().zip(&keys).filter_map(|(exchange, key)| {
-                Some(Fact {
+                Some(AckedWrite {
                     key: *key as i64,
                     value: exchange.reply.as_ref()?["offset"].as_i64()?,
                     writer: exchange.node,
@@ -168,8 +168,8 @@ impl Check<'_, '_> {
     }
 
     /// Commits each offset on its node, and returns the queries that look for the acknowledged commits.
-    pub(super) async fn commit(&mut self, offsets: Vec<Fact>) -> Result<Vec<Box<dyn Query>>> {
-        let request = |offset: &Fact| -> (usize, Json) {
+    pub(super) async fn commit(&mut self, offsets: Vec<AckedWrite>) -> Result<Vec<Box<dyn Query>>> {
+        let request = |offset: &AckedWrite| -> (usize, Json) {
             let offsets = json!({ offset.key.to_string(): offset.value });
             (
                 offset.writer,
@@ -179,7 +179,7 @@ impl Check<'_, '_> {
         let mut wait = self.begin_wait(self.patience);
         let requests = offsets.iter().map(request).collect();
         let exchanges = self.ask(&mut wait, requests, false).await?;
-        let committed: Vec<Fact> = offsets
+        let committed: Vec<AckedWrite> = offsets
             .into_iter()
             .zip(exchanges)
             .filter(|(_, exchange)| exchange.reply.is_some() && !exchange.is_error())
@@ -187,7 +187,9 @@ impl Check<'_, '_> {
             .collect();
         Ok(committed
             .chunks(OFFSETS_PER_REQUEST)
-            .map(|facts| Box::new(Values::new(Shape::Offsets, facts.to_vec())) as Box<dyn Query>)
+            .map(|acked_writes| {
+                Box::new(Values::new(Shape::Offsets, acked_writes.to_vec())) as Box<dyn Query>
+            })
             .collect())
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
-use super::{Gap, Query, integer, items, whereabouts};
+use super::{Gap, Query, holder_clause, integer, items};
 use crate::edn::Value;
 use crate::history::Operation;
 
@@ -70,7 +70,7 @@ impl Query for Log {
         true
     }
 
-    fn recall(&mut self, node: usize, poll: &Operation) {
+    fn observe_history(&mut self, node: usize, poll: &Operation) {
         if poll.f != "poll" {
             return;
         }
@@ -105,12 +105,12 @@ impl Query for Log {
         let first @ (offset, message) = missing.first()?;
         let mut readers = self.readers.iter();
         let holder = readers.find(|(_, reader)| !reader.missing.contains(first));
-        let (kind, whereabouts) = whereabouts(holder.map(|(holder, _)| &names[*holder]));
+        let (kind, holder_clause) = holder_clause(holder.map(|(holder, _)| &names[*holder]));
         Some(Gap {
             kind,
             count: missing.len() as u64,
             text: format!(
-                "no poll on {} returned message {message} of key {}, which was acknowledged at offset {offset}, and {whereabouts}",
+                "no poll on {} returned message {message} of key {}, which was acknowledged at offset {offset}, and {holder_clause}",
                 names[node], self.key
             ),
         })

@@ -13,7 +13,7 @@ use crate::runner::WarningKind;
 pub(super) use agreement::Agreement;
 pub(super) use log::Log;
 pub(super) use sum::Sum;
-pub(super) use values::{Fact, Shape, Values};
+pub(super) use values::{AckedWrite, Shape, Values};
 
 /// A write that a client requested.
 #[derive(Clone, Copy)]
@@ -42,7 +42,7 @@ pub(super) trait Query {
     fn observe(&mut self, node: usize, reply: &Json) -> bool;
 
     /// Records a successful read from the run's history.
-    fn recall(&mut self, _node: usize, _read: &Operation) {}
+    fn observe_history(&mut self, _node: usize, _read: &Operation) {}
 
     /// Returns how far a node's answers are from complete, or `None` if it has not answered. Zero means complete, and a
     /// new minimum counts as progress.
@@ -83,7 +83,7 @@ fn value_of(reply: &Json, key: i64) -> Option<&Json> {
 }
 
 /// Returns the warning kind for a missing value, and a clause that states which node has it, if any.
-fn whereabouts(holder: Option<&String>) -> (WarningKind, String) {
+fn holder_clause(holder: Option<&String>) -> (WarningKind, String) {
     match holder {
         Some(holder) => (WarningKind::Stuck, format!("{holder} had it")),
         None => (WarningKind::LostValues, "no node had it".to_owned()),

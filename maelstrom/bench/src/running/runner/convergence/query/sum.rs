@@ -40,7 +40,7 @@ impl Query for Sum {
         true
     }
 
-    fn recall(&mut self, node: usize, read: &Operation) {
+    fn observe_history(&mut self, node: usize, read: &Operation) {
         // The checker counts every final read, so a wrong one is not replaced by a later one.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             self.observe(node, &json!({ "value": read.value.to_json() }));

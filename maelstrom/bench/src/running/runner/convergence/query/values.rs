@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use glomers::ErrorCode;
 use serde_json::{Value as Json, json};
 
-use super::{Gap, Query, integer, items, read_keys, value_of, whereabouts};
+use super::{Gap, Query, holder_clause, integer, items, read_keys, value_of};
 use crate::history::Operation;
 use crate::runner::WarningKind;
 
 /// An acknowledged write.
 #[derive(Clone, Copy)]
-pub(in super::super) struct Fact {
+pub(in super::super) struct AckedWrite {
     pub key: i64,
     pub value: i64,
     pub writer: usize,
@@ -32,33 +32,33 @@ pub(in super::super) enum Shape {
 
 pub(in super::super) struct Values {
     shape: Shape,
-    facts: Vec<Fact>,
+    acked_writes: Vec<AckedWrite>,
     /// The indexes of the writes that were missing from each node's last answer.
     missing: BTreeMap<usize, Vec<usize>>,
 }
 
 impl Values {
-    pub fn new(shape: Shape, facts: Vec<Fact>) -> Values {
+    pub fn new(shape: Shape, acked_writes: Vec<AckedWrite>) -> Values {
         Values {
             shape,
-            facts,
+            acked_writes,
             missing: BTreeMap::new(),
         }
     }
 
     fn keys(&self) -> BTreeSet<i64> {
-        self.facts.iter().map(|fact| fact.key).collect()
+        self.acked_writes.iter().map(|acked| acked.key).collect()
     }
 
-    fn positions(&self, is_missing: impl Fn(&Fact) -> bool) -> Vec<usize> {
-        let positions = 0..self.facts.len();
+    fn positions(&self, is_missing: impl Fn(&AckedWrite) -> bool) -> Vec<usize> {
+        let positions = 0..self.acked_writes.len();
         positions
-            .filter(|position| is_missing(&self.facts[*position]))
+            .filter(|position| is_missing(&self.acked_writes[*position]))
             .collect()
     }
 
     fn missing_from_set(&self, shown: &BTreeSet<i64>) -> Vec<usize> {
-        self.positions(|fact| !shown.contains(&fact.value))
+        self.positions(|acked| !shown.contains(&acked.value))
     }
 
     fn missing_from(&self, reply: &Json) -> Option<Vec<usize>> {
@@ -79,15 +79,13 @@ impl Values {
                     let values = items(value_of(reply, key)?)?.iter().filter_map(integer);
                     shown.extend(values.map(|value| (key, value)));
                 }
-                Some(self.positions(|fact| !shown.contains(&(fact.key, fact.value))))
+                Some(self.positions(|acked| !shown.contains(&(acked.key, acked.value))))
             }
             Shape::Offsets => {
                 let offsets = reply.get("offsets")?;
-                Some(
-                    self.positions(|fact| {
-                        integer(&offsets[fact.key.to_string()]) < Some(fact.value)
-                    }),
-                )
+                Some(self.positions(|acked| {
+                    integer(&offsets[acked.key.to_string()]) < Some(acked.value)
+                }))
             }
         }
     }
@@ -114,7 +112,7 @@ impl Query for Values {
         true
     }
 
-    fn recall(&mut self, node: usize, read: &Operation) {
+    fn observe_history(&mut self, node: usize, read: &Operation) {
         // The checker counts every final read, so one that lacks a value is not replaced by a later one.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             let values = read.value.as_seq().unwrap_or_default().iter();
@@ -137,20 +135,20 @@ impl Query for Values {
         };
         let gone = missing.iter().find(|position| holder(position).is_none());
         let position = gone.or(missing.first())?;
-        let (mut kind, whereabouts) = whereabouts(holder(position));
-        let Fact { key, value, writer } = self.facts[*position];
+        let (mut kind, holder_clause) = holder_clause(holder(position));
+        let AckedWrite { key, value, writer } = self.acked_writes[*position];
         let (name, writer) = (&names[node], &names[writer]);
         let text = match self.shape {
             Shape::Set(_) => {
                 format!(
-                    "{name} lacked value {value}, which {writer} had acknowledged, and {whereabouts}"
+                    "{name} lacked value {value}, which {writer} had acknowledged, and {holder_clause}"
                 )
             }
             Shape::Key => format!(
-                "{name} did not know key {key}, although {writer} had acknowledged a write of it, and {whereabouts}"
+                "{name} did not know key {key}, although {writer} had acknowledged a write of it, and {holder_clause}"
             ),
             Shape::Lists => format!(
-                "{name} lacked value {value} in list {key}, which {writer} had acknowledged, and {whereabouts}"
+                "{name} lacked value {value} in list {key}, which {writer} had acknowledged, and {holder_clause}"
             ),
             Shape::Offsets => {
                 kind = WarningKind::UnreplicatedOffset;
