@@ -53,7 +53,7 @@ pub(crate) struct Outgoing {
 }
 
 impl Outgoing {
-    /// Creates the state about a peer that holds nothing.
+    /// Creates the state for a restarted peer, which holds nothing.
     pub(crate) fn of_restarted_peer() -> Self {
         Self {
             direct_may_be_lost: true,
@@ -111,11 +111,11 @@ pub(crate) struct Incoming {
     mismatched: bool,
 }
 
-/// A message that cannot advance the base yet, because some of its items or of earlier items are missing.
+/// A message that cannot advance the base yet, because some of its items, or earlier ones, are missing.
 #[derive(Debug)]
 struct Gap {
     versions: Interval,
-    /// The items that the message carried or named.
+    /// The items that the message carried or listed.
     items: Vec<(Origin, u64)>,
 }
 

@@ -73,7 +73,7 @@ impl<T: Item> Star<T> {
         served().filter(is_listed).collect()
     }
 
-    /// Records items that their origin, or the hub of its group, also sends directly to others.
+    /// Records which items are also sent directly to other nodes, by their origin or by its group's hub.
     pub(crate) fn note_direct_items(&mut self, from: usize, items: &[(Origin, u64)]) {
         let is_direct = |origin: Origin| match self.windows.direct {
             Some(_) => origin.node == from,

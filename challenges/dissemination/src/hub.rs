@@ -43,7 +43,7 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Returns whether this node is the hub of its group, or of the part of it that it can reach.
+    /// Returns whether this node is the hub of its group, or of the reachable part of the group.
     pub(crate) fn is_hub(&self) -> bool {
         self.hub == self.me || !self.groups.in_same_group(self.hub, self.me)
     }
@@ -97,8 +97,7 @@ impl<T: Item> Star<T> {
         !self.links[peer].is_suspected() && self.is_responsible_for(peer)
     }
 
-    /// Returns whether items travel between this node and the peer. Nothing is expected of other
-    /// peers.
+    /// Returns whether this node exchanges items with the peer. No messages are expected from other peers.
     pub(crate) fn is_neighbor(&self, peer: usize) -> bool {
         peer == self.hub() || self.serves(peer)
     }

@@ -109,7 +109,7 @@ impl<T: Item> Logs<T> {
             .map(move |position| log(position).origin)
     }
 
-    /// Returns the number up to which an origin has sent its items directly to all nodes.
+    /// Returns the highest item number that an origin has sent directly to all nodes.
     pub(crate) fn direct(&self, origin: Origin) -> u64 {
         self.get(origin).map_or(0, |log| log.direct)
     }

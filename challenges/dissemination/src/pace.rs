@@ -27,16 +27,16 @@ use crate::log::Item;
 use crate::star::{Level, Star};
 use crate::timetable::arrival_after;
 
-/// The earliest time after a hub's start at which a round departs. It collects the first items of
-/// a cluster that starts under load, which would otherwise cost a round of their own.
+/// How long a hub waits after starting before its first round. If a cluster starts under load, this batches the first
+/// items, which would otherwise cost a round of their own.
 const FIRST_ROUND_AFTER: Duration = Duration::from_millis(300);
 
 /// The maximum interval between rounds until the network has been measured. An item that takes 200 ms instead of 100 ms
 /// for each of two hops is then delivered within 590 ms.
 const STARTUP_INTERVAL: Duration = Duration::from_millis(190);
 
-/// The number of rounds after which a hub no longer waits for the network to become steady. They
-/// take about 1.3 s; where latency is random, all rounds would be short without this limit.
+/// The number of short startup rounds after which a hub stops waiting for steady latency. They take about 1.3 s.
+/// Without this limit, random latency would keep all rounds short.
 const STARTUP_ROUNDS: u32 = 6;
 
 /// An overdue item gets no extra round if the next scheduled round departs within this time.
@@ -91,8 +91,8 @@ impl<T: Item> Star<T> {
         self.windows.round / 4
     }
 
-    /// Returns the time of this hub's next round to other hubs. While other hubs keep to the common
-    /// schedule, sending between two of its times would not deliver anything earlier.
+    /// Returns the time of this hub's next round to other hubs. As long as they follow the common schedule, sending off
+    /// schedule would not deliver anything earlier.
     pub(crate) fn next_exchange_at(&self, now: Instant) -> Instant {
         let is_current = self.up.timetable.is_some_and(|it| now < it.expiry());
         let overdue = self.across.overdue_at.is_some();
@@ -175,7 +175,7 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Returns whether the network is not known to be steady, and may yet become so.
+    /// Returns whether this hub is still in its startup phase, waiting for latency to become steady.
     fn is_starting(&self, level: Level) -> bool {
         let count = self.rounds(level).round_count;
         let (rounds_left, is_ready) = if self.is_group_hub() {

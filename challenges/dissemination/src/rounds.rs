@@ -1,5 +1,5 @@
-//! How items travel without faults: up to the hub and down from it in rounds, or directly from
-//! their origin to all nodes.
+//! Delivers items when there are no faults: up to the hub and down from it in rounds, or directly from their origin to
+//! all nodes.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::star::{Level, Star, is_due};
 use crate::timetable::Timetable;
 
 impl<T: Item> Star<T> {
-    /// Schedules the message that sends the hub what it lacks, unless one is scheduled.
+    /// Schedules a message with the items that the hub lacks, unless one is already scheduled.
     pub(crate) fn schedule_send_to_hub(&mut self, now: Instant) {
         let hub = self.hub();
         if hub == self.me || !self.has_items_for(hub) {
@@ -55,7 +55,7 @@ impl<T: Item> Star<T> {
         self.up.send_at = None;
     }
 
-    /// Sends the hub what it lacks, if that is due.
+    /// Sends the hub the items that it lacks, if the message is due.
     pub(crate) fn send_to_hub(&mut self, now: Instant) {
         if !is_due(self.up.send_at, now) {
             return;

@@ -40,7 +40,7 @@ impl<T: Item> Star<T> {
         self.send(peer, content, wants, now);
     }
 
-    /// Asks a peer that may be unreachable what it holds and lacks.
+    /// Asks a peer, which may be unreachable, to report its state and to send any missing items.
     pub(crate) fn send_question(&mut self, peer: usize, now: Instant) {
         let content = self.content(peer, self.links[peer].outgoing.acked, 0);
         self.send(peer, content, Wants::Answer, now);

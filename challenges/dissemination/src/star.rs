@@ -20,9 +20,8 @@ use crate::timers::Timers;
 use crate::timetable::Timetable;
 use crate::vector::Origin;
 
-/// The time after the start at which a node sends a hello, if it has received nothing from its hub
-/// or, as a hub, from any node. In a cluster under load, the first round comes before that, 300 ms
-/// after the start.
+/// How long after starting a node sends a hello, if it has not heard from its hub. A hub sends one if it has not heard
+/// from any node. Under load, the first round arrives earlier, since it departs 300 ms after the start.
 const HELLO_AFTER: Duration = Duration::from_millis(600);
 
 /// How long after starting a node greets the neighbors that it has not heard from. If all nodes start together, their

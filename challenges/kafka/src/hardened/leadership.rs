@@ -48,8 +48,7 @@ pub struct Leadership {
 }
 
 impl Leadership {
-    /// Returns the record that is in force until the first change: every node is in its first
-    /// incarnation, and the shard's own node leads.
+    /// Returns the initial record, in which every node is in its first incarnation and node *n* leads shard *n*.
     pub fn initial(shard: usize, nodes: usize, replicas: usize) -> Self {
         let first = |node| Member {
             node,
@@ -109,8 +108,8 @@ struct Incarnations {
     token: u32,
 }
 
-/// Counts a new incarnation of this node in lin-kv and returns its number. Transient errors are
-/// retried without limit.
+/// Registers a new incarnation of this node in lin-kv and returns its number. Transient errors are retried without
+/// limit.
 ///
 /// # Errors
 ///
@@ -138,9 +137,9 @@ pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
     .await
 }
 
-/// Makes a change in lin-kv and returns the record that is in force afterwards: `proposal.to`, or
-/// another one if `proposal.from` was not in force. When this returns a record, the change has been
-/// made or never will be. Transient errors are retried without limit.
+/// Applies a proposal in lin-kv and returns the resulting record. That is `proposal.to`, unless `proposal.from` was
+/// outdated. Once this returns a record, the change has either been made or never will be. Transient errors are retried
+/// without limit.
 ///
 /// # Errors
 ///

@@ -40,7 +40,7 @@ pub struct Link {
     /// Committed offsets that the other side may not know, each with the number of the first
     /// message that carried it. All later messages carry it too, until it is acknowledged.
     pub offsets: BTreeMap<Rc<str>, Option<u64>>,
-    /// Retries of those offsets.
+    /// The retransmission timer for those offsets.
     pub offsets_retry: RetryTimer,
     /// Keys whose committed offsets came from a third node, which may crash before it has sent them to the other side.
     /// The offsets are piggybacked on the next message that requests an acknowledgement.
@@ -214,7 +214,7 @@ impl Link {
         self.acked_at
     }
 
-    /// Returns since when the other side has been considered dead, if it is.
+    /// Returns the time since which the other side has been considered dead, or `None` if it is alive.
     pub fn dead_since(&self, now: Instant) -> Option<Instant> {
         let at = self.acked_at + DEAD_AFTER + 2 * self.round_trip;
         (at < now).then_some(at)

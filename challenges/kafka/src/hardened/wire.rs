@@ -109,11 +109,11 @@ impl Appended {
 pub struct Ack {
     /// The version of the leadership record that the follower knows.
     pub version: u64,
-    /// The epoch of the journal that it acknowledges.
+    /// The epoch of the acknowledged journal.
     pub epoch: u64,
-    /// Number of entries of the leader's journal that it has.
+    /// Number of entries of the leader's journal that the follower has.
     pub position: usize,
-    /// Number of entries that it knows to be committed.
+    /// Number of entries that the follower knows are committed.
     pub committed: usize,
     /// Whether the leader must send again from `position` on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -257,7 +257,7 @@ fn assert_only_lost(run: &Run) {
     assert_refusals_are_prompt(run);
 }
 
-/// With one replica a partition stops only sends that have to cross it.
+/// With one replica, a partition blocks only the sends that have to cross it.
 #[test]
 fn single_replica_serves_both_halves_of_a_partition() {
     for_each_seed(|seed| {

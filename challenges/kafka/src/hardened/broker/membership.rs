@@ -18,7 +18,7 @@ const TAKEOVER_STAGGER: Duration = Duration::from_millis(200);
 /// really are dead.
 const MINORITY_DELAY: Duration = Duration::from_secs(4);
 
-/// Interval at which a node asks lin-kv for the record in force while the leader seems dead.
+/// Interval at which a node asks lin-kv for the current record while the leader seems dead.
 const INQUIRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Delay before a proposal is retried after an error from lin-kv.
@@ -60,7 +60,7 @@ impl Broker {
         self.replicate(number, now);
     }
 
-    /// Handles the outcome of a proposal: the record that is in force.
+    /// Handles the outcome of a proposal, which is the current record in lin-kv.
     pub fn on_decided(&mut self, proposal: &Proposal, leadership: Leadership, now: Instant) {
         let shard = proposal.shard;
         // A different proposal may be pending by now, and this outcome does not apply to it.
@@ -265,8 +265,8 @@ impl Broker {
         self.links[member.node].incarnation <= member.incarnation
     }
 
-    /// Returns whether a member is alive, as far as this node knows. One that was never heard from
-    /// counts as alive for a while after the start.
+    /// Returns whether a member is alive, as far as this node knows. A member that has never sent a message counts as
+    /// alive for a while after startup.
     pub(super) fn is_alive(&self, member: Member, now: Instant) -> bool {
         if member.node == self.me.node {
             return member == self.me;

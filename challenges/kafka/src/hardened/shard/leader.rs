@@ -28,17 +28,17 @@ pub struct Leader {
 /// A follower's replication progress in this epoch.
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
-    /// Number of entries that it acknowledged.
+    /// Number of entries that the follower has acknowledged.
     pub acked: usize,
     /// Number of entries that were sent.
     pub sent: usize,
     /// Number of entries that an in-sync follower is assumed to have before its first acknowledgement.
     pub presumed: usize,
-    /// Number of entries that it acknowledged as committed.
+    /// Number of entries that the follower has acknowledged as committed.
     pub committed_acked: usize,
     /// Number of entries that were sent as committed.
     pub committed_sent: usize,
-    /// The version of the leadership record that it acknowledged.
+    /// The version of the leadership record that the follower has acknowledged.
     pub acked_version: Option<u64>,
     /// The retransmission timer for unacknowledged data.
     pub retry: RetryTimer,

@@ -22,9 +22,9 @@ use crate::hardened::requests::Requests;
 pub struct Shard {
     /// The latest leadership record known; `None` on a restarted node that has received none.
     pub leadership: Option<Leadership>,
-    /// The change that lin-kv has not decided yet, and that may be in force already.
+    /// The proposal whose outcome is unknown. It may already have taken effect.
     pub pending: Option<Pending>,
-    /// When lin-kv was last asked which record is in force.
+    /// When lin-kv was last asked for the current record.
     pub last_inquiry_at: Option<Instant>,
     pub journal: Journal,
     pub requests: Requests,

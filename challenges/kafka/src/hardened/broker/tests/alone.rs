@@ -59,8 +59,8 @@ impl SingleBroker {
         sent.map(|(_, batch)| batch).unwrap_or_default()
     }
 
-    /// Lets up to `ms` milliseconds pass, in which only the `answering` nodes acknowledge messages.
-    /// Stops when the broker proposes a record, and returns it.
+    /// Advances time by up to `ms` milliseconds, during which only the `answering` nodes acknowledge messages. Stops
+    /// early if the broker proposes a record, and returns that record.
     pub fn run(&mut self, ms: u64, answering: &[usize]) -> Option<Leadership> {
         let end = self.now + Duration::from_millis(ms);
         while self.now < end {

@@ -89,7 +89,7 @@ fn three_of_five_replicas_agree_under_random_faults() {
     assert_replicas_agree(5, 3, FAULTS, 0.01);
 }
 
-/// The dangerous order of batches is rare here, so the tests in `shard/follower.rs` script it.
+/// The dangerous order of batches is rare in this test, so the tests in `shard/follower.rs` force it.
 #[test]
 fn three_replicas_agree_while_late_batches_cross_joins() {
     assert_replicas_agree(3, 3, JOIN_FAULTS, 0.05);

@@ -22,7 +22,7 @@ pub struct LinKvCall {
     pub proposal: Proposal,
     /// When the call takes effect or, once it has, when its reply arrives.
     at: Instant,
-    /// The record in force, or `None` for an error, once the call has taken effect.
+    /// Once the call has taken effect, the current record, or `None` for an error.
     reply: Option<Option<Leadership>>,
 }
 

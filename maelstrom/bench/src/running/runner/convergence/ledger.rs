@@ -28,7 +28,7 @@ const LISTS_MAX: usize = 12;
 /// The number of most recent lin-kv keys that are read. The adversary uses two.
 const KEYS_MAX: usize = 2;
 
-/// The writes so far.
+/// The writes that have been made so far.
 pub(super) struct Ledger {
     store: Store,
     /// Every write that may have taken effect, by key. A set has only key 0.
@@ -176,7 +176,8 @@ impl Ledger {
             Store::Keys => recent(KEYS_MAX)
                 .iter()
                 .map(|(key, writes)| {
-                    // Any later write or compare-and-set may have replaced the others.
+                    // Only the last write is checked, since a later write or compare-and-set may have replaced the
+                    // earlier ones.
                     let last = writes.iter().rposition(|write| write.is_acknowledged);
                     let last = last.expect("only keys with an acknowledged write are read");
                     values(Shape::Key, &[(*key, &writes[last..=last])])

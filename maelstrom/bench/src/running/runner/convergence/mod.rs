@@ -173,7 +173,7 @@ impl<'h, 'a> Check<'h, 'a> {
 
         let faults = fault_intervals(history);
         let faults_ended = faults.iter().map(|fault| fault.to).max();
-        // With exponential backoff, the next retry can be as far away as the fault was long.
+        // Exponential backoff can delay the next retry by the length of the fault.
         let longest_fault = faults.iter().map(|it| it.to.saturating_sub(it.from)).max();
         let patience = if is_real_time {
             REAL_TIME_PATIENCE

@@ -28,10 +28,10 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// Late replies double the timeout up to this limit, so that a slow node is not mistaken for an unresponsive one.
 const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
-/// The maximum length of a wait as a multiple of its `patience`, even if the cluster keeps making progress.
+/// The maximum length of a wait as a multiple of `patience`, even if the cluster keeps making progress.
 const PATIENCES_MAX: u32 = 5;
 
-/// After this long without progress, or after half `patience` if that is shorter, the network latency drops to
+/// After this long without progress, or after half of `patience` if that is shorter, the network latency drops to
 /// [`LOW_LATENCY`]. A program whose timeouts are too short for the run's latency then counts as slow, not stuck.
 const LOWER_LATENCY_AFTER: Duration = Duration::from_secs(30);
 

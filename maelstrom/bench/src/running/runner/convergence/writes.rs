@@ -29,7 +29,7 @@ pub(super) struct Round {
 }
 
 impl Check<'_, '_> {
-    /// Writes on these nodes until each has accepted a write, or redirects its clients to one that does.
+    /// Writes to these nodes until each one has either accepted a write or redirected it to a node that does.
     pub(super) async fn await_service(
         &mut self,
         nodes: &[usize],
@@ -80,8 +80,8 @@ impl Check<'_, '_> {
         }
     }
 
-    /// Returns whether the nodes that failed may have sent their clients to the one that served. If the program serves
-    /// on every node when all is well, and several nodes serve this key now, then the others are stuck.
+    /// Returns whether the failures may be redirects to the node that served the write. They are not if the program
+    /// normally serves on every node and several nodes served this key. The failing nodes are then stuck.
     fn is_redirected(&self, round: &Round) -> bool {
         let is_plausible = match round.served.len() {
             0 => false,
