@@ -12,7 +12,7 @@ pub const EXIT_USAGE: u8 = 254;
 /// Eddy itself failed.
 pub const EXIT_CRASH: u8 = 255;
 
-/// What is wrong with the arguments.
+/// An error in the command-line arguments.
 #[derive(Debug)]
 pub struct Usage(String);
 
@@ -24,7 +24,7 @@ impl fmt::Display for Usage {
 
 impl std::error::Error for Usage {}
 
-/// Returns the error of a command whose arguments are wrong, which ends it with [`EXIT_USAGE`].
+/// Returns a usage error, which makes the command exit with [`EXIT_USAGE`].
 pub fn usage(problem: impl fmt::Display) -> anyhow::Error {
     Usage(format!("{problem:#}")).into()
 }
@@ -38,8 +38,8 @@ pub fn exit_code(results: &[SuiteResult]) -> u8 {
     }
 }
 
-/// Returns the exit code of `eddy test -w`, which is Maelstrom's for the worst run. An anomaly counts for more than an
-/// aborted run.
+/// Returns the exit code of `eddy test -w`, which is Maelstrom's code for the worst run. An anomaly takes precedence
+/// over an aborted run.
 pub fn maelstrom_exit_code(result: &SuiteResult) -> u8 {
     let runs = &result.runs;
     let worst = runs

@@ -1,5 +1,5 @@
-//! What Eddy's own benchmarks and tests use of its inside. Other crates should not: it changes without
-//! notice.
+//! Internals that are exported for Eddy's own benchmarks and tests. They may change without notice, so other crates
+//! should not use them.
 
 pub use crate::harness::{reference_run, reference_seeds};
 pub use crate::report::{RunSummary, write};

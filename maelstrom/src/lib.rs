@@ -1,5 +1,5 @@
-//! Eddy, a Maelstrom-compatible workbench: it starts a distributed system, gives it work, injects faults,
-//! and checks what its clients saw. This crate is the program `eddy` and the library behind it.
+//! Eddy, a Maelstrom-compatible test harness. It starts a distributed system, gives it work, injects faults, and checks
+//! what its clients saw. This crate contains the `eddy` program and the library behind it.
 //!
 //! # Test a node
 //!
@@ -21,15 +21,14 @@
 //!
 //! # How a run works
 //!
-//! A workload's [`generator`] decides which operation a client performs next. The client turns it into
-//! a message, the [`net`] delivers it late or not at all, and the node answers. Invocations and
-//! completions form the [`history`], which the [`check`]er judges. Values in histories and results are
-//! [`edn`], because upstream's files are.
+//! A workload's [`generator`] decides which operation a client performs next. The client turns it into a message, the
+//! [`net`] may delay or drop the message, and the node replies. Invocations and completions form the [`history`], which
+//! the [`check`] module verifies. Values in histories and results are [`edn`], as in Maelstrom's files.
 
 #![deny(clippy::print_stderr)]
 
-/// Includes files, each with its name: `"assets/player": "clock.js" "keys.js";` are two in that directory beside the
-/// source.
+/// Includes files as (name, content) pairs. For example, `"assets/player": "clock.js" "keys.js";` includes two files
+/// from that directory, relative to the source file.
 macro_rules! files {
     ($($directory:literal: $($name:literal)+;)+) => {
         [$($(($name, include_str!(concat!($directory, "/", $name)))),+),+]

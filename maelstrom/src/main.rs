@@ -1,4 +1,4 @@
-//! `eddy`, the program.
+//! The `eddy` executable.
 
 use std::process::ExitCode;
 

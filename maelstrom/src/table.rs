@@ -1,10 +1,10 @@
-//! Tables, as text, Markdown, CSV and HTML.
+//! Renders tables as text, Markdown, CSV or HTML.
 
 use std::ops::Range;
 
 use maud::{Markup, Render, html};
 
-/// The number of characters that a line of a table or a note may have.
+/// The maximum width of a table line or a note, in characters.
 pub const LINE_WIDTH: usize = 100;
 
 /// The indentation of a note below a row.
@@ -16,7 +16,7 @@ pub struct Table<Cell = String> {
     rows: Vec<Vec<Cell>>,
     /// The columns that are aligned to the right.
     numeric: Range<usize>,
-    /// The least widths of the first columns in the text form.
+    /// The minimum widths of the leading columns in the text form.
     widths: Vec<usize>,
 }
 
@@ -60,7 +60,7 @@ impl<Cell: Render> Table<Cell> {
 }
 
 impl Table {
-    /// Sets the least width of each column, so that tables which are printed one after the other line up.
+    /// Sets the minimum width of each column, so that consecutive tables line up.
     pub fn with_widths(self, widths: Vec<usize>) -> Table {
         Table { widths, ..self }
     }
@@ -146,7 +146,7 @@ fn align(lines: &[Vec<String>], numeric: &Range<usize>, least_widths: &[usize]) 
     let width = |column: usize| {
         lines
             .iter()
-            // A title or a note is alone on its line, and widens no column.
+            // A title or a note is alone on its line, and does not affect column widths.
             .filter(|line| line.len() > 1)
             .filter_map(|line| line.get(column))
             .map(|cell| cell.chars().count())
@@ -197,7 +197,7 @@ fn markdown_cell(text: &str) -> String {
     escaped.replace('\n', "<br>")
 }
 
-/// Quotes a field if that is needed. A spreadsheet must not take what a student wrote for a formula.
+/// Quotes a field if necessary, and prevents spreadsheets from evaluating a student's text as a formula.
 fn csv_field(text: &str) -> String {
     let is_formula = text.starts_with(['=', '+', '-', '@', '\t', '\r']);
     let guard = if is_formula { "'" } else { "" };

@@ -30,7 +30,7 @@ impl Workbench {
     ///
     /// # Panics
     ///
-    /// If there is a workload of the same name.
+    /// Panics if a workload with the same name exists.
     pub fn workload(mut self, workload: impl Workload + 'static) -> Workbench {
         self.workloads.add(workload);
         self
@@ -40,13 +40,13 @@ impl Workbench {
     ///
     /// # Panics
     ///
-    /// If there is a fault of the same name.
+    /// Panics if a fault with the same name exists.
     pub fn fault(mut self, fault: FaultSpec) -> Workbench {
         self.faults.add(fault);
         self
     }
 
-    /// Parses the arguments of this process and performs the command.
+    /// Parses the arguments of this process and runs the command.
     pub fn main(self) -> ExitCode {
         cli::run(std::env::args_os(), &self)
     }

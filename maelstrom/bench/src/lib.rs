@@ -62,8 +62,8 @@
 
 #![deny(clippy::print_stderr)]
 
-// The source has four groups, and `support` beneath them. Each imports only from those declared before it, which
-// `tests/bench/layers.rs` checks. Paths leave out the group: `crate::net`, not `crate::cluster::net`.
+// The source has four module groups on top of `support`. Each group imports only from groups declared before it, which
+// `tests/bench/layers.rs` checks. Paths omit the group: `crate::net`, not `crate::cluster::net`.
 
 mod support;
 

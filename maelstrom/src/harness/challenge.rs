@@ -1,4 +1,4 @@
-//! The tasks of `eddy test 3c`.
+//! Builds the tasks for a challenge, as in `eddy test 3c`.
 
 use anyhow::{Result, ensure};
 use eddy_bench::host::Command;
@@ -8,19 +8,19 @@ use crate::Workbench;
 use crate::spec::TestConfig;
 use crate::suite::Suite;
 
-/// The suites that a person names, such as `3c` or `3`.
+/// The suites that the user selected with a name such as `3c` or `3`.
 pub struct Challenge {
-    /// The word that names them.
+    /// The name that the user gave.
     pub name: String,
     pub suites: Vec<Suite>,
 }
 
 impl Challenge {
-    /// Returns the official tests with the options that were given, or the search of a swarm.
+    /// Returns the official tests with the given options applied, or a single search task for `--swarm`.
     ///
     /// # Errors
     ///
-    /// The program cannot run, or an option does not fit the challenge.
+    /// Returns an error if the program cannot run, or if an option conflicts with the challenge.
     pub fn tasks(&self, given: &TestConfig, workbench: &Workbench) -> Result<Vec<Task>> {
         Command::new(given.program(), Vec::new())?;
         ensure!(
@@ -65,7 +65,7 @@ impl Challenge {
         for (is_given, name, instead) in refused {
             ensure!(!is_given, "{name} cannot be used with a swarm: {instead}");
         }
-        // The last part of a challenge asks for the most.
+        // The last part of a challenge has the strictest requirements.
         let task = tasks.remove(tasks.len() - 1);
         ensure!(
             tasks.iter().all(|other| other.suite.bin == task.suite.bin),

@@ -11,19 +11,19 @@ use crate::Workbench;
 use crate::exit::usage;
 use crate::results::Bench;
 
-/// How a command wants its tasks to be run.
+/// A command's preferences for running its tasks.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
-    /// The harnesses that `--bench` names. Without any, [`Harness::choose`] picks one.
+    /// The harnesses given with `--bench`. If empty, [`Harness::choose`] picks one.
     pub benches: Vec<Bench>,
-    /// The most runs at a time, if the user limits them.
+    /// The maximum number of concurrent runs, if the user set one.
     pub jobs: Option<u64>,
-    /// Whether a Maelstrom that the user has set up is the default. It takes minutes where a simulation takes seconds,
-    /// so commands whose point is a quick answer do not prefer it.
+    /// Whether to default to Maelstrom if the user has set it up. Maelstrom takes minutes where a simulation takes
+    /// seconds, so commands that should be quick leave this off.
     pub prefers_maelstrom: bool,
-    /// Whether a simulated run aborts far above Fly.io's limit on messages, because such runs take the longest.
+    /// Whether to abort a simulated run that far exceeds Fly.io's message limit. Such runs are the slowest.
     pub limits_messages: bool,
-    /// Whether a terminal shows no progress bar.
+    /// Whether to hide the progress bar.
     pub is_quiet: bool,
 }
 
@@ -38,12 +38,12 @@ pub struct Harness {
 }
 
 impl Harness {
-    /// Chooses the harness for each task: the one that the user names, or else Maelstrom if it is set up and preferred,
-    /// or else simulation if this machine allows it, or else real time.
+    /// Chooses the harness for each task. The order of preference is the user's choice, Maelstrom if it is set up and
+    /// preferred, simulation if this machine supports it, and finally real time.
     ///
     /// # Errors
     ///
-    /// The harness that the user names cannot run here, or cannot honor an option. It is a usage error.
+    /// Returns a usage error if the requested harness cannot run here or does not support an option.
     pub fn choose(tasks: &[Task], request: Request, workbench: &Workbench) -> Result<Harness> {
         let choice = Choice::of(tasks, &request).map_err(usage)?;
         let mut jobs = Vec::new();
@@ -60,7 +60,7 @@ impl Harness {
         })
     }
 
-    /// Returns a sentence for each option that has an effect on none of the tests.
+    /// Returns a warning for each option that affects none of the tests.
     pub fn ineffective_options(&self) -> Vec<String> {
         self.jobs
             .iter()
@@ -143,7 +143,7 @@ impl Choice {
         })
     }
 
-    /// Chooses the harnesses that the user asks for.
+    /// Chooses the harnesses that the user requested.
     fn named(benches: &[Bench], tasks: &[Task]) -> Result<Choice> {
         if benches.contains(&Bench::Simulated) {
             SupervisedHost::check_available()?;
@@ -182,7 +182,7 @@ impl Choice {
     }
 }
 
-/// Returns a Maelstrom that has the tools for these tasks. The error says how to get one.
+/// Finds Maelstrom and checks its tools for these tasks. The error explains how to install what is missing.
 fn required_maelstrom(tasks: &[Task]) -> Result<Maelstrom> {
     let maelstrom = Maelstrom::find()?.with_context(|| {
         format!(

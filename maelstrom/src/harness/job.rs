@@ -1,4 +1,4 @@
-//! A task on one harness, with its seeds.
+//! Defines jobs. A job is a task on one harness, with its seeds.
 
 use std::time::Duration;
 
@@ -24,7 +24,8 @@ const HOPELESS_MSGS_PER_OP: f64 = 100.0;
 /// The time after which a simulated swarm starts no further seed, unless the user names the seeds.
 const SWARM_TIME: Duration = Duration::from_secs(60);
 
-/// The same in real time. The longest runs take another half minute, so the search ends after about three minutes.
+/// The corresponding limit in real time. The longest runs take another 30 s, so the search ends after about three
+/// minutes.
 const REAL_TIME_SWARM_TIME: Duration = Duration::from_secs(150);
 
 /// A task on one harness.
@@ -32,7 +33,7 @@ pub struct Job {
     pub suite: Suite,
     pub spec: TestSpec,
     pub bench: Bench,
-    /// Why the harness does not run the task, if it does not.
+    /// The reason why the harness skips the task, if any.
     pub skipped: Option<String>,
     pub purpose: Purpose,
     pub seeds: SeedList,
@@ -43,7 +44,7 @@ impl Job {
     ///
     /// # Errors
     ///
-    /// They do not fit together, or the harness cannot honor one of them.
+    /// Returns an error if the options conflict, or if the harness does not support one of them.
     pub fn new(task: &Task, bench: Bench, request: &Request, workbench: &Workbench) -> Result<Job> {
         let Task {
             suite,
@@ -70,13 +71,13 @@ impl Job {
         };
         let mut spec = config.resolve(workbench).map_err(named)?;
         spec.official = spec.challenges();
-        // With other options, such as a lower rate, messages per operation say nothing about a flood.
+        // With other options, such as a lower rate, high msgs/op does not imply flooding.
         let is_official = !spec.official.is_empty();
         if request.limits_messages && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
             spec.message_limit = Some((HOPELESS_MSGS_PER_OP * operations(&spec.settings)) as u64);
         }
-        // A user's own suite, and ours beyond the challenges, measure a program rather than search for its bugs. The
-        // tests of our solutions cover many seeds, so one is enough for them where it decides no faults.
+        // User suites and our non-challenge suites measure a program rather than search for its bugs. Our solutions
+        // have their own tests with many seeds, so one seed is enough for them if there are no faults.
         let is_examined = (suite.challenge.is_some() || suite.goal_use == GoalUse::Waived)
             && !(suite.is_our_solution && spec.config.faults().is_empty());
         let (default, first) = match (purpose, spec.config.seed) {
@@ -121,7 +122,7 @@ impl Job {
             .take_while(|_| self.skipped.is_none())
     }
 
-    /// Returns the time after which no further seed starts, if the seeds have no end.
+    /// Returns the time after which no further seed starts, if the seed list is unbounded.
     pub fn time_limit(&self) -> Option<Duration> {
         (self.seeds.count() == u64::MAX).then_some(match self.bench {
             Bench::Simulated => SWARM_TIME,
@@ -187,7 +188,7 @@ impl Job {
         }
     }
 
-    /// Appends the result of a shard to the file that `EDDY_RESULTS` names. An incomplete shard leaves none, so that
+    /// Appends the result of a shard to the file that `EDDY_RESULTS` names. An incomplete shard writes nothing, so that
     /// merging reports it as missing.
     pub(super) fn record(&self, result: &SuiteResult, wall_time: Duration) -> Result<()> {
         let Some(shard) = self.seeds.shard.filter(|_| !result.is_incomplete()) else {
@@ -218,7 +219,7 @@ impl Job {
         shard.append()
     }
 
-    /// Returns whether the suite is that of a challenge, but its test is not.
+    /// Returns whether the suite is an official challenge whose test the user's options have changed.
     pub fn is_changed(&self) -> bool {
         let is_same = |official: &Suite| official.challenge == self.suite.challenge;
         Suite::official().iter().any(is_same) && !self.spec.challenges().iter().any(is_same)
@@ -237,7 +238,7 @@ fn operations(settings: &Settings) -> f64 {
     settings.rate * settings.time_limit.as_secs_f64()
 }
 
-/// Returns the number of seeds with which a program is examined in simulation.
+/// Returns the default number of seeds for assessing a program in simulation.
 ///
 /// Small tests are cheap and depend most on luck. A test with 20,000 operations takes a Go node several seconds, and two
 /// seeds are the fewest that give a range.

@@ -1,4 +1,4 @@
-//! Maelstrom as a test harness.
+//! Runs tests on Maelstrom, as a child process.
 
 mod estimate;
 mod installation;
@@ -24,10 +24,10 @@ use crate::spec::{TestConfig, TestSpec};
 pub(super) use estimate::Estimate;
 pub(super) use installation::{ADVICE, Maelstrom, Origin};
 
-/// The interval at which a running Maelstrom is checked for an interruption.
+/// How often to check for an interrupt while Maelstrom runs.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The workloads that Maelstrom has.
+/// The workloads that Maelstrom supports.
 const WORKLOADS: [&str; 10] = [
     "broadcast",
     "echo",
@@ -41,15 +41,15 @@ const WORKLOADS: [&str; 10] = [
     "unique-ids",
 ];
 
-/// The faults that Maelstrom has.
+/// The faults that Maelstrom supports.
 const FAULTS: [&str; 1] = ["partition"];
 
 impl Maelstrom {
-    /// Runs a suite on a node program, writes the run's pages, and makes it the latest run of the store.
+    /// Runs a test, writes its report pages, and makes it the latest run in the store.
     ///
     /// # Errors
     ///
-    /// Maelstrom itself failed, or the user interrupted it. A node that crashed is a result, not an error.
+    /// Returns an error if Maelstrom itself fails or the user interrupts it. A node crash is a result, not an error.
     pub fn run(&self, spec: &TestSpec) -> Result<RunResult> {
         let root = Path::new("store");
         let store = root.join(MAELSTROM_STORE);
@@ -76,7 +76,7 @@ impl Maelstrom {
         let text = [&output.stdout, &output.stderr]
             .map(|bytes| String::from_utf8_lossy(bytes))
             .concat();
-        // Another command may run Maelstrom at the same time, but the output names only this run.
+        // Another command may be running Maelstrom concurrently, so identify our run by its name in the output.
         let is_named = |run: &Path| {
             run.file_name()
                 .is_some_and(|name| text.contains(&*name.to_string_lossy()))
@@ -114,7 +114,7 @@ impl Maelstrom {
         Ok(with_pages(result, &run, spec, &history))
     }
 
-    /// Runs Maelstrom to its end. An interruption is passed on, since only Ctrl-C reaches Maelstrom by itself.
+    /// Runs Maelstrom to completion. Forwards interrupts, because only Ctrl-C reaches Maelstrom directly.
     fn output_of(&self, mut command: Command) -> Result<Output> {
         let interrupts = Interrupts::watch()?;
         let child = command
@@ -129,7 +129,7 @@ impl Maelstrom {
         loop {
             match receiver.recv_timeout(POLL_INTERVAL) {
                 Err(RecvTimeoutError::Timeout) if interrupts.arrived() => {
-                    // It may have ended in the meantime.
+                    // Maelstrom may already have exited.
                     let _ = kill_process(pid, Signal::TERM);
                     return Err(Interrupted.into());
                 }
@@ -147,13 +147,13 @@ fn create_store(root: &Path, directory: &Path) -> Result<()> {
     fs::create_dir_all(directory)
         .with_context(|| format!("cannot create {}", directory.display()))?;
     if is_new {
-        // The runs do not depend on it.
+        // Ignore errors, because runs do not need this file.
         let _ = fs::write(root.join(".gitignore"), "*\n");
     }
     Ok(())
 }
 
-/// Returns the output that follows the progress of a test, in which a node's own exceptions may be quoted.
+/// Returns the output after the test's progress log. The log is skipped because it may quote a node's exceptions.
 fn after_last_log_line(output: &str) -> &str {
     let last = output
         .rfind("\nINFO [")
@@ -193,7 +193,7 @@ fn warn(run: &RunDirectory, problems: Vec<String>) {
     }
 }
 
-/// Returns the workload and the faults of a test that Maelstrom lacks, in words such as `Maelstrom has no kill`.
+/// Returns a message such as `Maelstrom has no kill` if Maelstrom lacks the test's workload or any of its faults.
 pub(super) fn lacks_feature(options: &TestConfig) -> Option<String> {
     let workload = Some(options.workload().to_owned()).filter(|name| !WORKLOADS.contains(&&**name));
     let faults = options
@@ -204,7 +204,7 @@ pub(super) fn lacks_feature(options: &TestConfig) -> Option<String> {
     (!lacking.is_empty()).then(|| format!("Maelstrom has no {}", lacking.join(", no ")))
 }
 
-/// Returns the first option of a test that only Eddy has, in words.
+/// Returns a message about the first option of the test that only Eddy supports.
 pub(super) fn lacks_option(options: &TestConfig) -> Option<String> {
     let only_eddy = [
         ("--swarm", options.swarm),

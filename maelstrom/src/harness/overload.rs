@@ -1,5 +1,5 @@
-//! Measures how long threads wait for a core. The load average cannot tell: it lags by a minute, and beside a few busy
-//! programs it is high although nodes that mostly sleep still run at once.
+//! Detects overload by measuring how long threads wait for a core. The load average is unsuitable: it lags by a minute,
+//! and a few busy programs raise it even though mostly idle nodes are still scheduled immediately.
 
 #![expect(clippy::disallowed_methods, reason = "it measures the real machine")]
 
@@ -8,21 +8,21 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// The length of one sample. A cluster's watcher wakes up this often, so a much shorter one would add load.
+/// The length of one sample. Each cluster's watcher thread wakes up this often, so much shorter samples would add load.
 const SAMPLE: Duration = Duration::from_millis(50);
 
-/// The number of samples that decide whether there is room. A single one often finds a free core by chance.
+/// The number of samples per capacity check. A single sample often finds a free core by chance.
 const SAMPLES: u32 = 4;
 
 /// The mean wait above which no further cluster starts. A wait lasts about one time slice of 3 ms for each busy thread
 /// on a core, so a few busy programs stay below this. Much more would distort the latencies of a run.
 const WAIT_MAX: Duration = Duration::from_millis(20);
 
-/// The longest single wait with which a failure still counts. Clients time out after a second or more, and each request
-/// takes several waits.
+/// The longest single wait for which a failed run still counts. Clients time out after a second or more, and each
+/// request involves several waits.
 const STALL_MAX: Duration = Duration::from_millis(250);
 
-/// Returns whether the machine has room for another cluster in real time. It takes a fifth of a second or more.
+/// Returns whether the machine has capacity for another real-time cluster. The check takes at least 200 ms.
 pub(super) fn has_room() -> bool {
     (0..SAMPLES).map(|_| sample()).sum::<Duration>() <= WAIT_MAX * SAMPLES
 }

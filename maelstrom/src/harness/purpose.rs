@@ -1,4 +1,4 @@
-//! What a command wants from the runs of a task: how each is performed, when they stop, and which are stored.
+//! The purpose of a task, which determines how its runs are performed, when they stop, and which are stored.
 
 use std::collections::BTreeSet;
 
@@ -30,13 +30,13 @@ pub enum Purpose {
 /// Which simulated runs are written to the store. Runs in real time always are, because they cannot be replayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Storage {
-    /// None.
+    /// No runs.
     Nothing,
-    /// The run that shows why the task is not met.
+    /// The run that shows why the task failed.
     Failed,
-    /// That run, and the first.
+    /// The first run, and the run that shows why the task failed.
     FirstAndFailed,
-    /// All.
+    /// All runs.
     Everything,
 }
 
@@ -55,13 +55,13 @@ impl Purpose {
         }
     }
 
-    /// Returns whether this run is the last. This is the stop rule of the loop.
+    /// Returns whether the task should stop after this run.
     pub(super) fn stops_after(&self, run: &RunResult) -> bool {
         let has_verdict = run.verdict().is_some();
         match (self, run.outcome()) {
             (_, Outcome::HarnessError(_)) => true,
             (Purpose::Assess(Storage::Everything), _) => false,
-            // Programs that abort often take the longest.
+            // Programs whose runs abort are often also the slowest to test.
             (Purpose::Assess(_), _) => !has_verdict,
             (Purpose::Search(_), Outcome::Bug(_)) => true,
             (Purpose::Survey, Outcome::Bug(_)) => false,
@@ -88,8 +88,8 @@ impl Purpose {
     }
 }
 
-/// Replays a simulated run into the store, and adds what only a stored run has to its result. The result keeps its
-/// outcome, even if the store is not writable or the program is not deterministic.
+/// Replays a simulated run into the store, and adds the directory, logs and explanation to its result. The outcome does
+/// not change, even if the store is not writable or the program is not deterministic.
 pub(super) fn store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
     let stored = match run::stored(spec, seed) {
         Err(error) if error.is::<Interrupted>() => return,

@@ -12,7 +12,7 @@ use crate::results::{Bench, Metrics, ReferenceRun, RunResult};
 use crate::simulation::{Load, Simulation};
 use crate::suite::Suite;
 
-/// Returns the official test of a challenge as every command simulates it.
+/// Returns the simulated job for the official test of a challenge, as every command would run it.
 fn official(challenge: &str) -> Job {
     let suite = Suite::named(challenge)
         .expect("the challenge exists")
@@ -27,7 +27,7 @@ fn official(challenge: &str) -> Job {
 ///
 /// # Panics
 ///
-/// If there is no such challenge.
+/// Panics if there is no such challenge.
 pub fn reference_seeds(challenge: &str) -> Vec<u64> {
     official(challenge).seeds().map(|seed| seed.0).collect()
 }
@@ -37,7 +37,7 @@ pub fn reference_seeds(challenge: &str) -> Vec<u64> {
 ///
 /// # Panics
 ///
-/// If there is no such challenge, or a node crashes.
+/// Panics if there is no such challenge, or if a node crashes.
 pub fn reference_run<M: IntoNode + 'static>(
     challenge: &str,
     seed: u64,

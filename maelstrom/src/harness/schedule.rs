@@ -1,4 +1,4 @@
-//! The loop behind every command: it performs the runs of all jobs, as many at a time as the machine has room for.
+//! The scheduler that every command uses. It performs the runs of all jobs, as many at a time as the machine allows.
 
 #![expect(
     clippy::disallowed_methods,
@@ -23,14 +23,14 @@ use super::{Harness, Purpose, overload};
 use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
 
-/// The work of real-time runs that one core is given, in operations per second on one node. Two cores then take either
-/// all broadcast suites or two tests at 1,000 operations per second, and our solutions keep their metrics.
+/// The real-time load assigned to one core, in single-node operations per second. At this value, two cores run either
+/// all broadcast suites or two tests at 1,000 operations per second, without degrading our solutions' metrics.
 const OPERATIONS_PER_CORE: f64 = 2000.0;
 
-/// The extra work that each node adds to an operation, since most programs tell their peers about it.
+/// The extra work that each node adds to an operation, since most programs forward operations to their peers.
 const WORK_PER_NODE: f64 = 0.2;
 
-/// The least share of a core that a real-time run takes, which bounds the number of processes.
+/// The minimum share of a core for a real-time run. It bounds the number of processes.
 const CORE_SHARE_MIN: f64 = 0.1;
 
 /// The time that each node of a real-time run gets to start before the next run begins. Interpreters need about this
@@ -40,10 +40,10 @@ const START_TIME: Duration = Duration::from_millis(40);
 /// The number of nodes per core for which the limit of open files is raised. macOS allows only 256 files by default.
 const NODES_PER_CORE: usize = 100;
 
-/// macOS refuses a limit of open files for many more nodes than this.
+/// The cap on concurrent nodes. macOS refuses to raise the open-file limit much further than this many nodes need.
 const NODES_MAX: usize = 1500;
 
-/// The stack of a run's thread, which is that of a main thread. Checkers recurse into the values that nodes send.
+/// The stack size of a run's thread, the same as a main thread's. Checkers recurse into the values that nodes send.
 const STACK_BYTES: usize = 8 << 20;
 
 impl Harness {
@@ -52,17 +52,18 @@ impl Harness {
     ///
     /// # Errors
     ///
-    /// Signals cannot be handled, a thread cannot be started, or the result of a shard cannot be written.
+    /// Returns an error if signals cannot be handled, a thread cannot be started, or a shard's result cannot be
+    /// written.
     pub fn run(&self) -> Result<Vec<SuiteResult>> {
         self.run_each(|_, _| {})
     }
 
-    /// Does the same, and calls `finished` with the position and the result of each task as soon as its last run ends.
-    /// Tasks start in their order, but those on Maelstrom last. The progress bar is hidden during the call.
+    /// Like [`Harness::run`], but calls `finished` with the index and result of each task as soon as its last run ends.
+    /// Tasks start in order, except that Maelstrom tasks come last. The progress bar is hidden during the call.
     ///
     /// # Errors
     ///
-    /// Those of [`Harness::run`].
+    /// Returns the same errors as [`Harness::run`].
     pub fn run_each(
         &self,
         mut finished: impl FnMut(usize, &SuiteResult),
@@ -93,7 +94,7 @@ impl Harness {
                 for seed in job.seeds() {
                     let share = core_share(job, seed, cores);
                     pool.wait_for_room(share);
-                    // The share is only an estimate, and a swarm is to fill the machine.
+                    // The share is only an estimate, and a swarm fills the machine, so also measure the actual load.
                     while job.is_real_time_swarm()
                         && !pool.running.is_empty()
                         && !overload::has_room()
@@ -110,7 +111,7 @@ impl Harness {
                     let perform = move || {
                         let perform = || job.perform(seed, round == 0, self.maelstrom.as_ref());
                         let result = catch_unwind(AssertUnwindSafe(perform));
-                        // Nobody listens after another run has panicked.
+                        // The receiver is gone if another run has panicked.
                         let _ = sender.send(Ended {
                             series: index,
                             round,
@@ -161,7 +162,7 @@ impl Harness {
                 }),
             }
         }
-        // Maelstrom runs alone, so its runs would separate those that can run side by side.
+        // Maelstrom runs need the whole machine. Put them last, so that the other runs can overlap.
         all.sort_by_key(|series| series.job.bench == Bench::Maelstrom);
         all
     }
@@ -172,9 +173,9 @@ struct Series<'a> {
     job: &'a Job,
     /// The positions of the jobs that share the runs.
     positions: Vec<usize>,
-    /// The stop rule sees runs in the order of their seeds, so that the result does not depend on the number of cores.
+    /// The finished runs in seed order. The stop rule uses this order, so the result does not depend on the core count.
     runs: Vec<RunResult>,
-    /// The runs that ended before an earlier one, by their number.
+    /// The runs that finished out of order, by index.
     early: BTreeMap<usize, RunResult>,
     /// The number of runs, once all have started.
     total: Option<usize>,
@@ -202,12 +203,12 @@ struct Ended {
     result: thread::Result<Option<RunResult>>,
 }
 
-/// The state of the loop.
+/// The state of the scheduler.
 struct Pool<'a> {
     harness: &'a Harness,
     series: Vec<Series<'a>>,
     cores: f64,
-    /// The share of a core that each run takes until it ends, by its series and its number.
+    /// The core share of each active run, by series and run index.
     running: BTreeMap<(usize, usize), f64>,
     receiver: mpsc::Receiver<Ended>,
     bar: ProgressBar,
@@ -216,7 +217,7 @@ struct Pool<'a> {
 }
 
 impl Pool<'_> {
-    /// Shows that a run of a series has started. On Maelstrom it adds the time left, even without a terminal.
+    /// Reports that a run has started. For Maelstrom, also prints the remaining time, even without a terminal.
     fn announce(&mut self, index: usize, round: usize) {
         let job = self.series[index].job;
         let mut message = job.suite.name.clone();
@@ -231,7 +232,7 @@ impl Pool<'_> {
         self.bar.set_message(message);
     }
 
-    /// Receives results until a run with this share of a core fits, or none is running.
+    /// Receives results until there is capacity for a run with this core share, or no runs are active.
     fn wait_for_room(&mut self, share: f64) {
         while !self.running.is_empty() {
             let has_room = self.running.values().sum::<f64>() + share <= self.cores
@@ -246,7 +247,7 @@ impl Pool<'_> {
             self.bar.inc(1);
             if let Some(run) = ended.result.unwrap_or_else(|panic| resume_unwind(panic)) {
                 let series = &mut self.series[ended.series];
-                // A search in real time differs each time anyway, so a bug need not wait for earlier seeds.
+                // A real-time search is not reproducible anyway, so report a bug without waiting for earlier seeds.
                 let round = match (&series.job.purpose, series.job.bench) {
                     (Purpose::Search(_), Bench::Eddy) => series.runs.len(),
                     _ => ended.round,
@@ -257,7 +258,8 @@ impl Pool<'_> {
         }
     }
 
-    /// Applies the stop rule to the next runs of a series. After the last, stores its failures and reports its jobs.
+    /// Applies the stop rule to the next runs of a series. When the series ends, stores its failures and reports its
+    /// jobs.
     fn advance(&mut self, index: usize) {
         let series = &mut self.series[index];
         if series.is_over {
@@ -295,7 +297,7 @@ fn nodes_max(cores: usize) -> usize {
 /// Returns the number of cores that the run of a seed is expected to keep busy.
 fn core_share(job: &Job, seed: Seed, cores: usize) -> f64 {
     match (&job.purpose, job.bench) {
-        // The console shows one run. Maelstrom's JVM uses every core, and its runs are found through one link.
+        // The console can show only one run at a time. Maelstrom's JVM uses every core, and its runs share one link.
         (Purpose::Show(..), _) | (_, Bench::Maelstrom) => f64::INFINITY,
         (_, Bench::Simulated) => 1.0,
         (_, Bench::Eddy) => {

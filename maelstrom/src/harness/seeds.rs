@@ -1,4 +1,4 @@
-//! The seeds of a test. They depend only on its configuration, so they are the same in every command.
+//! Selects the seeds of a test. They depend only on its configuration, so they are the same in every command.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -7,27 +7,28 @@ use crate::seed::Seed;
 use crate::simulation::Shard;
 use crate::spec::{Seeds, TestSpec};
 
-/// If none of this many seeds tests the partitions, then the test's options rule that out, and no seed is skipped. In the
-/// official tests at least one seed in five does.
+/// The number of seeds to probe. If none of them exercises partitions, the test's options are assumed to make that
+/// impossible, and no seed is skipped. In the official tests, at least one seed in five exercises them.
 const SEEDS_PROBED: u64 = 100;
 
 /// The seeds that this machine runs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SeedList {
-    /// The seeds of all machines, if none is skipped.
+    /// The seeds of all shards, before any are skipped.
     range: RangeInclusive<u64>,
-    /// Whether later seeds replace those whose partitions cut links hardly ever, or nearly all the time.
+    /// Whether to skip seeds in which the network is almost never or almost always partitioned. Later seeds replace
+    /// them.
     skips: bool,
-    /// This machine's part. Only `--seeds` is shared among machines.
+    /// This machine's shard. Only tests with `--seeds` are sharded.
     pub shard: Option<Shard>,
 }
 
 impl SeedList {
-    /// Returns the seeds that a test asks for, or else `default` seeds. A number of seeds starts at `first`, if any.
+    /// Returns the seeds that a test requests, or else `default` seeds. A count starts at `first`, if given.
     ///
     /// # Errors
     ///
-    /// The options contradict each other, or `EDDY_SHARD` is malformed.
+    /// Returns an error if the options conflict or `EDDY_SHARD` is malformed.
     pub fn of(spec: &TestSpec, default: u64, first: Option<u64>) -> Result<SeedList, String> {
         let config = &spec.config;
         let (seeds, may_skip) = match (&config.seeds, config.test_count) {
@@ -73,7 +74,7 @@ impl SeedList {
             .filter_map(move |(number, seed)| is_own(number).then_some(seed))
     }
 
-    /// Returns the number of seeds. That of a shard may be one too high.
+    /// Returns the number of seeds. For a shard, the result may be one too high.
     pub fn count(&self) -> u64 {
         let total = (self.range.end() - self.range.start()).saturating_add(1);
         self.shard.map_or(total, |shard| shard.share_of(total))
@@ -81,7 +82,7 @@ impl SeedList {
 }
 
 impl fmt::Display for SeedList {
-    /// Writes the seeds of all machines, such as `seeds 1..200`.
+    /// Writes the seeds of all shards, such as `seeds 1..200`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (first, last) = (self.range.start(), self.range.end());
         if self.skips {

@@ -1,4 +1,4 @@
-//! The tests among which the seeds of `eddy test 3c --swarm` take turns.
+//! The tests that the seeds of `eddy test 3c --swarm` cycle through.
 //!
 //! A strategy sets the bounds of `eddy test -w NAME --swarm`, so every run has an ordinary replay command.
 
@@ -18,27 +18,28 @@ use crate::seed::Seed;
 use crate::spec::{RunPlan, TestConfig, TestSpec};
 use crate::suite::{Demands, Strategy};
 
-/// One seed in this many runs with `--preempt`, beside those of the high load. Pauses make a run about twice as slow.
+/// One in this many seeds runs with `--preempt`, in addition to all high-load seeds. Preemption makes a run about twice
+/// as slow.
 const SEEDS_PER_PREEMPTED: u64 = 4;
 
 /// The tests with which a swarm searches for bugs in one program.
 #[derive(Clone, Debug)]
 pub struct Strategies {
-    /// The strategy of each seed, in turn.
+    /// The strategies and their tests, which successive seeds cycle through.
     turns: Vec<(Strategy, TestSpec)>,
     /// The test without faults that shows whether a cluster serves requests at all.
     control: TestSpec,
-    /// Ends the real-time runs that are still going when the search is over.
+    /// Set when the search is over, to cancel the remaining real-time runs.
     is_over: Arc<AtomicBool>,
 }
 
 impl Task {
-    /// Returns the search for bugs in a solution of this task. The faults of `overrides` are added to those that a
-    /// solution must survive, and its other options replace those of every strategy.
+    /// Turns this task into a search for bugs. The faults in `overrides` are added to the faults that a solution must
+    /// survive. The other options in `overrides` take precedence over the options of every strategy.
     ///
     /// # Errors
     ///
-    /// The options do not fit together.
+    /// Returns an error if the options conflict.
     pub fn into_search(
         mut self,
         has_partitions: bool,
@@ -102,7 +103,7 @@ impl Strategies {
         }
     }
 
-    /// Ends the runs that are still going in real time. Simulated runs end soon by themselves.
+    /// Cancels the remaining real-time runs. Simulated runs finish quickly on their own.
     pub(super) fn cancel(&self) {
         self.is_over.store(true, Ordering::Relaxed);
     }
@@ -117,7 +118,8 @@ impl Strategies {
     }
 
     /// Performs the run of a seed. Faults can keep correct nodes from answering, so a run without a verdict is only
-    /// inconclusive. But a cluster that fails without faults too is broken, and that run is the result.
+    /// inconclusive. Such a run is repeated without faults. If the cluster fails then too, it is broken, and the
+    /// fault-free run is returned.
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         let result = self.run(spec, seed)?;
         if result.is_discarded() || !matches!(result.outcome(), Outcome::Inconclusive(_)) {

@@ -1,4 +1,4 @@
-//! A suite with the program that it tests.
+//! Defines tasks. A task pairs a suite with the program under test.
 
 use std::path::Path;
 
@@ -25,7 +25,7 @@ impl Task {
     ///
     /// # Errors
     ///
-    /// Those of [`TestConfig::of_suite`].
+    /// Returns the same errors as [`TestConfig::of_suite`].
     pub fn new(suite: Suite, program: &Path, workbench: &Workbench) -> Result<Task> {
         let mut config = TestConfig::of_suite(&suite.options, workbench)
             .with_context(|| format!("the options of {}", suite.name))?;
@@ -38,7 +38,7 @@ impl Task {
         })
     }
 
-    /// Returns the task with these options in place of the suite's.
+    /// Returns the task with `overrides` applied to the suite's options.
     pub fn with(mut self, overrides: TestConfig) -> Task {
         // A node that is killed or paused cannot answer, so the suite's availability would fail every program.
         if overrides.stops_nodes() && !self.config.stops_nodes() {

@@ -1,4 +1,4 @@
-//! Whether runs show that a program solves a test. This asks for more than a valid verdict.
+//! Decides whether runs show that a program solves a test. This requires more than a valid verdict.
 
 use std::slice;
 
@@ -17,9 +17,9 @@ const RUNS_PER_VERDICT_MAX: usize = 4;
 pub enum Assessment {
     /// Every run is correct and within Fly.io's limits.
     Solved,
-    /// A run is incorrect or misses a limit, for this reason.
+    /// A run is incorrect or misses a limit. Contains the reason.
     NotSolved(String),
-    /// Nothing went wrong, but the runs do not show that the program is correct, for this reason.
+    /// Nothing went wrong, but the runs do not show that the program is correct. Contains the reason.
     Inconclusive(String),
 }
 
@@ -86,8 +86,8 @@ impl Assessment {
     }
 }
 
-/// Returns whether our own solution misses a limit, but only on latency and only in runs on an overloaded machine. Its
-/// simulated tests show that it is fast enough. For any other program, such a run is all that is known.
+/// Returns whether our own solution misses only latency limits, and only in runs on an overloaded machine. Its
+/// simulated tests show that it is fast enough. Other programs have no such evidence, so they are not excused.
 pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool {
     let mut counts = suite.limits.clone();
     counts.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));

@@ -1,4 +1,4 @@
-//! How busy this machine is.
+//! Reads and stores the machine's load average.
 
 use std::fmt;
 use std::fs;
@@ -8,7 +8,7 @@ use std::process::Command;
 use eddy_bench::text::counted;
 use serde::{Deserialize, Serialize};
 
-/// The file in which a real-time run keeps the load at its end.
+/// The file that stores the load at the end of a real-time run.
 const FILE: &str = "load.json";
 
 /// The load of a machine.
@@ -39,7 +39,8 @@ impl Load {
         serde_json::from_slice(&fs::read(directory.join(FILE)).ok()?).ok()
     }
 
-    /// Stores the load in the directory of a run. A failure only costs a later command its note on overload.
+    /// Stores the load in the directory of a run. Errors are ignored, because the file only feeds a note about
+    /// overload.
     pub fn store(self, directory: &Path) {
         let _ = fs::write(
             directory.join(FILE),

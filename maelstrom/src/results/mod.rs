@@ -1,7 +1,7 @@
-//! What runs show about a program.
+//! The results of runs, and the assessment of a program based on them.
 //!
-//! Every run, whichever harness performed it, becomes a [`RunResult`] with an [`Outcome`]. [`Assessment::of`] is the only
-//! function that decides whether runs solve a test. A [`SuiteResult`] holds the runs of one suite, and adds the suite's goals.
+//! Every run, on any harness, becomes a [`RunResult`] with an [`Outcome`]. [`Assessment::of`] is the only function that
+//! decides whether runs solve a test. A [`SuiteResult`] holds the runs of one suite, and adds the suite's goals.
 
 mod assessment;
 mod bench;

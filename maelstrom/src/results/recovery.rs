@@ -1,4 +1,4 @@
-//! What the recovery check adds to the outcome of a run: slow, stuck or lost.
+//! Classifies a run as slow, stuck or lost, based on the recovery check.
 
 use eddy_bench::runner::{RecoveryStatus, WarningKind};
 
@@ -6,7 +6,7 @@ use super::run::first_statement;
 use super::{Outcome, RunResult};
 use crate::check::Verdict;
 
-/// The anomalies that only say that final reads lacked values: of sets, of counters and of kafka.
+/// The anomalies that only mean that final reads were missing values, for sets, counters and kafka respectively.
 const MISSING_VALUES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
 
 impl RunResult {
@@ -22,7 +22,7 @@ impl RunResult {
         !self.anomalies.is_empty() && self.anomalies.iter().all(is_missing_value)
     }
 
-    /// Returns the outcome of a checked run, if its recovery decides or explains it.
+    /// Returns the outcome of a checked run, if the recovery check determines or explains it.
     pub(super) fn outcome_of_recovery(&self) -> Option<Outcome> {
         if self.is_only_late() {
             // A swarm chooses cluster sizes and latencies for which no challenge sets a deadline.

@@ -1,4 +1,4 @@
-//! The simulated results of our own programs, which ship with Eddy because the programs themselves may not.
+//! The simulated results of our own programs. They are embedded in Eddy because the programs may not be installed.
 //!
 //! `make reference` generates `reference.json`, and a test compares it with what the programs produce.
 
@@ -16,7 +16,7 @@ const REFERENCE: &str = include_str!("../../reference.json");
 /// The results of one of our programs in one official test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Reference {
-    /// The challenges whose test this is. 3d and 3e have the same test, for example.
+    /// The challenges that use this test. For example, 3d and 3e share one.
     pub challenges: Vec<String>,
     /// The name of the step.
     pub name: String,
@@ -63,7 +63,7 @@ impl Reference {
         self.args == ["--strategy", "simple"]
     }
 
-    /// Returns the label for a chart. That of a solution names the flags that select it.
+    /// Returns the label for a chart. A solution's label includes the flags that select it.
     pub(crate) fn label(&self) -> String {
         let flags = self.args.join(" ");
         if self.is_one_file_solution() {
@@ -88,7 +88,7 @@ impl Reference {
 }
 
 impl ReferenceRun {
-    /// Keeps the results of a run that the scorecard and the ranking show.
+    /// Extracts the results that the scorecard and the ranking show from a run.
     pub(crate) fn of(run: &RunResult) -> ReferenceRun {
         let value = |metric: Metric| {
             let value = run.metrics()?.values.get(&metric)?;

@@ -11,14 +11,14 @@ use super::{Load, Metrics};
 use crate::check::{VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 
-/// The greatest length of the quoted part of a flaw, in characters. Eddy's own sentences are shorter, so only what a
-/// node wrote is ever cut.
+/// The maximum length of the text quoted in a failure reason, in characters. Eddy's own messages are shorter, so only
+/// node output is ever truncated.
 const QUOTE_CHARS_MAX: usize = 600;
 
-/// The failures that only say that too few operations succeeded: none of some kind, or no send of kafka.
+/// The failures that only mean that too few operations succeeded: none of some type, or no kafka send.
 const LACK_OF_EVIDENCE: [&str; 2] = ["stats", "empty-transaction-graph"];
 
-/// The result of one run: on Eddy or on Maelstrom, just performed, stored or shipped.
+/// The result of one run on Eddy or Maelstrom. It may be fresh, read from the store, or a built-in reference result.
 #[derive(Clone, Debug)]
 pub struct RunResult {
     /// The seed. Maelstrom has none.
@@ -27,11 +27,11 @@ pub struct RunResult {
     pub ending: Ending,
     /// Why the verdict is not valid, or why there is none.
     pub explanation: Option<String>,
-    /// The last log lines of the nodes involved in a failure, under a heading. Only a run that is stored has any.
+    /// A heading and the last log lines of the nodes involved in a failure. Empty unless the run is stored.
     pub log_lines: Vec<String>,
     /// The names of the anomalies of an invalid run, as far as they are known.
     pub anomalies: BTreeSet<String>,
-    /// What Eddy noticed, whatever the verdict.
+    /// The warnings, which are independent of the verdict.
     pub warnings: Vec<Warning>,
     /// The warnings for which `--deny-warnings` fails a valid run, one per line.
     pub denied_warnings: Option<String>,
@@ -39,11 +39,11 @@ pub struct RunResult {
     pub may_lack_verdict: bool,
     /// Whether the verdict is unknown only because Maelstrom's checker crashes on a history that Eddy finds valid.
     pub is_valid_in_eddy: bool,
-    /// The number of operations that clients began, or 0 if it is not known.
+    /// The number of operations that clients invoked, or 0 if unknown.
     pub operations: usize,
-    /// The virtual time that a run in memory took.
+    /// The virtual duration of an in-memory run.
     pub virtual_time: Duration,
-    /// How the cluster came back after the run, if Eddy has just checked that.
+    /// The result of the recovery check. Only fresh Eddy runs have one.
     pub recovery: Option<Recovery>,
     /// The command that replays the run.
     pub replay: Option<String>,
@@ -60,7 +60,7 @@ pub enum Ending {
     Checked(Metrics),
     /// A node crashed or did not start.
     Aborted,
-    /// The simulator could not run the program, which says nothing about the program's correctness.
+    /// The simulator could not run the program. This does not mean that the program is incorrect.
     NotSimulated,
     /// The harness could not complete the run, for example because the store is not writable.
     HarnessError,
@@ -68,7 +68,7 @@ pub enum Ending {
     Overloaded,
 }
 
-/// What one run shows about a program. All but the first have a reason, in one line.
+/// What one run shows about a program. Every variant except `Passed` has a one-line reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The verdict is valid, or values were only late in a swarm, and no warning proves a bug.
@@ -78,12 +78,12 @@ pub enum Outcome {
     /// A swarm's faults left too few successful requests for a verdict, Maelstrom's checker crashes on a valid history,
     /// or the simulator could not run the program.
     Inconclusive(String),
-    /// The harness failed, which says nothing about the program.
+    /// The harness failed. This does not mean that the program is incorrect.
     HarnessError(String),
 }
 
 impl RunResult {
-    /// Creates the result of a run of which only the verdict and the metrics are known.
+    /// Creates a result that has only a verdict and metrics.
     pub fn checked(metrics: Metrics) -> RunResult {
         RunResult {
             operations: metrics.operations,
@@ -142,12 +142,13 @@ impl RunResult {
         self.verdict().map_or("aborted", Verdict::name)
     }
 
-    /// Returns whether the run fails `eddy test -w`, in which, as on Maelstrom, a warning counts only with `--deny-warnings`.
+    /// Returns whether the run fails `eddy test -w`. As on Maelstrom, warnings do not count, unless `--deny-warnings`
+    /// is given.
     pub fn has_failed(&self) -> bool {
         self.verdict() != Some(Verdict::Valid) || self.denied_warnings.is_some()
     }
 
-    /// Returns the names of what [fails](RunResult::has_failed) the run: its anomalies, its status, or `warnings`.
+    /// Returns why the run [failed](RunResult::has_failed): the names of its anomalies, its status, or `warnings`.
     pub fn failure_kinds(&self) -> BTreeSet<String> {
         if !self.anomalies.is_empty() || !self.has_failed() {
             return self.anomalies.clone();
@@ -160,7 +161,7 @@ impl RunResult {
         BTreeSet::from([kind.to_owned()])
     }
 
-    /// Returns whether a checker found more than that too few operations succeeded.
+    /// Returns whether a checker found a problem other than too few successful operations.
     pub fn has_anomaly(&self) -> bool {
         let is_anomaly = |name: &String| !LACK_OF_EVIDENCE.contains(&name.as_str());
         self.anomalies.iter().any(is_anomaly)
@@ -176,7 +177,7 @@ impl RunResult {
         self.warnings.iter().find(|it| it.kind == kind)
     }
 
-    /// Returns what the run shows about the program. Every command decides by this.
+    /// Returns what the run shows about the program. Every command relies on this classification.
     pub fn outcome(&self) -> Outcome {
         let reason = |what: &str, why: Option<&str>| match why.and_then(first_statement) {
             Some(statement) => format!("{what}: {statement}"),

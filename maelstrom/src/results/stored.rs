@@ -1,4 +1,4 @@
-//! The results of runs in a store, of Eddy or of Maelstrom.
+//! Reads the results of stored Eddy and Maelstrom runs.
 
 use std::path::Path;
 
@@ -13,32 +13,32 @@ use crate::edn::Value;
 use crate::history::History;
 use crate::workload::{Settings, Workloads};
 
-/// A stored run. What cannot be read is left out.
+/// A stored run. Anything that cannot be read is omitted.
 #[derive(Clone, Debug, Default)]
 pub struct StoredRun {
     /// The parameters of the run.
     pub record: Option<RunRecord>,
     /// The name of the workload's directory.
     pub workload: String,
-    /// The node program and its arguments, as people typed them. It is empty if it is not known.
+    /// The node program and its arguments, as the user would type them. Empty if unknown.
     pub program: String,
     /// The number of operations that the checkers counted.
     pub operations: Option<u64>,
-    /// Whether the run is still going on.
+    /// Whether the run is still in progress.
     pub is_running: bool,
     /// Whether the user interrupted the run.
     pub is_interrupted: bool,
-    /// `None` if the run is still going on, or was killed.
+    /// `None` if the run is still in progress, or was killed.
     pub result: Option<RunResult>,
 }
 
 impl StoredRun {
-    /// Reads a run quickly. The result lacks the latencies of requests, on which Fly.io sets no limits.
+    /// Reads a run without its history, which is fast. The result lacks request latencies, which Fly.io does not limit.
     pub fn read(directory: &RunDirectory) -> StoredRun {
         StoredRun::with_history(directory, &History::default())
     }
 
-    /// Reads a run whose history the caller has read, with all metrics.
+    /// Reads a run with all metrics, given its history.
     pub fn with_history(directory: &RunDirectory, history: &History) -> StoredRun {
         let (state, results) = (directory.state(), directory.results_edn());
         let record = directory.record().ok().flatten();
@@ -107,7 +107,7 @@ impl StoredRun {
     }
 }
 
-/// Returns a status as CSV and JSON files have it. Scripts know an aborted run by an older name.
+/// Returns a status as it appears in CSV and JSON files. Aborted runs keep an older name that scripts depend on.
 pub fn exported_status(status: &str) -> &str {
     if status == "aborted" {
         "broke off"
@@ -123,7 +123,7 @@ fn explanation(directory: &RunDirectory, results: &Value) -> Option<String> {
         .or_else(|| failed_checkers(results))
 }
 
-/// Returns the warnings of a run. Maelstrom stores none about its history, so they are derived from it here.
+/// Returns the warnings of a run. Maelstrom stores no warnings about the history, so they are derived here.
 fn warnings(
     directory: &RunDirectory,
     workload: &str,
@@ -150,14 +150,14 @@ fn warnings(
     warnings
 }
 
-/// Returns the name of the directory above that of a run.
+/// Returns the name of a run's parent directory, which is its workload.
 fn workload_of(run: &Path) -> String {
     let run = run.canonicalize().unwrap_or_else(|_| run.to_owned());
     let name = run.parent().and_then(Path::file_name);
     name.unwrap_or_default().to_string_lossy().into_owned()
 }
 
-/// Returns a command without the path of the directory that holds the store, and without that of an interpreter.
+/// Shortens a command for display. Paths become relative to the store's parent, and interpreters lose their directory.
 fn program_of(command: &[String], run: &Path) -> String {
     // The run is in STORE/WORKLOAD/TIME.
     let run = run.canonicalize().unwrap_or_else(|_| run.to_owned());

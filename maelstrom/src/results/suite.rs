@@ -26,11 +26,11 @@ pub struct SuiteResult {
     pub suite: Suite,
     /// The test harness.
     pub bench: Bench,
-    /// Why this harness did not run the suite, if it did not.
+    /// The reason why this harness skipped the suite, if any.
     pub skipped: Option<String>,
     /// Whether the user interrupted the command before all runs of this suite had finished.
     pub is_interrupted: bool,
-    /// Whether the user's options make the test differ from that of the suite's challenge.
+    /// Whether the user's options changed the official test of the suite's challenge.
     pub is_changed: bool,
     /// The settings of the test, if they are known.
     pub settings: Option<Settings>,
@@ -79,7 +79,8 @@ impl SuiteResult {
         self.is_interrupted || self.runs.iter().any(has_error)
     }
 
-    /// Returns whether the suite is not met only because of an overloaded machine, so that it fails no command.
+    /// Returns whether the suite is missed only because the machine was overloaded. Such a miss does not fail a
+    /// command.
     pub fn is_excused(&self) -> bool {
         is_slow_only_under_load(&self.suite, &self.runs)
     }
@@ -114,7 +115,7 @@ impl SuiteResult {
         missed(runs, &self.suite.goals, "our goal")
     }
 
-    /// Returns why one run alone keeps the suite from being met, or `None` if it does not.
+    /// Returns why this run alone fails the suite, or `None` if it does not.
     pub fn shortfall(&self, run: &RunResult) -> Option<String> {
         let alone = slice::from_ref(run);
         if let Assessment::NotSolved(reason) = Assessment::of(&self.suite, alone) {
@@ -201,7 +202,7 @@ impl SuiteResult {
         })
     }
 
-    /// Returns what a reader must know before trusting the result, in one line.
+    /// Returns all caveats about the result, in one line.
     pub fn caveat(&self) -> Option<String> {
         let caveats = [
             self.change_caveat(),

@@ -1,4 +1,4 @@
-//! The metrics of runs beside their targets.
+//! Compares the metrics of runs with their targets, and formats both.
 
 use std::collections::BTreeMap;
 
@@ -44,9 +44,9 @@ pub(super) fn worst(runs: &[RunResult], metric: &Metric) -> Option<f64> {
     })
 }
 
-/// Returns a sentence for each of these targets that a run misses. `kind` says whose targets they are.
+/// Returns a message for each target that a run misses. `kind` describes the targets, such as `our goal`.
 ///
-/// A run misses the target of a metric that it lacks, unless it reports that it had nothing to measure.
+/// A missing metric counts as a miss, unless the run reports that there was nothing to measure.
 pub(super) fn missed(
     runs: &[RunResult],
     targets: &BTreeMap<Metric, f64>,
@@ -98,7 +98,7 @@ fn no_such_metric(metric: &Metric, metrics: &Metrics) -> String {
     }
 }
 
-/// Returns the metrics of a run beside Fly.io's limits for a suite, or `None` if there are no limits.
+/// Formats the metrics of a run next to Fly.io's limits for a suite. Returns `None` if there are no limits.
 pub fn beside_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
     let beside = |(metric, &limit): (&Metric, &f64)| {
         let value = metrics.values.get(metric).copied();
@@ -116,7 +116,7 @@ pub fn beside_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
     (!metrics.is_empty()).then(|| format!("official targets of {name}: {}", metrics.join(", ")))
 }
 
-/// Returns the value of a metric, with as many decimals as are worth reading.
+/// Formats the value of a metric with a suitable number of decimals.
 pub fn number(metric: &Metric, value: f64) -> String {
     match metric {
         // A nearly perfect run must not look perfect.

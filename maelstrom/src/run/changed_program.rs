@@ -18,18 +18,19 @@ use crate::seed::Seed;
 use crate::simulation::{Reduction, on_all_cores};
 use crate::spec::{TestSpec, command_line, stamp};
 
-/// The number of variations that are tried. A failure that one run in ten shows is then found 99 times in 100.
+/// The number of variations to try. This finds a failure that occurs in one run in ten with 99% probability.
 const VARIATIONS: u64 = 50;
 
-/// The number of stored runs, the newest first, among which an earlier failure is looked for.
+/// The number of recent stored runs to search for an earlier failure.
 const RUNS_SEARCHED: usize = 200;
 
-/// If the last build of the program failed with this seed and this build passes, says so, and tries the same requests
-/// and faults with other random numbers for the nodes. Returns the first such variation that fails.
+/// Checks whether a seed that failed with the previous build now passes by luck. If the seed passes, prints a notice
+/// and retries the same requests and faults with other random numbers for the nodes. Returns the first variation that
+/// fails.
 ///
 /// # Errors
 ///
-/// The user interrupted the search, or the program cannot be simulated.
+/// Returns an error if the user interrupts the search, or if the program cannot be simulated.
 pub(super) fn variation_that_still_fails(spec: &TestSpec, seed: Seed) -> Result<Option<TestSpec>> {
     let Some(earlier) = earlier_failure(spec, seed) else {
         return Ok(None);
@@ -69,7 +70,7 @@ pub(super) fn variation_that_still_fails(spec: &TestSpec, seed: Seed) -> Result<
     Ok(first.map(|number| variation(spec, number)))
 }
 
-/// Returns the same test with other random numbers for the nodes. Variation 0 has those of the seed.
+/// Returns the same test with other random numbers for the nodes. Variation 0 is the original.
 fn variation(spec: &TestSpec, number: u64) -> TestSpec {
     let reduction = Reduction {
         variation: number,
@@ -80,8 +81,8 @@ fn variation(spec: &TestSpec, number: u64) -> TestSpec {
     varied
 }
 
-/// Returns the directory of the newest run of this seed, or of one of its variations, by another build of the program,
-/// if that run failed.
+/// Finds the newest run of this seed or its variations with another build of the program. Returns the directory of that
+/// run if it failed.
 fn earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
     if !spec.config.is_simulated() || spec.config.seed.is_none() {
         return None;

@@ -1,4 +1,4 @@
-//! What the user sees while a run goes on.
+//! Console output during a run.
 
 use std::cell::Cell;
 use std::io::{self, IsTerminal};
@@ -23,10 +23,10 @@ use eddy_bench::trace::Faults;
 use indicatif::ProgressBar;
 use jiff::ZonedDateTime;
 
-/// The number of entries from which on a history takes seconds to judge and to write.
+/// The number of entries above which a history takes seconds to check and write.
 const LARGE_HISTORY: usize = 200_000;
 
-/// Returns what to do where there is no store.
+/// Returns the error message for a missing store, with advice.
 pub fn no_store(path: &Path) -> String {
     format!(
         "there is no store at {}: `eddy test` creates ./store when it performs a run; run eddy in the \
@@ -48,11 +48,11 @@ pub fn conclusion(results: &Results) -> String {
     format!("{results:#}\n\n\n{}", verdict_line(results.verdict()))
 }
 
-/// Follows a run: on standard error with a few lines or a progress bar, and in `eddy.log`.
+/// Reports the progress of a run on standard error, as log lines or a progress bar, and in `eddy.log`.
 pub struct Console {
     /// `None` if the file could not be created.
     log: Option<LineStream<String>>,
-    /// The size of the notes that were meant for the log.
+    /// The total size of the messages submitted to the log, including any beyond its limit.
     noted_bytes: Cell<usize>,
     bar: Option<ProgressBar>,
     /// The second of the run that the bar shows.
@@ -88,14 +88,14 @@ impl Console {
         self.note("INFO", text, self.verbosity == Verbosity::Log);
     }
 
-    /// Says that the judging of a history of so many entries begins.
+    /// Reports that the analysis of a history with this many entries has begun.
     pub fn begin_analysis(&mut self, entries: usize) {
         self.say("Analyzing...");
         self.spin_if_long("Analyzing", entries);
     }
 
-    /// Notes that the files of a run are written, whose verdict was printed. That stays the last line, so only a
-    /// terminal shows the progress, until it is over.
+    /// Shows a temporary spinner on a terminal while a large run's files are written. Nothing is logged, because the
+    /// verdict must remain the last line.
     pub fn begin_writing(&mut self, entries: usize) {
         self.spin_if_long("Writing the history and the pages of", entries);
     }
@@ -106,7 +106,7 @@ impl Console {
         }
     }
 
-    /// Shows a phase of unknown length.
+    /// Shows a spinner for a phase of unknown length.
     fn spin(&mut self, text: String) {
         self.clear();
         let spinner = self.bar.insert(progress::spinner());
@@ -118,8 +118,7 @@ impl Console {
         self.bar = None;
     }
 
-    /// Removes the progress bar and closes the log. Returns why the log could not be written, if it
-    /// could not.
+    /// Removes the progress bar and closes the log. Returns an error message if the log could not be written.
     pub fn finish(&mut self) -> Option<String> {
         self.clear();
         let error = self.log.take()?.finish().err()?;
@@ -146,7 +145,7 @@ impl Console {
         }
     }
 
-    /// Ends the log as upstream does: with the results and, in the last line, the verdict.
+    /// Ends the log as Maelstrom does, with the results and then the verdict on the last line.
     pub fn conclude(&mut self, results: &Results) {
         self.log("INFO", &conclusion(results));
     }
@@ -220,7 +219,7 @@ impl Observer for Console {
     }
 }
 
-/// Returns the faults in force in a few words.
+/// Returns a short description of the active faults.
 fn in_force(faults: &Faults) -> String {
     let mut names: Vec<&str> = faults.in_force().map(|fault| &*fault.name).collect();
     names.dedup();

@@ -1,4 +1,4 @@
-//! A run that was judged, and what is written about it.
+//! Explains a checked run and writes its output files.
 
 use std::path::PathBuf;
 use std::thread;
@@ -12,32 +12,32 @@ use eddy_bench::explanation::Replay;
 use eddy_bench::host::Interrupts;
 use eddy_bench::runner::{Recovery, Warning, WarningKind};
 
-/// The number of messages above which an interrupted run does not read them back. Reading and drawing this many takes
-/// about half a second, and a node that floods the network sends twenty times as many.
+/// The message count above which an interrupted run skips reading its messages back. Reading and rendering this many
+/// takes about half a second, and a node that floods the network sends twenty times as many.
 const MAX_MESSAGES_AFTER_INTERRUPT: u64 = 100_000;
 
-/// A run that was judged.
+/// A run that has been checked.
 pub struct Finished {
-    /// What the checkers say.
+    /// The results of the checkers.
     pub results: Results,
-    /// What the clients saw.
+    /// The operations of the clients.
     pub history: History,
-    /// What was run.
+    /// The parameters of the run.
     pub record: RunRecord,
-    /// What the user should know whatever the verdict is.
+    /// The warnings, which are independent of the verdict.
     pub warnings: Vec<Warning>,
-    /// How the cluster came back after the run, if that is known.
+    /// The result of the recovery check, if there is one.
     pub recovery: Option<Recovery>,
     /// The files that could not be written, and why.
     pub unwritten: Vec<String>,
     /// The directory of the run.
     pub directory: PathBuf,
-    /// Whether the user ended the run before its time. Then the verdict is unknown, unless what was seen proves
-    /// an anomaly.
+    /// Whether the user ended the run early. If so, the verdict is unknown unless the partial history proves an
+    /// anomaly.
     pub is_interrupted: bool,
     /// Whether `--deny-warnings` was given.
     pub denies_warnings: bool,
-    /// Whether the pages are still to be drawn.
+    /// Whether the report pages have yet to be written.
     pub(super) has_pages_to_come: bool,
 }
 
@@ -69,8 +69,8 @@ impl Finished {
     }
 }
 
-/// A run whose verdict is known and in the store. What takes long in a large run is still to be written: the other
-/// forms of its history, and its pages.
+/// A run whose verdict is known and stored. The files that are slow to write for a large run are still pending: the
+/// other history formats and the report pages.
 pub struct Judged {
     pub(super) finished: Finished,
     pub(super) directory: RunDirectory,
@@ -87,7 +87,7 @@ impl Judged {
         &self.finished
     }
 
-    /// Tests the cause of a simulated run's anomaly by replays, unless the run turned out not to be deterministic.
+    /// Uses replays to test the cause of a simulated run's anomaly, unless the run turned out to be nondeterministic.
     pub fn test_cause(&mut self, replay: Replay<'_>) {
         let Finished {
             results,
@@ -113,8 +113,8 @@ impl Judged {
         }
     }
 
-    /// Looks for the cause in the messages if something is wrong, and completes what scripts read once they see the
-    /// verdict: the results, the log and the links `latest`.
+    /// Searches the messages for the cause if the verdict is not valid. Then finishes the files that scripts read after
+    /// the verdict: the results, the log and the `latest` links.
     pub fn explain(&mut self) {
         let skips_messages = self.skips_messages();
         let Judged {
@@ -149,7 +149,7 @@ impl Judged {
         });
     }
 
-    /// Returns whether the messages are left unread, because the user waits for the end and there is no anomaly.
+    /// Returns whether to skip reading the messages, because a large run was interrupted and shows no anomaly.
     fn skips_messages(&self) -> bool {
         self.finished.is_interrupted
             && self.finished.results.verdict() == Verdict::Unknown

@@ -1,4 +1,4 @@
-//! The runs that this process adds to `store/`: replacing them under `--watch`, and a notice when the store is large.
+//! Tracks the runs that this process adds to `store/`, to replace them under `--watch` and to warn about a large store.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -13,7 +13,7 @@ use crate::report::RunDirectory;
 
 const STORE: &str = "store";
 
-/// The size in bytes above which the store is mentioned.
+/// The store size, in bytes, above which a notice is printed.
 const LARGE_STORE_BYTES: u64 = 1_000_000_000;
 
 /// The directories of the runs that this process has created since the last call of [`OwnRuns::replace`]. A test stores
@@ -23,28 +23,28 @@ static NEW_RUNS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 /// Whether a run was added since the store was last measured.
 static HAS_GROWN: AtomicBool = AtomicBool::new(false);
 
-/// Whether this process has mentioned the size of the store.
+/// Whether this process has already printed the notice about the store's size.
 static IS_MENTIONED: AtomicBool = AtomicBool::new(false);
 
 /// Creates the directory of a new run in the store.
 ///
 /// # Errors
 ///
-/// Those of [`RunDirectory::create`].
+/// Returns the same errors as [`RunDirectory::create`].
 pub fn create_run(workload: &str) -> Result<RunDirectory> {
     let directory = RunDirectory::create(Path::new(STORE), workload)?;
     note_run(directory.path());
     Ok(directory)
 }
 
-/// Notes that this process has added the run in this directory to the store. `--watch` may delete it later.
+/// Records that this process added the run in `directory` to the store. `--watch` may delete it later.
 pub fn note_run(directory: &Path) {
     let mut new_runs = NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner);
     new_runs.push(directory.to_owned());
     HAS_GROWN.store(true, Ordering::Relaxed);
 }
 
-/// The runs of the last test under `--watch` that stored any.
+/// The most recent runs that a test stored under `--watch`.
 #[derive(Default)]
 pub struct OwnRuns(Vec<PathBuf>);
 
@@ -84,7 +84,7 @@ pub fn mention_large_store() {
     }
 }
 
-/// Returns the total size of the files below a directory. It follows no links, and skips what it cannot read.
+/// Returns the total size of the files below a directory. Links and unreadable entries are skipped.
 fn size(directory: &Path) -> u64 {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries

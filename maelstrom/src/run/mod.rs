@@ -1,4 +1,4 @@
-//! One run of a node program: its console, its files in the store, its summary, and the search for a smaller one.
+//! Performs one run of a node program, with its console output, stored files, summary and shrinking.
 
 pub mod as_maelstrom;
 mod changed_program;

@@ -1,4 +1,4 @@
-//! One run of a node program, in real or virtual time, from the store's directory to the verdict.
+//! Performs one stored run of a node program, in real or virtual time, from creating its directory to the verdict.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -18,14 +18,14 @@ use crate::steering::Person;
 use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 
-/// Those who watch and steer a run while it goes on.
+/// The viewers who watch and steer a live run.
 pub struct Audience<'a> {
-    /// Where they watch.
+    /// The live session that they watch.
     pub live: &'a Live,
-    /// What they want.
+    /// The commands that they send.
     pub commands: Person,
-    /// What happened before, and the command that goes on from there again, if the run goes on from a moment of an
-    /// earlier one.
+    /// If this run continues from a point in an earlier run: the recorded prefix, and the command that continues from
+    /// that point again.
     pub prefix: Option<(RecordedPrefix, String)>,
 }
 
@@ -56,27 +56,27 @@ impl fmt::Display for Crashed {
 
 impl std::error::Error for Crashed {}
 
-/// Performs one run, judges it, and writes everything about it to the store, as [`judge_run`] and
-/// [`Judged::write_files`] do.
+/// Performs one run, checks it, and writes all its files to the store. Combines [`judge_run`] and
+/// [`Judged::write_files`].
 ///
 /// # Errors
 ///
-/// Those of [`judge_run`].
+/// Returns the same errors as [`judge_run`].
 pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<Finished> {
     judge_run(spec, seed, verbosity, Output::Summary, None).map(Judged::write_files)
 }
 
-/// Performs one run and judges it, before an audience if there is one. The verdict is in the store then, beside the
-/// operations and the messages. Files that cannot be written do not cost it; see [`Finished::unwritten`].
+/// Performs one run, optionally with live viewers, and checks it. On return, the store has the verdict, the operations
+/// and the messages. A failure to write a file does not affect the verdict; see [`Finished::unwritten`].
 ///
-/// Ctrl-C and SIGTERM end the run, and what it saw is judged. If they come during the analysis, it goes on. A
-/// second request ends this process, and prints an unknown verdict in the form of `output`.
+/// Ctrl-C and SIGTERM end the run, and the history so far is checked. The first signal does not stop the analysis. A
+/// second signal ends this process and prints an unknown verdict in the `output` format.
 ///
 /// # Errors
 ///
-/// The node program cannot be run, a node crashed or did not initialise, or the run's directory
-/// cannot be created. What was observed of a run that aborted is in the store all the same. The error is
-/// [`Interrupted`] if the user asked this process to end before the run began.
+/// Returns an error if the node program cannot be run, a node crashes or fails to initialize, or the run's directory
+/// cannot be created. The partial data of an aborted run is still stored. The error is [`Interrupted`] if the user
+/// interrupted this process before the run began.
 pub fn judge_run(
     spec: &TestSpec,
     seed: Seed,
@@ -96,7 +96,7 @@ pub fn judge_run(
         housekeeping::create_run(spec.workload.name()).context("cannot store the run")?;
     let mut repeated = spec.clone();
     if audience.is_some() || spec.commands.is_some() && spec.config.schedule.is_none() {
-        // What repeats the run is a test with the commands that were given.
+        // The replay command uses the recorded commands as its schedule.
         repeated.config.schedule = Some(directory.file(SCHEDULE_FILE));
     }
     let run = RunPlan::new(&repeated, seed).map_err(anyhow::Error::msg)?;
@@ -120,7 +120,7 @@ pub fn judge_run(
     let outcome = observe(&run, command, &directory, audience, &mut recorder);
     let mut console = recorder.finish(&mut unwritten);
     let mut outcome = outcome.inspect_err(|error| {
-        // The error that follows is printed in any case.
+        // Ignore a write failure, because the run's error is printed anyway.
         let _ = directory.write_failure(&format!("{error:#}"));
     })?;
     if directory.omits_json_history() {
@@ -163,7 +163,7 @@ pub fn judge_run(
     }
     unchecked::prepare(&interrupts, &directory, &record, is_interrupted, output);
     if is_interrupted {
-        // Whoever interrupts a run may kill it before it is judged.
+        // After an interrupt, the user may kill the process before the checkers finish.
         unchecked::write(&directory, &record, true);
     }
     console.begin_analysis(outcome.history.len());
@@ -204,7 +204,7 @@ pub fn judge_run(
     Ok(judged)
 }
 
-/// Judges what was seen of a run.
+/// Checks the recorded history of a run.
 fn judge(run: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
     let history = &outcome.history;
     let net = outcome.journal.to_edn(outcome.operations());

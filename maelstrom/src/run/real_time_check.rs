@@ -1,4 +1,4 @@
-//! Tells a node that fails because of the simulator from one that is broken.
+//! Distinguishes a node that fails because of the simulator from a node that is broken.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,14 +11,14 @@ use crate::seed::Seed;
 use crate::simulation::{Run, WarningKind};
 use crate::spec::{RunPlan, TestSpec};
 
-/// The longest main phase of the check. Everyone whose node really is broken waits for it, and a node that the
-/// simulator cannot run fails at once.
+/// The maximum length of the check's main phase. It is short because users with a broken node have to wait for it, and
+/// a node that the simulator cannot run fails immediately.
 const TIME_LIMIT: Duration = Duration::from_secs(3);
 
-/// Returns a sentence that says so if the run crashed or stalled, and a short test shows that the program does that only
-/// in simulation.
+/// Returns an explanation if the run crashed or stalled, and a short test shows that this happens only in simulation.
 ///
-/// One real-time run also passes if a real bug is rare. So the short test must first fail in simulation with two seeds.
+/// A single real-time run could also pass because a real bug is rare. The short test must therefore first fail in
+/// simulation with two seeds.
 pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult) -> Option<String> {
     let has_stalled = result.verdict() != Some(Verdict::Valid)
         && result.warning(WarningKind::SilentNode).is_some();
@@ -52,7 +52,7 @@ pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult)
     })
 }
 
-/// Returns the beginning of a test, or `None` if it cannot run in real time.
+/// Returns a shortened test, or `None` if the test cannot run in real time.
 fn shortened(spec: &TestSpec) -> Option<TestSpec> {
     let config = &spec.config;
     let is_simulated_only = |name: &String| {

@@ -1,4 +1,4 @@
-//! Who follows a run while it goes on: the console, the files of the store, and those who watch it live.
+//! Forwards the events of a run to the console, the files in the store, and live viewers.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -16,35 +16,35 @@ use crate::steering::{Command, ScheduledCommand};
 use eddy_bench::runner::Observer;
 use eddy_bench::trace::{LogLine, NodeState, StateReport};
 
-/// The file in a run's directory with the commands that it followed.
+/// The file in a run's directory that records the steering commands.
 pub const SCHEDULE_FILE: &str = "schedule.jsonl";
 
-/// Adds the failure to write a file to the list of what could not be written.
+/// Adds a message to `unwritten` if writing a file failed.
 pub fn note(unwritten: &mut Vec<String>, written: Result<()>) {
     unwritten.extend(written.err().map(|error| format!("not written: {error:#}")));
 }
 
-/// Returns a file; `None` if it could not be created, which is added to the list of what could not be written.
+/// Returns the file if it was created. Otherwise, adds the error to `unwritten` and returns `None`.
 fn created<T>(unwritten: &mut Vec<String>, file: Result<T>) -> Option<T> {
     file.map_err(|error| note(unwritten, Err(error))).ok()
 }
 
-/// Follows a run on the console and in the store.
+/// Records a run on the console and in the store.
 pub struct Recorder {
     pub console: Console,
     /// `None` if the file could not be created.
     history: Option<LineStream<Operation>>,
-    /// `None` if the file could not be created, or once the run has it.
+    /// `None` if the file could not be created, or after the runner has taken it.
     pub messages: Option<MessageLog>,
     /// `None` if the run follows no commands, or the file could not be created.
     commands: Option<LineStream<ScheduledCommand>>,
-    /// Where the run is.
+    /// The directory of the run.
     directory: PathBuf,
     /// `None` until a node reports its state.
     states: Option<Result<LineStream<StateReport>>>,
     /// `None` until a node logs a line.
     node_log: Option<Result<LineStream<LogLine>>>,
-    /// Tells those who watch the run.
+    /// Sends events to live viewers.
     reporter: Option<Reporter>,
 }
 
@@ -84,7 +84,7 @@ impl Recorder {
         }
     }
 
-    /// Returns who else follows the run.
+    /// Returns the observers to which events are forwarded.
     fn others(&mut self) -> impl Iterator<Item = &mut dyn Observer> {
         let reporter = self.reporter.as_mut().map(|reporter| reporter as _);
         [&mut self.console as _].into_iter().chain(reporter)
@@ -151,7 +151,7 @@ impl Observer for Recorder {
 
     fn progress(&mut self, elapsed: Duration, total: Duration) {
         match &mut self.reporter {
-            // Nobody knows how long people play.
+            // A live session has no known length, so it gets no progress bar.
             Some(reporter) => reporter.progress(elapsed, total),
             None => self.console.progress(elapsed, total),
         }

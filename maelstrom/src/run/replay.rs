@@ -1,4 +1,4 @@
-//! The check that a failing simulated run replays exactly.
+//! Checks that a failing simulated run replays exactly.
 
 use anyhow::{Error, Result};
 
@@ -18,7 +18,7 @@ pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the 
 ///
 /// # Errors
 ///
-/// Those of [`TestSpec::simulate`], or `messages` is malformed.
+/// Returns an error if [`TestSpec::simulate`] fails, or if `messages` is malformed.
 pub fn check_replay(spec: &TestSpec, seed: Seed, messages: &[u8]) -> Result<Option<String>> {
     let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
     let replay = plan.simulate(plan.for_replay())?;
@@ -57,7 +57,7 @@ pub fn note_replay(
     Some(replay_differs(first))
 }
 
-/// Returns the warning about a replay that differs in this way.
+/// Returns the warning for a replay whose first difference is `first`.
 pub fn replay_differs(first: String) -> Warning {
     Warning {
         kind: WarningKind::ReplayDiffers,

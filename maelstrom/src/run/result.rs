@@ -1,4 +1,4 @@
-//! Turns Eddy's runs, stored or in memory, into their [`RunResult`].
+//! Converts Eddy's stored and in-memory runs to a [`RunResult`].
 
 use std::path::{Path, PathBuf};
 
@@ -21,7 +21,7 @@ use crate::spec::{RunPlan, TestSpec, Verbosity, command_line, record};
 ///
 /// # Errors
 ///
-/// Those of [`perform`], which [`failed_run`] turns into a result.
+/// Returns the same errors as [`perform`]. [`failed_run`] converts them to a result.
 pub fn stored(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let finished = perform(spec, seed, Verbosity::Quiet)?;
     for problem in &finished.unwritten {
@@ -37,7 +37,7 @@ pub fn stored(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 ///
 /// # Errors
 ///
-/// Those of [`TestSpec::simulate`].
+/// Returns the same errors as [`TestSpec::simulate`].
 pub fn in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     Ok(result_of(spec, seed, &spec.simulate(seed)?))
 }
@@ -46,7 +46,7 @@ pub fn in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 ///
 /// # Errors
 ///
-/// Those of [`TestSpec::simulate`].
+/// Returns the same errors as [`TestSpec::simulate`].
 pub fn in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate(seed)?;
     let mut result = result_of(spec, seed, &run);
@@ -100,7 +100,7 @@ impl Finished {
 ///
 /// # Errors
 ///
-/// The directory cannot be created, or a file in it cannot be written.
+/// Returns an error if the directory cannot be created, or if a file in it cannot be written.
 pub fn keep(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
     let record = record(plan, &plan.command()?);
     let mut page = run.store(Path::new("store"), &record, Some(report::write))?;

@@ -1,4 +1,4 @@
-//! A run of `eddy test -w`, with its log and its summary on the console.
+//! Performs a run of `eddy test -w`, with its log and its summary on the console.
 
 use anyhow::Result;
 use eddy_bench::host::Interrupts;
@@ -20,7 +20,7 @@ use crate::spec::{Reporting, TestSpec};
 ///
 /// # Errors
 ///
-/// Those of [`judge_run`], other than a crash.
+/// Returns the same errors as [`judge_run`], except that a node crash is a result.
 pub fn shown(
     spec: &TestSpec,
     seed: Seed,
@@ -57,7 +57,7 @@ pub fn shown(
     Ok(result)
 }
 
-/// Says so if a run crashed or stalled only because it was simulated.
+/// Prints a notice if a run crashed or stalled only because it was simulated.
 fn mention_simulator(spec: &TestSpec, seed: Seed, result: &RunResult) {
     if spec.config.is_simulated()
         && let Some(doubt) = fails_only_in_simulation(spec, seed, result)
@@ -68,7 +68,7 @@ fn mention_simulator(spec: &TestSpec, seed: Seed, result: &RunResult) {
     }
 }
 
-/// Writes the files of a run and prints its results, or with `--shrink` those of the smallest run that fails.
+/// Writes the files of a run and prints its results. With `--shrink`, prints the smallest failing run instead.
 fn conclude(
     spec: &TestSpec,
     seed: Seed,

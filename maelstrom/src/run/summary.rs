@@ -1,5 +1,4 @@
-//! The end of a run on one screen: what was run, its metrics, the verdict and its cause, and where to
-//! look next.
+//! Summarizes a run on one screen: its parameters, its metrics, the verdict and its cause, and where to look next.
 
 use std::path::{Path, PathBuf};
 
@@ -17,27 +16,27 @@ use eddy_bench::terminal::{Colour, print_in};
 use eddy_bench::text::{self, counted, cut_off};
 use serde_json::Value as Json;
 
-/// The most lines of a summary.
+/// The maximum number of lines in a summary.
 const LINES_MAX: usize = 25;
 
-/// The longest line of an explanation; the page has all of it.
+/// The maximum length of an explanation line, in characters. The report page has the full text.
 const LINE_CHARS_MAX: usize = 600;
 
 /// The beginning of the line about a bug that the verdict misses.
 const NOT_SOLVED: &str = "NOT SOLVED";
 
-/// The most moves of the adversary in a summary. The page has all.
+/// The maximum number of adversary moves in a summary. The report page has all of them.
 const MOVES_MAX: usize = 7;
 
-/// The most warnings of a summary.
+/// The maximum number of warnings in a summary.
 const WARNINGS_MAX: usize = 4;
 
-/// What a summary is about: a run or a history that was judged.
+/// The summary of a checked run or history.
 pub struct Summary<'a> {
-    /// What was run, and what the clients saw.
+    /// The parameters and the history of the run.
     pub run: &'a RunSummary<'a>,
     pub results: &'a Results,
-    /// What the user should know whatever the verdict is.
+    /// The warnings, which are independent of the verdict.
     pub warnings: &'a [Warning],
     /// What else went wrong, such as files that could not be written.
     pub problems: &'a [String],
@@ -63,8 +62,8 @@ impl Finished {
 }
 
 impl Judged {
-    /// Prints the results of the run and writes its files. A summary comes first, since the files of a large run take a
-    /// while. The other outputs include what the files record.
+    /// Prints the results of the run and writes its files. A summary is printed first, because writing a large run
+    /// takes a while. The other output formats are printed last, because they include data that is added while writing.
     pub fn print_and_write_files(self, output: Output) -> Finished {
         if output != Output::Summary {
             let finished = self.write_files();
@@ -82,7 +81,7 @@ impl Judged {
 }
 
 impl Summary<'_> {
-    /// Prints the results. The summary has at most 25 lines; in colour if standard output is a terminal.
+    /// Prints the results. The summary has at most 25 lines, and is colored if standard output is a terminal.
     pub fn print(&self, output: Output, json: impl FnOnce() -> Json) {
         match output {
             Output::Json => {
@@ -90,7 +89,7 @@ impl Summary<'_> {
                 return print(&format!("{:#}", json()));
             }
             Output::Verbose if as_maelstrom::is_enabled() => {
-                // Without its last line, so that the output has Maelstrom's verdict only once.
+                // Drop the last line, so that Maelstrom's verdict appears only once.
                 let mut lines = self.lines();
                 lines.pop();
                 say(lines.join("\n"));
@@ -166,7 +165,7 @@ impl Summary<'_> {
         lines
     }
 
-    /// Returns the line about a warning that proves a bug, unless the verdict already says that there is one.
+    /// Returns the line about a warning that proves a bug, unless the verdict is already invalid.
     fn bug_line(&self) -> Option<String> {
         let bug = self.warnings.iter().find(|it| it.kind.proves_bug())?;
         (self.results.verdict() != Verdict::Invalid).then(|| bug_line(bug))
@@ -220,7 +219,7 @@ impl Summary<'_> {
         let at = |path| value_at(&edn, path)?.as_number();
         if let Some(ok) = at("availability ok-fraction") {
             text += &format!(", {}% ok", rounded(100.0 * ok));
-            // Kafka's clients crash as planned, which is no fault of the nodes.
+            // Kafka's clients crash on purpose, so their crashes do not reflect on the nodes.
             let crashes = self.results.stats().by_f.get("crash");
             let crashes = crashes.map_or(0, |crashes| crashes.total());
             if crashes > 0 && crashes == stats.total() - stats.ok {
@@ -248,8 +247,8 @@ impl Summary<'_> {
             text += &format!("; stable latency {median} ms median, {max} ms max");
         }
         for figure in self.results.workload().figures() {
-            // The bounds of stable latencies say how coarsely reads sample: the last of them come after the
-            // recovery, and look alarming without an explanation. The page has them.
+            // Stable latency bounds only show how far apart the reads are. The last reads follow the recovery, so the
+            // bounds look alarming without an explanation. The report page shows them.
             let is_bound = figure.name.starts_with("stable-latency-bound");
             if let Some(value) = figure.value.filter(|_| !is_bound) {
                 text += &format!("; {} {}", figure.name, rounded(value));
@@ -259,7 +258,7 @@ impl Summary<'_> {
     }
 }
 
-/// Returns the line that keeps a reader from believing Maelstrom's last line, which follows it.
+/// Returns the line that warns the reader not to trust Maelstrom's verdict line, which follows it.
 pub fn bug_line(bug: &Warning) -> String {
     format!(
         "{NOT_SOLVED}: the warning about {} proves a bug. The verdict below is Maelstrom's, which does not check this.",

@@ -1,4 +1,4 @@
-//! A run without a verdict, because the user interrupted the checkers.
+//! Records and prints an unknown verdict when the user interrupts the checkers.
 
 use super::console::print;
 use super::summary::verdict_line;
@@ -8,8 +8,8 @@ use crate::report::{RunDirectory, RunRecord};
 use crate::spec::Output;
 use eddy_bench::host::Interrupts;
 
-/// Writes that the verdict is unknown, and how to get one. `is_interrupted` tells whether the run itself was
-/// interrupted, or only its analysis. Returns the content of `results.json` and the reason.
+/// Stores an unknown verdict, with instructions for checking the run later. `is_interrupted` is true if the run itself
+/// was interrupted, and false if only its analysis was. Returns the content of `results.json` and the reason.
 pub fn write(
     run: &RunDirectory,
     record: &RunRecord,
@@ -19,12 +19,12 @@ pub fn write(
         "interrupted before the checkers finished; check the recorded history with: eddy analyze {}",
         run.path().display()
     );
-    // If it cannot be written, the user reads it on the console.
+    // Ignore a write failure, because the reason is also printed on the console.
     let written = run.write_unchecked(record, is_interrupted, &why);
     (written.unwrap_or_default(), why)
 }
 
-/// Ensures that the run has a verdict, and that it is printed, if the user does not wait for the analysis.
+/// Registers a hook that stores and prints an unknown verdict if the user quits before the analysis ends.
 pub fn prepare(
     interrupts: &Interrupts,
     run: &RunDirectory,

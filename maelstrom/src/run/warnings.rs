@@ -1,10 +1,10 @@
-//! The warnings of a run, in few lines.
+//! Summarizes the warnings of a run.
 
 use std::collections::BTreeMap;
 
 use eddy_bench::runner::{Warning, WarningKind};
 
-/// The most nodes that a warning names.
+/// The maximum number of nodes listed in a warning.
 const NODES_MAX: usize = 3;
 
 /// Returns a line for each kind of warning, with its count over all nodes and the first example. Kinds

@@ -1,4 +1,4 @@
-//! Parses the words of a command line or a suite. Everything after this module works with typed values.
+//! Parses the arguments of a command line or a suite into typed values.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -34,7 +34,7 @@ pub struct TestArgs {
 }
 
 impl TestArgs {
-    /// Parses the words after `eddy test`, among which `--bin` is optional.
+    /// Parses the arguments after `eddy test`. `--bin` is optional here.
     pub(super) fn parse(
         words: impl IntoIterator<Item = OsString>,
         bench: &Workbench,
@@ -51,7 +51,7 @@ impl TestArgs {
         Ok(args)
     }
 
-    /// Returns the test and how to report it. As in Maelstrom, the words that are not options go to the node.
+    /// Returns the test configuration and the reporting options. As in Maelstrom, positional arguments go to the node.
     pub fn into_parts(mut self) -> (TestConfig, Reporting) {
         self.config.node_args.splice(..0, self.words);
         (self.config, self.reporting)
@@ -63,7 +63,7 @@ impl TestConfig {
     ///
     /// # Errors
     ///
-    /// They are not options of `eddy test`, or one of them can have no effect in a suite.
+    /// Returns an error if an argument is not an option of `eddy test`, or has no effect in a suite.
     pub fn of_suite(words: &[String], bench: &Workbench) -> Result<TestConfig> {
         let (config, reporting) =
             TestArgs::parse(words.iter().map(Into::into), bench)?.into_parts();
@@ -97,8 +97,8 @@ fn problem_of(error: &clap::Error) -> String {
     }
 }
 
-/// Adds the options of all workloads to a command, each once. As in Maelstrom, all workloads accept an
-/// option of one of them, and the others ignore it.
+/// Adds the options of all workloads to a command, without duplicates. As in Maelstrom, every workload accepts the
+/// options of the others and ignores them.
 pub fn with_options(command: Command, workloads: &Workloads) -> Command {
     let options = all(workloads).into_values();
     options.fold(command, |command, (spec, users)| {
@@ -127,7 +127,7 @@ fn argument(spec: OptionSpec, users: &str) -> Arg {
     argument.value_parser(move |text: &str| spec.accept(text).map(|()| text.to_owned()))
 }
 
-/// Returns the values of the workloads' options that were given, by name.
+/// Returns the values of the workload options on the command line, by name.
 pub fn given(matches: &ArgMatches, workloads: &Workloads) -> BTreeMap<String, String> {
     let names = all(workloads).into_keys();
     let values = names.filter_map(|name| {

@@ -1,4 +1,4 @@
-//! Turns a configuration into words, for a replay command or for Maelstrom.
+//! Converts a configuration to command-line arguments, for a replay command or for Maelstrom.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::net::Distribution;
 use crate::seed::Seed;
 use crate::workload::Settings;
 
-/// Returns the command line of a single run of `spec` from `seed`, for a shell.
+/// Returns the shell command for a single run of `spec` with `seed`.
 pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
     let config = TestConfig {
         seed: Some(seed.0),
@@ -26,13 +26,12 @@ pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
     format!("{} test {bench}{}", this_program(), config.to_shell())
 }
 
-/// Returns the same command line without a seed. It is the same on every machine that runs the test.
+/// Returns the shell command for `spec` without a seed. It is the same on every machine that runs the test.
 pub fn command_line_without_seed(spec: &TestSpec) -> String {
     format!("eddy test {}", spec.canonical().to_shell())
 }
 
-/// Returns how a command names this program: `eddy`, or the path of a workbench with workloads that eddy does not
-/// know.
+/// Returns this program's name for use in commands: `eddy`, or the path of a custom binary with extra workloads.
 pub fn this_program() -> String {
     let program = std::env::args().next();
     program_called(&program.unwrap_or_default())
@@ -41,7 +40,7 @@ pub fn this_program() -> String {
 fn program_called(path: &str) -> String {
     match Path::new(path).file_name() {
         Some(name) if name != "eddy" => quoted(path),
-        // Somewhere on the PATH, as in all that eddy prints.
+        // Like all of Eddy's output, assume that `eddy` is on the PATH.
         _ => "eddy".to_owned(),
     }
 }
@@ -73,7 +72,7 @@ impl TestConfig {
             .map(|(name, _)| name.to_owned())
             .collect();
         let mut add = |name: &str, value: Option<String>| match value {
-            // As a word of its own, such a value would be taken for an option or for an argument of the node.
+            // As a separate argument, such a value would be parsed as an option or as a node argument.
             Some(value) if value.starts_with('-') || value.parse::<bool>().is_ok() => {
                 words.push(format!("{name}={value}"));
             }
@@ -117,14 +116,14 @@ impl TestConfig {
         words
     }
 
-    /// Returns the same arguments, quoted for a shell.
+    /// Returns the arguments of `eddy test`, quoted for a shell.
     pub fn to_shell(&self) -> String {
         Vec::from_iter(self.to_words().iter().map(|word| quoted(word))).join(" ")
     }
 }
 
 impl TestSpec {
-    /// Returns the shortest configuration of the same runs: without defaults, seeds and logging.
+    /// Returns the shortest equivalent configuration, without defaults, seeds or logging options.
     fn canonical(&self) -> TestConfig {
         fn unless<T: PartialEq>(default: T, value: T) -> Option<T> {
             (value != default).then_some(value)
@@ -170,7 +169,7 @@ impl TestSpec {
         if are_numbered(&settings.nodes, 0) {
             canonical.node_count = Some(count as u64);
         } else if count == 1 {
-            // A single number after --nodes would be taken for a count.
+            // A single number after --nodes would be mistaken for a count.
             canonical.node.clone_from(&settings.nodes);
         } else if count != 5 || !are_numbered(&settings.nodes, 1) {
             canonical.nodes = Some(settings.nodes.join(","));
@@ -179,13 +178,13 @@ impl TestSpec {
     }
 }
 
-/// Whether the nodes are named `n<first>`, `n<first + 1>`, ….
+/// Returns whether the nodes are named `n<first>`, `n<first + 1>` and so on.
 fn are_numbered(nodes: &[String], first: usize) -> bool {
     let mut numbered = nodes.iter().enumerate();
     numbered.all(|(i, node)| *node == format!("n{}", first + i))
 }
 
-/// Returns a word quoted for a shell, where that is needed.
+/// Quotes a word for a shell, if necessary.
 pub fn quoted(word: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
     if !word.is_empty() && word.chars().all(plain) {

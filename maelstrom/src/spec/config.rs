@@ -1,4 +1,4 @@
-//! The configuration of a test. Flags, suites and swarms all produce this type.
+//! The configuration of a test. Flags, suites and swarms all produce a `TestConfig`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -31,8 +31,8 @@ const FAULTS: &str = "Network and faults";
 pub(super) const RUNS: &str = "Runs and seeds";
 pub(super) const OUTPUT: &str = "Output";
 
-/// What to run. An option that was not given is `None`, `false` or empty, so that one configuration can be laid
-/// [over](TestConfig::over) another. [`resolve`](TestConfig::resolve) fills in the defaults.
+/// The options of a test. An option that was not given is `None`, `false` or empty, so that one configuration can be
+/// layered [over](TestConfig::over) another. [`resolve`](TestConfig::resolve) fills in the defaults.
 #[derive(Args, Clone, Debug, Default, PartialEq)]
 pub struct TestConfig {
     /// The program to run as each node
@@ -170,7 +170,7 @@ pub struct TestConfig {
 }
 
 impl TestConfig {
-    /// Returns `base` with the options of this configuration in place of its own. Arguments for the node are appended.
+    /// Returns `base`, overridden by the options of this configuration. Node arguments are appended.
     pub fn over(self, base: TestConfig) -> TestConfig {
         let mut workload_options = base.workload_options;
         workload_options.extend(self.workload_options);
@@ -258,7 +258,7 @@ impl TestConfig {
         self.nemesis_interval.unwrap_or(DEFAULT_NEMESIS_INTERVAL)
     }
 
-    /// Returns the adversary, if it is among the faults. It then also makes the kills.
+    /// Returns the adversary, if it is among the faults. If `kill` is too, the adversary performs the kills.
     pub fn adversary(&self) -> Option<Adversary> {
         let adversary = self.has_fault(Adversary::NAME).then(Adversary::new)?;
         Some(if self.has_fault(KILL) {

@@ -1,7 +1,7 @@
-//! The description of a test.
+//! Describes a test, from its command line to the plan of each run.
 //!
-//! Words are parsed once, into a [`TestConfig`]. Configurations are laid over one another, and then resolved into a
-//! [`TestSpec`]. A [`RunPlan`] is what one seed makes of that.
+//! Arguments are parsed once, into a [`TestConfig`]. Configurations are merged and then resolved into a [`TestSpec`]. A
+//! [`RunPlan`] applies one seed to that specification.
 
 pub mod args;
 mod command_line;
@@ -40,7 +40,7 @@ use crate::workload::{AnyWorkload, Settings};
 use node_names::node_names;
 use values::{Concurrency, refuse_dashes};
 
-/// The time limit of a live cluster that nobody ends: a day.
+/// The time limit of a live cluster that runs until it is stopped: one day.
 pub const ENDLESS_TIME_LIMIT: Duration = Duration::from_secs(86_400);
 
 /// A test that is ready to run: its options, resolved and checked.
@@ -58,7 +58,7 @@ pub struct TestSpec {
     pub latency: Latency,
     /// The commands that the run follows, if there are any.
     pub commands: Option<steering::Schedule>,
-    /// The challenges whose test this is, if the summary of a run is to show Fly.io's limits.
+    /// The challenges that this test matches, if the run summary should show Fly.io's limits.
     pub official: Vec<Suite>,
     /// The number of messages from all nodes after which a simulated run aborts.
     pub message_limit: Option<u64>,
@@ -69,7 +69,7 @@ impl TestSpec {
     ///
     /// # Errors
     ///
-    /// They are not options of a test, or they do not fit together.
+    /// Returns an error if the arguments are not valid test options, or if they conflict.
     pub fn parse(
         arguments: impl IntoIterator<Item = OsString>,
         bench: &Workbench,
@@ -78,7 +78,7 @@ impl TestSpec {
         config.resolve(bench).map_err(anyhow::Error::msg)
     }
 
-    /// Returns a sentence for each option that was given and cannot have an effect on this test.
+    /// Returns a warning for each given option that has no effect on this test.
     pub fn ineffective_options(&self) -> Vec<String> {
         let config = &self.config;
         let own = self.workload.options();
@@ -113,7 +113,7 @@ impl TestConfig {
     ///
     /// # Errors
     ///
-    /// Options do not fit together, the workload is unknown, or a file of nodes cannot be read.
+    /// Returns an error if options conflict, the workload is unknown, or the nodes file cannot be read.
     pub fn resolve(self, bench: &Workbench) -> Result<TestSpec, String> {
         let workload = bench.workloads.find(self.workload())?;
         let nodes = node_names(&self)?;
@@ -184,7 +184,7 @@ impl TestConfig {
         Ok(())
     }
 
-    /// Checks that the faults that the options name exist, and can be injected.
+    /// Checks that the requested faults exist and can be injected.
     fn check_faults(&self, faults: &Faults) -> Result<(), String> {
         for name in self.faults() {
             if faults.find(&name)?.is_simulated_only && !self.is_simulated() {

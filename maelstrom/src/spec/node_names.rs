@@ -1,4 +1,4 @@
-//! The names of nodes, from the options that name or count them.
+//! Resolves node names from the options that list or count the nodes.
 
 use std::collections::BTreeSet;
 
@@ -6,15 +6,15 @@ use super::TestConfig;
 use crate::history::read_text;
 use eddy_bench::limits::NODES;
 
-/// The longest name of a node, in bytes: names are also names of files.
+/// The maximum length of a node name, in bytes. Node names are also used as file names.
 const NAME_BYTES_MAX: usize = 64;
 
-/// Returns the nodes of a test: those that `--node-count` counts, or those that `--node`, `--nodes` and
-/// `--nodes-file` name, or `n1` to `n5`. A count replaces names, as in upstream.
+/// Returns the nodes of a test, from `--node-count` or from `--node`, `--nodes` and `--nodes-file`. The default is `n1`
+/// to `n5`. A count overrides names, as in Maelstrom.
 ///
 /// # Errors
 ///
-/// A file that cannot be read or names no nodes, a name that cannot be used, or a name given twice.
+/// Returns an error if the file is unreadable or lists no nodes, or if a name is invalid or repeated.
 pub fn node_names(config: &TestConfig) -> Result<Vec<String>, String> {
     let names = match config.node_count {
         Some(count) => (0..count).map(|node| format!("n{node}")).collect(),
@@ -60,8 +60,8 @@ fn named(config: &TestConfig) -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-/// Returns the names in a file: one on each line, as upstream reads them, or several with spaces, commas or
-/// semicolons between them, in quotes or not. A line that begins with # is a comment.
+/// Returns the names in a nodes file. Maelstrom expects one name per line. Eddy also accepts quotes, and spaces, commas
+/// or semicolons as separators. A line that begins with # is a comment.
 fn listed(text: &str) -> impl Iterator<Item = &str> {
     let lines = text
         .lines()
@@ -72,8 +72,8 @@ fn listed(text: &str) -> impl Iterator<Item = &str> {
     names.filter(|name| !name.is_empty())
 }
 
-/// Refuses names that cannot be used. A name is also the name of the node's log and data directory, so
-/// it must not lead out of the run's directory.
+/// Rejects invalid names. The node's log and data directory are named after it, so a name must not escape the run
+/// directory.
 fn accept(name: &str) -> Result<(), String> {
     let plain = |c: char| c.is_alphanumeric() || "-_.".contains(c);
     let problem = if name.is_empty() {

@@ -1,4 +1,4 @@
-//! Recognizes the official tests, among tests and among stored runs.
+//! Recognizes whether a test or a stored run matches one of Fly.io's official tests.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -19,7 +19,7 @@ const FREE_OPTION: &str = "topology";
 pub struct OfficialTest {
     /// The suite.
     pub suite: Suite,
-    /// Its options.
+    /// The suite's options.
     pub conditions: Conditions,
 }
 
@@ -41,7 +41,7 @@ fn parse_official_tests() -> Vec<OfficialTest> {
     Suite::official().into_iter().map(test).collect()
 }
 
-/// Returns the challenges whose test a stored run is.
+/// Returns the challenges whose official test matches a stored run.
 pub fn challenges_of(record: &RunRecord) -> Vec<Suite> {
     Conditions::of(record).map_or_else(Vec::new, |conditions| conditions.challenges())
 }
@@ -59,7 +59,7 @@ impl TestSpec {
         })
     }
 
-    /// Returns the challenges whose test this is, whatever the node program.
+    /// Returns the challenges whose official test matches this test, regardless of the node program.
     pub fn challenges(&self) -> Vec<Suite> {
         // Pauses add to the latencies that a challenge limits.
         if self.commands.is_some() || self.config.preempt {
@@ -73,7 +73,7 @@ impl TestSpec {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Conditions {
     node_count: usize,
-    /// The rest of the options, with everything that does not matter reset.
+    /// The remaining options. Irrelevant fields are reset to their defaults.
     record: RunRecord,
 }
 

@@ -1,4 +1,4 @@
-//! What is recorded of a run before it starts.
+//! Builds the metadata record that is stored before a run starts.
 
 use super::command_line::command_line;
 use super::{RunPlan, stamp};

@@ -1,4 +1,4 @@
-//! What a command does with the results of a test. None of these options affects a run.
+//! Options that control how the results of a test are reported. None of them affects a run.
 
 use std::path::PathBuf;
 
@@ -36,7 +36,7 @@ pub struct Reporting {
 }
 
 impl Reporting {
-    /// Returns what is shown while a run goes on.
+    /// Returns how much to print during a run.
     pub fn verbosity(&self) -> Verbosity {
         if self.quiet {
             Verbosity::Quiet
@@ -63,7 +63,7 @@ pub enum Output {
 }
 
 impl Output {
-    /// Returns the form that `--json` and `--verbose` ask for.
+    /// Returns the form that `--json` and `--verbose` select.
     pub fn of(json: bool, verbose: bool) -> Output {
         match (json, verbose) {
             (true, _) => Output::Json,
@@ -73,7 +73,7 @@ impl Output {
     }
 }
 
-/// What is shown on standard error while a run goes on.
+/// How much is printed to standard error during a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verbosity {
     /// The log, and a progress bar on a terminal.

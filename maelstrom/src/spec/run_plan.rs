@@ -1,6 +1,6 @@
-//! One run of a test: what its seed and its reduction make of the options.
+//! Plans one run of a test by applying its seed and its reduction to the options.
 //!
-//! Stored runs and in-memory runs both start from [`RunPlan::for_runner`], so they are the same run.
+//! Stored runs and in-memory runs both start from [`RunPlan::for_runner`], so they behave identically.
 
 use std::ops::RangeInclusive;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -26,12 +26,12 @@ use eddy_bench::host::{
 use eddy_bench::runner::Plan;
 use eddy_bench::text::counted;
 
-/// The shares of a run that may be partitioned if the run is to test both a partition and the recovery from it. In a
-/// test of 20 s, the lower bound is ten broadcasts of 3c. The upper bound leaves five seconds in which writes replicate.
+/// The fraction of a run that must be partitioned for the run to test both the partition and recovery. In a 20 s test,
+/// the lower bound covers ten broadcasts of 3c. The upper bound leaves five seconds for writes to replicate.
 const PARTITIONED_SHARES: RangeInclusive<f64> = 0.1..=0.75;
 
-/// Up to this many operations per second, nodes in real time are asked to report their state. Above it, reporting would
-/// distort the latencies.
+/// The highest rate, in operations per second, at which real-time nodes are asked to report their state. At higher
+/// rates, reporting would distort the latencies.
 const WATCHED_RATE_MAX: f64 = 20.0;
 
 /// One run of a test.
@@ -44,30 +44,30 @@ pub struct RunPlan<'a> {
     pub preempt: bool,
     fault_free_tail: Duration,
     commands: Option<steering::Schedule>,
-    /// What the seed chose, if the test is a swarm.
+    /// The configuration that the seed chose, if the test is a swarm.
     sampled: Option<Configuration>,
 }
 
 impl TestSpec {
-    /// Returns the same test with the parts that `reduction` leaves out removed.
+    /// Returns a copy of this test with `reduction` applied.
     pub fn reduced(&self, reduction: &Reduction) -> TestSpec {
         let mut reduced = self.clone();
         reduced.config.shrunk = Some(reduction.clone());
         reduced
     }
 
-    /// Simulates one seed in memory and checks it. A node that crashes is the run's [`Run::failure`].
+    /// Simulates one seed in memory and checks the run. A node crash is reported as [`Run::failure`].
     ///
     /// # Errors
     ///
-    /// The user interrupted the run, the program cannot be simulated, or the workload cannot run with the
-    /// test's reduction.
+    /// Returns an error if the user interrupts the run, the program cannot be simulated, or the workload cannot run
+    /// with the test's reduction.
     pub fn simulate(&self, seed: Seed) -> Result<Run> {
         let run = RunPlan::new(self, seed).map_err(Error::msg)?;
         run.simulate(run.for_runner())
     }
 
-    /// Returns whether the run of a seed tests partitions and the recovery from them, if the test asks for them.
+    /// Returns whether the run of a seed exercises both partitions and recovery. Always true without partitions.
     pub fn is_tested_by(&self, seed: Seed) -> bool {
         let Settings {
             nodes, time_limit, ..
@@ -75,7 +75,7 @@ impl TestSpec {
         if nodes.len() < 2 || !self.config.has_fault("partition") {
             return true;
         }
-        // A plan that cannot run reports that when it is run.
+        // An invalid plan reports its error later, when it is run.
         RunPlan::new(self, seed).ok().is_none_or(|run| {
             let partitioned =
                 Nemesis::new(run.schedules()).time_partitioned(nodes, seed, *time_limit);
@@ -89,7 +89,7 @@ impl RunPlan<'_> {
     ///
     /// # Errors
     ///
-    /// The workload or the schedule cannot run with the test's reduction.
+    /// Returns an error if the workload or the schedule cannot run with the test's reduction.
     pub fn new(test: &TestSpec, seed: Seed) -> Result<RunPlan<'_>, String> {
         let mut run = RunPlan {
             test,
@@ -136,7 +136,8 @@ impl RunPlan<'_> {
             .try_for_each(|operation| self.validate(operation))
     }
 
-    /// Checks that the workload has a pinned operation. A client panics on a value that its generator never makes.
+    /// Checks that a pinned operation belongs to the workload. Clients panic on values that the generator never
+    /// produces.
     fn validate(&self, operation: &PinnedOperation) -> Result<(), String> {
         let (workload, invocation) = (&self.test.workload, operation.invocation());
         let invoke = AssertUnwindSafe(|| workload.client(&self.settings).invoke(&invocation));
@@ -149,7 +150,7 @@ impl RunPlan<'_> {
         ))
     }
 
-    /// Returns what the runner is to do. It keeps no messages.
+    /// Returns the plan for the runner. The plan does not record messages.
     pub fn for_runner(&self) -> Plan {
         let TestSpec {
             config, workload, ..
@@ -166,7 +167,7 @@ impl RunPlan<'_> {
             services: config.services(),
             // Shrinking looks only at the verdict, and performs hundreds of runs.
             checks_convergence: config.shrunk.is_none(),
-            // A swarm passes a run whose values were only late.
+            // In a swarm, a run passes if its values were late but not lost.
             awaits_late_values: self.sampled.is_some(),
             outages: self.outages(),
             ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
@@ -180,7 +181,7 @@ impl RunPlan<'_> {
         plan
     }
 
-    /// Returns the same without the recovery check, for a replay of which only the history and the messages matter.
+    /// Returns the runner's plan without the recovery check, for a replay that needs only the history and the messages.
     pub fn for_replay(&self) -> Plan {
         Plan {
             checks_convergence: false,
@@ -188,8 +189,8 @@ impl RunPlan<'_> {
         }
     }
 
-    /// Returns the faults that a swarm injects into the quiet cluster after the run. They are of the kinds that the
-    /// test's own faults require the nodes to survive.
+    /// Returns the outages that a swarm injects into the idle cluster after the run. They are limited to the kinds of
+    /// fault that the test already requires the nodes to survive.
     fn outages(&self) -> Vec<Outage> {
         let kinds = self.test.swarm_kinds();
         let has_adversary = self.test.config.adversary().is_some();
@@ -217,7 +218,7 @@ impl RunPlan<'_> {
         Run::perform(plan, host, self.summary()).unless_failure(ends_all_runs)
     }
 
-    /// Performs the run in real time and in memory. It ends as if interrupted once `is_canceled` is set.
+    /// Performs the run in real time without storing it. Setting `is_canceled` ends the run like an interrupt.
     pub fn in_real_time(&self, is_canceled: Arc<AtomicBool>) -> Result<Run> {
         let scratch = scratch_directory()?;
         let logs = scratch.path().join("node-logs");
@@ -231,12 +232,12 @@ impl RunPlan<'_> {
         Run::perform(plan, host, self.summary()).unless_failure(ends_all_runs)
     }
 
-    /// Returns whether nodes in real time are asked to report their state.
+    /// Returns whether real-time nodes are asked to report their state.
     pub fn watches_states_in_real_time(&self) -> bool {
         self.settings.rate <= WATCHED_RATE_MAX
     }
 
-    /// Returns the command that starts a node, or why the program cannot run.
+    /// Returns the command that starts a node, or an error if the program cannot run.
     pub fn command(&self) -> Result<Command> {
         let config = &self.test.config;
         Command::new(config.program(), config.node_args.clone())
@@ -254,7 +255,7 @@ impl RunPlan<'_> {
         if is_varied { &[] } else { &self.test.official }
     }
 
-    /// Returns the faults with their times. Those that a swarm does not know occur in all its runs.
+    /// Returns the fault schedules. Faults that a swarm cannot sample occur in all of its runs.
     fn schedules(&self) -> Vec<Schedule> {
         let TestSpec { config, faults, .. } = self.test;
         let mut named = config.timed_faults();
@@ -274,7 +275,7 @@ impl RunPlan<'_> {
             .collect()
     }
 
-    /// Returns everything but the seed that determines the run, in one line.
+    /// Returns a one-line description of the run's parameters, except for the seed.
     pub fn summary(&self) -> String {
         let (config, settings) = (&self.test.config, &self.settings);
         let duration = if self.test.settings.time_limit == ENDLESS_TIME_LIMIT {
@@ -343,7 +344,7 @@ impl RunPlan<'_> {
     }
 }
 
-/// Returns whether a run's failure says nothing about the nodes, so that further runs are pointless.
+/// Returns whether a failure is unrelated to the nodes' behavior and makes further runs pointless.
 pub fn ends_all_runs(failure: &Error) -> bool {
     let exhausted = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
     let lacks_resources = failure

@@ -1,4 +1,4 @@
-//! The value of `--seeds`.
+//! Parses the `--seeds` option and resolves it to a range.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -7,9 +7,9 @@ use std::str::FromStr;
 /// The value of `--seeds`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Seeds {
-    /// This many seeds, at least one.
+    /// A number of seeds, at least one.
     Count(u64),
-    /// These seeds, at least one.
+    /// A nonempty range of seeds.
     Range(RangeInclusive<u64>),
 }
 
@@ -18,7 +18,7 @@ impl Seeds {
     ///
     /// # Errors
     ///
-    /// Both a range and a first seed are given, or the last seed does not fit in 64 bits.
+    /// Returns an error if both a range and a first seed are given, or if the last seed does not fit in 64 bits.
     pub fn resolve(&self, first: Option<u64>) -> Result<RangeInclusive<u64>, String> {
         match (self, first) {
             (Seeds::Range(range), None) => Ok(range.clone()),

@@ -1,4 +1,4 @@
-//! Tells one build of a node program from the next.
+//! Detects when a node program has been rebuilt.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;

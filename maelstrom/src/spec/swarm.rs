@@ -1,10 +1,10 @@
-//! What the seed of a test with `--swarm` may choose: the test's options are its upper bounds.
+//! Derives the swarm of a `--swarm` test. The test's options are upper bounds on what each seed may choose.
 
 use super::TestSpec;
 use crate::simulation::{FaultKind, Swarm};
 use crate::workload::Settings;
 
-/// The share of a swarm's seeds that get the adversary, if it is named beside random faults of the network.
+/// The fraction of a swarm's seeds that use the adversary, if `--nemesis` lists both it and random network faults.
 const ADVERSARY_SHARE: f64 = 0.5;
 
 impl TestSpec {
@@ -24,8 +24,8 @@ impl TestSpec {
             .div_ceil(self.settings.nodes.len())
     }
 
-    /// Returns the settings for a cluster of the first `count` nodes, each with at least `clients_min` clients and as few
-    /// as the workload allows.
+    /// Returns the settings for a cluster of the first `count` nodes. Each node gets the fewest clients that the
+    /// workload allows, but at least `clients_min`.
     pub(super) fn settings_for(&self, count: usize, clients_min: usize) -> Settings {
         let with_clients = |per_node: usize| Settings {
             nodes: self.settings.nodes[..count].to_vec(),
@@ -64,7 +64,7 @@ impl TestSpec {
             .nodes(nodes_min..=nodes_max)
             .clients_per_node(1..=self.clients_per_node())
             .rate(rate..=rate)
-            // The same share as in `Swarm::of`.
+            // The same fraction as in `Swarm::of`.
             .time_limit(time_limit, time_limit / 3)
             .adversary(adversary_share)
             .without(&excluded);

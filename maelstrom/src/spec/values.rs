@@ -1,4 +1,4 @@
-//! The values of options, and how they are parsed.
+//! Types and parsers for option values.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,7 +15,7 @@ pub struct Concurrency {
 }
 
 impl Concurrency {
-    /// Returns this many client threads in all.
+    /// Returns a concurrency of `count` client threads in total.
     pub fn total(count: usize) -> Concurrency {
         Concurrency {
             count,
@@ -41,7 +41,7 @@ pub fn parse_faults(text: &str) -> Result<FaultNames, String> {
     Ok(names.map(str::to_owned).collect())
 }
 
-/// Parses a value, and returns what was expected if it is not accepted.
+/// Parses a value. The error describes what was expected.
 fn parse<T: FromStr>(
     text: &str,
     accepts: impl FnOnce(&T) -> bool,
@@ -66,7 +66,7 @@ pub fn count(text: &str) -> Result<u64, String> {
     positive_up_to(NODES, text)
 }
 
-/// Refuses more client threads than the limit. Their number depends on the nodes and the workload.
+/// Checks the limit on client threads. The thread count depends on the nodes and the workload.
 pub fn check_clients(settings: &Settings) -> Result<(), String> {
     let (clients, nodes) = (settings.concurrency, settings.nodes.len());
     if CLIENTS.is_exceeded_by(clients) {
@@ -117,7 +117,7 @@ pub fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
     Ok(Concurrency { count, per_node })
 }
 
-/// Parses a text that lists show on one line.
+/// Parses a label, which must be a single line.
 pub fn parse_label(text: &str) -> Result<String, String> {
     let text = text.trim();
     if text.is_empty() || text.contains(char::is_control) {
@@ -126,8 +126,8 @@ pub fn parse_label(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// Refuses arguments that begin with a dash other than a hyphen: they are options copied from a web
-/// page, and would be passed to the node.
+/// Rejects arguments that begin with a typographic dash. They are options copied from a web page, and would otherwise
+/// be passed to the node.
 pub fn refuse_dashes(arguments: &[String]) -> Result<(), String> {
     const DASHES: [(char, &str); 4] = [
         ('\u{2013}', "an en dash"),

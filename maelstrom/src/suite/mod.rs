@@ -48,10 +48,10 @@ pub struct Suite {
     /// The limits that Fly.io sets.
     #[serde(default, rename = "fly")]
     pub limits: BTreeMap<Metric, f64>,
-    /// The goals of the suite's author. In built-in suites, they are this project's goals for its final solution.
+    /// The goals of the suite's author. Built-in suites have this project's goals for its final solution.
     #[serde(default, rename = "ours")]
     pub goals: BTreeMap<Metric, f64>,
-    /// What missing a goal means.
+    /// How a missed goal is treated.
     #[serde(skip)]
     pub goal_use: GoalUse,
     /// Whether the program is the hardened or the one-file solution that comes with Eddy.
@@ -59,17 +59,18 @@ pub struct Suite {
     pub is_our_solution: bool,
 }
 
-/// What it means if a run misses a goal.
+/// How a missed goal is treated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum GoalUse {
-    /// The suite is not met.
+    /// A miss fails the suite.
     #[default]
     Enforced,
-    /// The same in simulation, and [`GoalUse::Shown`] elsewhere. Our own goals leave no slack for the jitter of real time.
+    /// A miss fails the suite in simulation. In real time it is treated as [`GoalUse::Shown`], because our own goals
+    /// leave no slack for jitter.
     EnforcedInSimulation,
-    /// The miss is shown, but the suite is met.
+    /// A miss is reported, but does not fail the suite.
     Shown,
-    /// Nothing, because the goals were set for another program.
+    /// A miss is ignored, because the goals were set for another program.
     Waived,
 }
 
@@ -109,7 +110,7 @@ impl Suite {
     ///
     /// # Errors
     ///
-    /// There is none; the error lists the existing ones.
+    /// Returns an error that lists the existing suites if none matches.
     pub fn named(name: &str) -> Result<Vec<Suite>> {
         Suite::select(Suite::parse(SUITES).context("suites.toml")?, name)
     }
@@ -138,18 +139,18 @@ impl Suite {
     ///
     /// # Errors
     ///
-    /// The text is not TOML of this form; the error names the line and what was expected.
+    /// Returns an error if the text is not a valid suite file. The error includes the line and what was expected.
     pub fn parse(text: &str) -> Result<Vec<Suite>> {
         let file: File = toml::from_str(text)?;
         Ok(file.suite)
     }
 
-    /// Returns the suites whose name is `name` or begins with it and a hyphen, or those of the challenge with that
-    /// number, such as `3d` or `3`. `all` selects every suite. The official challenges come first.
+    /// Returns the suites that `name` selects: a full name, a prefix that ends before a hyphen, a challenge number such
+    /// as `3d` or `3`, or `all`. The official challenges come first.
     ///
     /// # Errors
     ///
-    /// There is none; the error lists the existing ones.
+    /// Returns an error that lists the existing suites if none matches.
     pub fn select(suites: Vec<Suite>, name: &str) -> Result<Vec<Suite>> {
         let known: Vec<String> = suites.iter().map(|suite| suite.name.clone()).collect();
         let challenges: Vec<String> = suites
@@ -193,8 +194,8 @@ impl Suite {
         Some(challenge.trim_end_matches(char::is_alphabetic))
     }
 
-    /// Returns those of some built-in suites that make sense for a program other than our final solution: the official
-    /// tests. If there are none, it leaves out the suites that only configure our solution differently.
+    /// Filters built-in suites for a program other than our final solution. Keeps only the official tests if there are
+    /// any. Otherwise, drops the suites that merely pass different arguments to our solution.
     pub fn for_any_program(mut suites: Vec<Suite>) -> Vec<Suite> {
         if suites.iter().any(|suite| suite.challenge.is_some()) {
             suites.retain(|suite| suite.challenge.is_some());
@@ -204,8 +205,8 @@ impl Suite {
         suites
     }
 
-    /// Returns this built-in suite for another program, which gets these arguments instead of ours and need not meet
-    /// our goals.
+    /// Adapts this built-in suite to another program, which gets `args` instead of our arguments and need not meet our
+    /// goals.
     pub fn for_program_with(&self, args: &[String]) -> Suite {
         Suite {
             args: args.to_vec(),

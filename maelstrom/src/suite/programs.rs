@@ -1,10 +1,10 @@
-//! Where the programs of suites are.
+//! Locates the node programs of suites.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-/// Returns the directory of this program. Our solutions are there too, in a release archive as well as in a build.
+/// Returns the directory of this executable. Release archives and builds both put our solutions there too.
 pub fn directory_of_eddy() -> Result<PathBuf> {
     // The program on the PATH may be a link into the archive.
     let mut path = std::env::current_exe()

@@ -6,7 +6,7 @@ use crate::spec::values::Concurrency;
 use crate::spec::{TestConfig, official_tests};
 use crate::workload::Scale;
 
-/// The faults that a solution survives if it survives partitions: any message between nodes may be lost or late.
+/// The faults that a partition-tolerant solution must survive: any message between nodes may be lost or delayed.
 const UNRELIABLE_NETWORK: [&str; 4] = ["partition", "one-way", "loss", "delay"];
 
 /// The fault that every solution must survive. No challenge promises that messages arrive promptly or in order.
@@ -21,7 +21,7 @@ pub enum Strategy {
     RandomFaults,
     /// Finds races between the requests to one node.
     HighLoad,
-    /// Shows that a cluster which had no verdict under faults has none without them either.
+    /// Checks whether a cluster that had no verdict under faults also has none without faults.
     NoFaults,
 }
 
@@ -41,18 +41,18 @@ pub struct Demands {
     pub scale: Scale,
     /// The number of nodes in the suite.
     pub nodes: usize,
-    /// The faults of the suite, and those that the user asks for.
+    /// The suite's faults, plus the faults that the user requested.
     pub faults: Vec<String>,
-    /// Whether messages may be lost even if no fault says so.
+    /// Whether messages may be lost even if `faults` does not include partitions.
     pub has_partitions: bool,
 }
 
 impl Demands {
-    /// Returns the strategies in the order in which the seeds take turns.
+    /// Returns the sequence of strategies that successive seeds cycle through.
     pub fn turns(&self) -> &'static [Strategy] {
         use Strategy::{Adversary as A, HighLoad as H, RandomFaults as R};
         let scale = self.scale;
-        // Odd lengths let every strategy meet both the odd and the even seeds.
+        // The lengths are odd so that every strategy gets both odd and even seeds.
         match (self.nodes, self.loses_messages(), scale.has_leader) {
             (1, ..) if self.faults.is_empty() => &[H],
             (1, ..) | (_, false, _) => &[R, H, R],
@@ -116,7 +116,7 @@ impl Demands {
             Strategy::RandomFaults if self.loses_messages() => &UNRELIABLE_NETWORK,
             Strategy::RandomFaults => &[SLOW_NETWORK],
         };
-        // The adversary makes the faults of an unreliable network itself.
+        // The adversary injects the faults of an unreliable network itself.
         let is_covered = |fault: &str| {
             fault == Adversary::NAME
                 || own.contains(&fault)

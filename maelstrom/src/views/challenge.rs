@@ -1,4 +1,4 @@
-//! The screen of `eddy test 3c`: solved or not, the metrics, the diagnosis, and what to try next.
+//! The output of `eddy test 3c`: whether the challenge is solved, the metrics, the diagnosis, and the next steps.
 
 use eddy_bench::terminal::{Colour, print, print_in};
 use eddy_bench::text::counted;
@@ -12,20 +12,20 @@ use crate::spec::{TestConfig, TestSpec, quoted, this_program};
 use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
 
-/// The most kinds of warning that are shown.
+/// The maximum number of warning kinds to show.
 const WARNINGS_MAX: usize = 3;
 
-/// One challenge, as a person attempted it.
+/// The user's attempt at one challenge.
 pub struct Screen<'a> {
     pub line: &'a Line,
-    /// The test, with the person's program and options.
+    /// The test, with the user's program and options.
     pub spec: &'a TestSpec,
     /// Whether `--shrink` was given.
     pub is_shrunk: bool,
 }
 
 impl Screen<'_> {
-    /// Prints the assessment in one line, and unless `is_brief` everything else.
+    /// Prints the assessment in one line. Unless `is_brief`, also prints the details.
     pub fn print(&self, is_brief: bool) {
         let Some(Attempt { result, .. }) = &self.line.attempt else {
             return;
@@ -59,7 +59,7 @@ impl Screen<'_> {
         if assessment == Assessment::Solved && !self.spec.config.faults().is_empty() {
             remarks.extend(Recoveries(&result.runs).confirmation().map(str::to_owned));
         }
-        // The rate and the load say nothing about an incorrect program.
+        // The rate and the load are irrelevant if the program is incorrect.
         let caveat = if result.is_correct() {
             result.caveat()
         } else {
@@ -180,7 +180,7 @@ impl Screen<'_> {
     }
 }
 
-/// Returns the end of a command that names the program and its arguments.
+/// Returns the options that specify the program and its arguments.
 fn program_options(config: &TestConfig) -> String {
     let program = TestConfig {
         bin: config.bin.clone(),
@@ -218,7 +218,7 @@ pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
-/// Returns a line for each of the first kinds of warning.
+/// Returns one line per kind of warning, up to [`WARNINGS_MAX`].
 fn warnings(result: &SuiteResult) -> Vec<String> {
     unquoted_warnings(result)
         .take(WARNINGS_MAX)
@@ -230,7 +230,7 @@ fn warnings(result: &SuiteResult) -> Vec<String> {
 pub(super) fn unquoted_warnings(result: &SuiteResult) -> impl Iterator<Item = &Warning> {
     let assessment = result.assessment();
     result.first_warnings().into_iter().filter(move |warning| {
-        // A checker introduces the same error with other words, so only the end of a warning's first line is compared.
+        // A checker reports the same error with a different prefix, so compare only the end of the first line.
         let line = warning.first.lines().next().unwrap_or_default();
         let end = line.rsplit_once(": ").map_or(line, |(_, end)| end);
         !assessment

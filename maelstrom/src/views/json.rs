@@ -10,11 +10,11 @@ use serde_json::{Value as Json, json};
 
 use crate::results::{Metric, RunResult, SuiteResult};
 
-/// Writes the results of suites to a file, by default a new one in the store. Returns its path.
+/// Writes the results of suites to `path`, or by default to a new file in the store. Returns the path.
 ///
 /// # Errors
 ///
-/// The file cannot be written; the error names it.
+/// Returns an error that includes the path if the file cannot be written.
 pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
     let name = ZonedDateTime::now()
         .strftime("%Y%m%dT%H%M%S.%3f%z.json")
@@ -29,7 +29,7 @@ pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
 ///
 /// # Errors
 ///
-/// The file cannot be written; the error names it.
+/// Returns an error that includes the path if the file cannot be written.
 pub fn write_file(path: &Path, text: &str) -> Result<()> {
     path.parent()
         .map_or(Ok(()), std::fs::create_dir_all)

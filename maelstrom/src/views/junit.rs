@@ -1,4 +1,4 @@
-//! JUnit XML: verdicts in the form that continuous integration shows.
+//! Writes verdicts as JUnit XML, for continuous integration.
 
 use std::path::Path;
 use std::time::Duration;
@@ -21,7 +21,7 @@ pub struct Case {
 
 enum CaseOutcome {
     Passed,
-    /// The run was checked, and is not what was asked for.
+    /// The run was checked and failed.
     Failed(String),
     /// The run aborted.
     Error(String),
@@ -30,7 +30,7 @@ enum CaseOutcome {
 }
 
 impl Case {
-    /// Returns the case of a run that took this long.
+    /// Creates the test case for a run with the given duration.
     fn new(name: &str, time: Duration, outcome: CaseOutcome) -> Case {
         let name = name.to_owned();
         Case {
@@ -45,7 +45,7 @@ impl Case {
         Case::new(name, Duration::ZERO, CaseOutcome::Error(why.to_owned()))
     }
 
-    /// Returns the case of a run. `problem` is why it fails, if it does.
+    /// Returns the test case for a run. `problem` is the reason for its failure, if any.
     pub fn of_run(name: &str, run: &RunResult, problem: Option<String>) -> Case {
         let difference = run.warning(WarningKind::ReplayDiffers);
         let report = |problem: Option<String>| {
@@ -111,11 +111,11 @@ pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
     cases
 }
 
-/// Writes the report of the runs so far, the first of which began at `began`, if a file for it is named.
+/// Writes the report of the runs so far, if `path` is given. `began` is the start time of the first run.
 ///
 /// # Errors
 ///
-/// The file cannot be written; the error names it.
+/// Returns an error that includes the path if the file cannot be written.
 pub fn write(
     path: Option<&Path>,
     suite: &str,
@@ -173,7 +173,7 @@ fn first_line(why: &str) -> String {
     printable(why.lines().next().unwrap_or_default())
 }
 
-/// Returns the name of this machine, or what the schema wants if it is not known.
+/// Returns the host name, or `localhost` if it is unknown, as the schema requires.
 fn host_name() -> String {
     let name = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
     let name = name.or_else(|| std::env::var("HOSTNAME").ok());
@@ -182,7 +182,7 @@ fn host_name() -> String {
         .unwrap_or_else(|| "localhost".to_owned())
 }
 
-/// Returns a text without the characters that XML cannot hold.
+/// Replaces the characters that XML does not allow.
 fn printable(text: &str) -> String {
     let is_control = |c: char| c.is_control() && !"\n\t".contains(c);
     let is_forbidden = |c| is_control(c) || "\u{fffe}\u{ffff}".contains(c);

@@ -8,7 +8,7 @@ use crate::report::RunRecord;
 use crate::results::{Metric, StoredRun, exported_status, shown};
 use crate::table::Table;
 
-/// Returns a line for each run, followed by why it failed. `hidden` is the number of older runs that are left out.
+/// Returns a line for each run, with the cause of any failure. `hidden` is the number of older runs that are omitted.
 pub fn to_text(runs: &[(&PathBuf, StoredRun)], hidden: usize) -> String {
     let header = [
         "run",
@@ -50,7 +50,7 @@ fn cells(path: &Path, run: &StoredRun) -> [String; 7] {
     ]
 }
 
-/// Returns an object for each run. What is not known is `null`.
+/// Returns a JSON object for each run. Unknown values are `null`.
 pub fn to_json(runs: &[(&PathBuf, StoredRun)]) -> Json {
     let of_run = |(path, run): &(&PathBuf, StoredRun)| {
         let record = run.record.as_ref();

@@ -1,4 +1,4 @@
-//! The lines of `eddy messages`.
+//! Formats the output of `eddy messages`.
 
 use eddy_bench::trace::{LogLine, MessageRow, MessageTable, NodeState};
 use serde_json::json;
@@ -24,12 +24,12 @@ impl Entry<'_> {
     }
 }
 
-/// Returns what became of a message.
+/// Returns the fate of a message, such as `partitioned`.
 pub fn fate(row: &MessageRow) -> &'static str {
     row.fate.map_or("unknown", Fate::name)
 }
 
-/// Converts a time of the record to seconds.
+/// Converts a recorded time from microseconds to seconds.
 pub fn seconds(micros: i64) -> f64 {
     micros as f64 / 1e6
 }

@@ -1,4 +1,4 @@
-//! What the commands print about results. A view chooses rows and columns; it neither runs nor assesses anything.
+//! Formats results for the commands. A view chooses rows and columns, but does not run or assess anything.
 
 pub mod challenge;
 pub mod json;

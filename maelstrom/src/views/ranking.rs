@@ -1,4 +1,4 @@
-//! Programs side by side in one official test: as a table, as a chart and as JSON.
+//! Compares programs in one official test, as a table, a chart or JSON.
 
 use eddy_bench::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use eddy_bench::text::{counted, shortened};
@@ -8,7 +8,7 @@ use crate::results::{Assessment, Bench, Metric, Spread, SuiteResult, bound, numb
 use crate::suite::Suite;
 use crate::table::{Table, wrapped};
 
-/// The greatest length of a program's name, with which the table fits 100 columns.
+/// The maximum length of a program name. It keeps the table within 100 columns.
 const NAME_CHARS_MAX: usize = 22;
 
 /// The results of several programs.
@@ -71,7 +71,7 @@ impl Ranking {
         )
     }
 
-    /// Says how the numbers were measured.
+    /// Describes how the numbers were measured.
     fn method(&self) -> String {
         let bench = |is_own: bool| {
             let mut entries = self.entries.iter();
@@ -149,8 +149,8 @@ impl Ranking {
         text.trim_end().to_owned()
     }
 
-    /// Returns why the user's programs do not solve a challenge. An incorrect program solves none, for one reason.
-    /// Then follows what distorts the metrics of any program.
+    /// Returns why the user's programs do not solve each challenge, followed by the caveats for all programs. An
+    /// incorrect program fails every challenge for the same reason, so that reason is listed once.
     fn reasons(&self) -> Vec<String> {
         let mut reasons = Vec::new();
         for entry in self.entries.iter().filter(|entry| entry.kind == Kind::Own) {

@@ -1,4 +1,4 @@
-//! How the runs of a test recovered: the counts, the worst times, and the notes.
+//! Summarizes the recovery checks of a test's runs: counts, worst times and notes.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use crate::results::RunResult;
 
-/// The warnings of the recovery check that prove no bug, each with the words that introduce it.
+/// The recovery warnings that do not prove a bug, each with its label.
 const NOTES: [(WarningKind, &str); 6] = [
     (WarningKind::LateValues, "slow"),
     (WarningKind::SlowRecovery, "slow"),
@@ -22,13 +22,13 @@ const NOTES: [(WarningKind, &str); 6] = [
 pub(super) struct Recoveries<'a>(pub &'a [RunResult]);
 
 impl Recoveries<'_> {
-    /// Returns the sentence that says that every run recovered, if it did.
+    /// Returns a confirmation message if every run recovered.
     pub fn confirmation(&self) -> Option<&'static str> {
         let text = "Recovered: after the faults, the cluster accepted writes and had every acknowledged value.";
         (self.count(RecoveryStatus::Recovered) == self.0.len().max(1)).then_some(text)
     }
 
-    /// Returns the counts and the worst times, unless no run came back.
+    /// Returns the counts and the worst times, or `None` if no run recovered.
     pub fn summary(&self) -> Option<String> {
         let (time, seed) = self.worst_time()?;
         let counts = [
@@ -77,7 +77,7 @@ impl Recoveries<'_> {
         })
     }
 
-    /// Returns the counts and the worst times for programs.
+    /// Returns the counts and the worst times as JSON.
     pub fn to_json(&self) -> Json {
         let worst = self.worst_time();
         json!({
@@ -102,7 +102,7 @@ impl Recoveries<'_> {
         self.known().filter(|it| it.status == status).count()
     }
 
-    /// Returns the longest recovery time of the runs that came back, with the first seed that took it.
+    /// Returns the longest recovery time among the runs that recovered, and the first seed with that time.
     fn worst_time(&self) -> Option<(Duration, u64)> {
         self.0
             .iter()

@@ -1,4 +1,4 @@
-//! The scorecard as text, as Markdown and as JSON.
+//! Renders the scorecard as text, Markdown or JSON.
 
 use std::collections::BTreeMap;
 
@@ -84,7 +84,7 @@ impl Line {
         self.assessment()?.reason().map(str::to_owned)
     }
 
-    /// Returns the worst value in any run of these metrics and of those that have a limit.
+    /// Compares the worst value in any run, for `metrics` and for every metric that has a limit.
     pub(super) fn comparisons(&self, metrics: &[Metric]) -> Vec<Comparison> {
         let Some(result) = self.result() else {
             return Vec::new();
@@ -110,7 +110,7 @@ impl Line {
         settings.is_some_and(|settings| settings.nodes.len() > 1)
     }
 
-    /// Returns the metrics of a row. The share of requests that succeeded appears only if some did not.
+    /// Returns the metrics of a row. The success rate appears only if some requests did not succeed.
     fn metrics(&self) -> Vec<Comparison> {
         let ok = self.result().and_then(|result| result.worst(&Metric::Ok));
         let mut metrics = Vec::from_iter(self.has_peers().then_some(Metric::MsgsPerOp));
@@ -176,7 +176,7 @@ impl Card {
             "yours",
             "limit",
             "ours",
-            // It comes last, because any part of a long path may be what tells two programs apart.
+            // This column is last because long paths are not shortened: any part may distinguish two programs.
             "program",
         ]);
         for line in &self.lines {

@@ -16,13 +16,13 @@ use crate::simulation::WarningKind;
 use crate::spec::{RunPlan, TestSpec};
 use crate::table::{Table, aligned};
 
-/// The most seeds that a line lists.
+/// The maximum number of seeds listed on a line.
 const SEEDS_SHOWN: usize = 8;
 
-/// The most lines of an explanation that are shown. The stored run has the rest.
+/// The maximum number of explanation lines to show. The stored run has the rest.
 const LINES_SHOWN: usize = 6;
 
-/// The longest line of an explanation, in characters.
+/// The maximum length of an explanation line, in characters.
 const LINE_CHARS_MAX: usize = 600;
 
 /// The report on the seeds of one test.
@@ -96,7 +96,7 @@ impl Report<'_> {
             .collect()
     }
 
-    /// Returns the runs that have each of the keys that `keys` finds in a run.
+    /// Groups the runs by the keys that `keys` returns. A run may be in several groups.
     fn grouped<K: Ord>(&self, keys: fn(&RunResult) -> BTreeSet<K>) -> BTreeMap<K, Vec<&RunResult>> {
         let mut groups: BTreeMap<K, Vec<&RunResult>> = BTreeMap::new();
         for result in self.results {
@@ -107,7 +107,7 @@ impl Report<'_> {
         groups
     }
 
-    /// Returns the report for people. Its last line is Maelstrom's verdict line, which scripts search for.
+    /// Returns the report as text. Its last line is Maelstrom's verdict line, which scripts search for.
     pub fn to_text(&self) -> String {
         let mut paragraphs = vec![
             self.description(),
@@ -161,7 +161,7 @@ impl Report<'_> {
         table.to_text().trim_end().to_owned()
     }
 
-    /// Returns a line for each kind of warning. One that proves a bug also gets an example and its replay command.
+    /// Returns a line for each kind of warning. A kind that proves a bug also gets an example and a replay command.
     fn warning_lines(&self) -> String {
         let mut lines = Vec::new();
         for (kind, seeds) in self.grouped(warning_kinds) {
@@ -196,7 +196,7 @@ impl Report<'_> {
         )
     }
 
-    /// Returns the report for programs.
+    /// Returns the report as JSON.
     pub fn to_json(&self) -> Json {
         let numbers = |seeds: &[&RunResult]| Vec::from_iter(seeds.iter().map(|it| it.seed));
         let anomalies = self

@@ -15,7 +15,7 @@ use crate::table::{LINE_WIDTH, Table, wrapped};
 
 pub use rows::Rows;
 
-/// Returns a table for each program, what the marks in them mean, and the outcome of all suites.
+/// Returns a table for each program, followed by a legend and the overall outcome.
 pub fn to_text(results: &[SuiteResult]) -> String {
     let mut programs: Vec<&str> = Vec::new();
     for result in results {
@@ -35,7 +35,7 @@ pub fn to_text(results: &[SuiteResult]) -> String {
     parts.join("\n")
 }
 
-/// Returns what follows the tables: what the marks in them mean, and the outcome of all suites.
+/// Returns the text after the tables: the legend and the overall outcome.
 pub fn ending(results: &[SuiteResult]) -> String {
     let lines = [
         legend(results),
@@ -46,7 +46,8 @@ pub fn ending(results: &[SuiteResult]) -> String {
     wrapped(&lines.join("\n"), "")
 }
 
-/// Returns the position of the suite whose report is named at the end: the first with limits, or else the first.
+/// Returns the index of the suite whose report is linked at the end: the first suite with limits, or else the first
+/// suite.
 pub fn featured<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
     suites
         .into_iter()
@@ -54,7 +55,7 @@ pub fn featured<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
         .unwrap_or(0)
 }
 
-/// Returns where to find the results as JSON, a report and, for the built-in suites of one program, the lesson.
+/// Returns the paths of the JSON results and of a report. For the built-in suites of one program, adds the lesson.
 pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String {
     let mut lines = vec![format!("JSON:   {}", json.display())];
     let featured = &results[featured(results.iter().map(|it| &it.suite))];
@@ -73,8 +74,8 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
     lines.join("\n")
 }
 
-/// Returns the metrics that have targets, and the first `usual` of the main ones. The fraction of successful operations
-/// is left out if there is nothing to see.
+/// Returns the metrics that have targets, and the first `usual` main metrics. The success rate is included only if it
+/// has a limit or is below 1.
 fn metrics(group: &[&SuiteResult], usual: usize) -> Vec<Metric> {
     let mut metrics: BTreeSet<&Metric> = group.iter().flat_map(|it| targeted(it)).collect();
     metrics.extend(&Metric::MAIN[..usual]);
@@ -150,8 +151,8 @@ impl Columns {
     }
 }
 
-/// Returns the worst value of a metric with its limit and its goal, such as `1.06 ≤ 30 (1.1)`. Only a miss that counts
-/// is marked.
+/// Returns the worst value of a metric with its limit and its goal, such as `1.06 ≤ 30 (1.1)`. A miss is marked only if
+/// the target is enforced.
 fn cell(result: &SuiteResult, metric: &Metric) -> String {
     let (suite, value) = (&result.suite, result.worst(metric));
     let mark = |target: f64| {

@@ -1,4 +1,4 @@
-//! The screen of `eddy test NAME --swarm`: the first bug or that there is none, and what the search covered.
+//! The output of `eddy test NAME --swarm`: the first bug, if any, and the coverage of the search.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,14 +16,14 @@ use crate::spec::{RunPlan, Seeds, TestConfig, quoted, this_program};
 use crate::suite::Strategy;
 use crate::table::{Table, aligned, wrapped};
 
-/// How many times as many seeds a longer search is suggested to run.
+/// The suggested longer search runs this many times as many seeds.
 const LONGER: u64 = 10;
 
-/// The result of a swarm, for the command that a person gave.
+/// The result of a swarm, with the command that started it.
 pub struct SwarmScreen<'a> {
-    /// The challenge or workload, as the person named it.
+    /// The challenge or workload, as the user named it.
     pub name: &'a str,
-    /// The options that the person gave.
+    /// The options that the user gave.
     pub config: &'a TestConfig,
     /// Whether `--shrink` was given.
     pub is_shrunk: bool,
@@ -65,7 +65,7 @@ impl Coverage {
 }
 
 impl SwarmScreen<'_> {
-    /// Prints the answer, and unless `is_brief` the coverage and the next steps.
+    /// Prints the assessment. Unless `is_brief`, also prints the coverage and the next steps.
     pub fn print(&self, is_brief: bool) {
         let (colour, answer) = match self.result.assessment() {
             Assessment::Solved => (Colour::Green, "NO BUG FOUND"),
@@ -93,7 +93,7 @@ impl SwarmScreen<'_> {
         }
     }
 
-    /// Returns the same for programs.
+    /// Returns the result as JSON.
     pub fn to_json(&self) -> Json {
         let assessment = self.result.assessment();
         let strategies = self.coverage().into_iter().map(|(strategy, covered)| {

@@ -9,22 +9,22 @@ use crate::results::{Load, Metric};
 use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
 
-/// The most types that get a line of their own.
+/// The maximum number of message types that get their own line.
 const TYPES_MAX: usize = 12;
 
-/// The greatest length of a type's name, in characters.
+/// The maximum length of a type name, in characters.
 const TYPE_CHARS_MAX: usize = 40;
 
 const INVALID: &str = "This run is invalid, so its traffic may differ from that of a correct program. Fix that first; \
                        the run's page explains the failure.";
 
-/// Where the messages of a run go, and what to improve next.
+/// A breakdown of a run's messages, with advice on what to improve next.
 pub struct Report<'a> {
     pub record: &'a RunRecord,
     pub traffic: &'a Traffic,
-    /// The challenges whose test the run is.
+    /// The challenges whose official test matches the run.
     pub challenges: Vec<Suite>,
-    /// What kept the nodes from running to the end of the test. It takes the place of advice.
+    /// The reason why the nodes did not finish the test, if any. It is shown instead of advice.
     pub problem: Option<String>,
     /// The load of the machine, if it was overloaded during a real-time run.
     pub overload: Option<Load>,
@@ -242,7 +242,7 @@ fn path(path: &ValuePath) -> String {
     format!("{heading}\n{}", table.to_text())
 }
 
-/// Returns what could not be measured.
+/// Returns notes on what could not be measured.
 fn caveats(traffic: &Traffic) -> Vec<String> {
     let truncated = (traffic.truncated > 0).then(|| {
         let count = counted(traffic.truncated, "message");

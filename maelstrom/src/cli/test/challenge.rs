@@ -1,4 +1,4 @@
-//! `eddy test 3c`: one of the built-in suites on a person's program.
+//! `eddy test 3c`: runs a built-in suite on the user's program.
 
 #![expect(
     clippy::disallowed_methods,
@@ -27,13 +27,14 @@ use crate::views::scorecard::{Attempt, Card, Line};
 use crate::views::swarm::SwarmScreen;
 use crate::views::{junit, seeds};
 
-/// Removes the name of a challenge from the words that are not options, if the first of them is one.
+/// Removes the first positional argument and returns its challenge, if it names one.
 ///
-/// Maelstrom passes such words to the node, so with `-w` only the word right after `test` can be a challenge.
+/// Maelstrom passes positional arguments to the node, so with `-w` only the argument right after `test` can be a
+/// challenge.
 ///
 /// # Errors
 ///
-/// That word is neither a challenge nor a file, or a second challenge follows it.
+/// Returns an error if that argument is neither a challenge nor a file, or if a second challenge follows it.
 pub(super) fn take_from(
     command: &mut TestCommand,
     workbench: &Workbench,
@@ -78,7 +79,7 @@ pub(super) fn take_from(
     }))
 }
 
-/// Runs the suites, prints the answer, and returns the exit code.
+/// Runs the suites, prints the results, and returns the exit code.
 pub(super) fn run(
     challenge: &Challenge,
     config: &TestConfig,
@@ -113,7 +114,7 @@ pub(super) fn run(
     }
     let (began, clock) = (ZonedDateTime::now(), Instant::now());
     let results = harness.run()?;
-    // Of several challenges, the first that is not solved matters most.
+    // With several challenges, focus on the first unsolved one.
     let focus = results
         .iter()
         .position(|it| !it.is_met())
@@ -145,7 +146,7 @@ pub(super) fn run(
     };
     let failed = results[focus].runs.iter().find(|run| run.flaw().is_some());
     let to_shrink = failed.and_then(|run| run.seed).filter(|_| reporting.shrink);
-    // The smallest run states the finding, so the details of the whole run would repeat it.
+    // The shrunk run reports the same finding, so omit the details of the full run.
     show(to_shrink.is_some());
     let cases = junit::cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &began, &cases)?;
@@ -160,7 +161,7 @@ pub(super) fn run(
     Ok(exit_code(&results))
 }
 
-/// Prints a line for each suite, and then the details of the one at `focus`, if any.
+/// Prints a line for each suite, and then the details of the suite at `focus`, if any.
 fn print_results(
     challenge: &Challenge,
     harness: &Harness,

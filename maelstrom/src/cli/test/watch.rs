@@ -1,4 +1,4 @@
-//! `eddy test --watch`.
+//! Implements `eddy test --watch`, which reruns a test whenever the program changes.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -11,24 +11,24 @@ use crate::exit::EXIT_CRASH;
 use crate::run::housekeeping::{OwnRuns, mention_large_store};
 use crate::spec::{TestConfig, stamps};
 
-/// The interval at which the files are looked at. A change counts once they stay the same for this long, so that a
-/// program that is still being written does not run.
+/// How often the files are polled. A change counts only after the files have been stable for this long, so that a
+/// partially written program does not run.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Runs a test, and again after each change of its program, until the user interrupts it. Returns the exit code of the
-/// last test. The stored runs of each test that is not interrupted replace those of the previous one.
+/// Runs a test, and reruns it whenever its program changes, until the user interrupts it. Returns the exit code of the
+/// last test. The stored runs of each completed test replace the previous test's runs.
 ///
 /// # Errors
 ///
-/// The first test cannot run. Later errors are printed, because the next build may fix them.
+/// Returns an error if the first test cannot run. Later errors are only printed, because the next build may fix them.
 pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Result<u8> {
     let interrupts = Interrupts::watch()?;
     let program = config.program();
     let mut tested = stamps(config);
     let mut code = test()?;
     let mut own_runs = OwnRuns::default();
-    // A person may save a file during one test. A file that changes during the first test, or during two in a row, is
-    // taken for the node's output.
+    // The user may save a file during one test. A file that changes during the first test, or during two in a row, is
+    // assumed to be the node's output.
     let mut changed_before = vec![true; config.node_args.len()];
     while !interrupts.arrived() {
         own_runs.replace();

@@ -46,7 +46,7 @@ pub(super) fn run(
         }
         _ => {}
     }
-    // A missing program matters more than options that do not fit together.
+    // Report a missing program before any conflict between options.
     Command::new(config.program(), Vec::new())?;
     if config.is_simulated() {
         SupervisedHost::check_available()?;
@@ -72,17 +72,17 @@ pub(super) fn run(
     if bench.is_none() && harness.jobs[0].is_real_time_swarm() && !reporting.quiet {
         say(&harness.announcement);
     }
-    // Maelstrom accepts them too, so scripts that pass them must keep working.
+    // Only warn, because Maelstrom accepts these options and scripts that pass them must keep working.
     for problem in harness.ineffective_options() {
         say(format_args!("warning: {problem}"));
     }
     if reporting.shrink && has_seeds && harness.jobs[0].bench != Bench::Simulated {
         return Err(usage(SHRINK_NEEDS_SIMULATION));
     }
-    // From the first run to the last report, whatever signals come.
+    // Handle signals from the first run until the last report is written.
     let _interrupts = Interrupts::watch()?;
     let (job, began, clock) = (&harness.jobs[0], ZonedDateTime::now(), Instant::now());
-    // The report has a case for the missing runs, so that it fails if Eddy is killed.
+    // The report includes an error case for the missing runs, so that CI fails if Eddy is killed.
     let write_junit = |runs: &[RunResult], is_incomplete: bool| {
         let missing = Case::aborted(
             &job.seeds.to_string(),

@@ -8,7 +8,7 @@ use crate::harness::job::Job;
 /// mean of the eight broadcast suites on two idle cores.
 const OVERHEAD: Duration = Duration::from_secs(20);
 
-/// The progress of runs that follow one another.
+/// Tracks the progress of sequential runs.
 #[derive(Default)]
 pub struct Estimate {
     /// When the first run started.
@@ -18,8 +18,8 @@ pub struct Estimate {
 }
 
 impl Estimate {
-    /// Records that a run starts, and returns the time left in words. `jobs` has the jobs that are not over. The run
-    /// belongs to the first of them, and follows `round` others of that job.
+    /// Records the start of a run, and returns the remaining time as text. `jobs` lists the unfinished jobs. The run
+    /// belongs to the first job, and `round` is its zero-based index within that job.
     pub fn start(&mut self, jobs: &[&Job], round: usize, now: Instant) -> String {
         let usual_s = |job: &Job| (job.spec.settings.time_limit + OVERHEAD).as_secs_f64();
         let total_s: f64 = jobs

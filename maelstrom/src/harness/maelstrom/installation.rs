@@ -8,21 +8,21 @@ use eddy_bench::text::list;
 
 use crate::suite::is_executable;
 
-/// The path at which `maelstrom/install-upstream` installs it, relative to the project's root.
+/// The path where `maelstrom/install-upstream` installs Maelstrom, relative to the project root.
 const INSTALLED: &str = "maelstrom/upstream/maelstrom/maelstrom";
 
-/// The ways to continue without a Maelstrom.
+/// Advice for when Maelstrom is not installed.
 pub const ADVICE: &str = "Install it with `make maelstrom`, name its launcher or its maelstrom.jar with MAELSTROM=FILE, \
      or use Eddy instead with BENCH=eddy or --bench eddy";
 
-/// The variable that turns the check for tools off, for a launcher that brings its own, such as a container.
+/// The variable that disables the tool check, for a launcher that provides its own tools, such as a container.
 const SKIP_CHECKS: &str = "MAELSTROM_SKIP_CHECKS";
 
 /// A program that Maelstrom runs.
 #[derive(Debug)]
 pub struct Tool {
     program: &'static str,
-    /// The argument with which it only prints its version. macOS has stubs for java and git that exist but fail.
+    /// The flag that prints the tool's version. The tool has to be run, because macOS has java and git stubs that fail.
     version_flag: &'static str,
     debian: &'static str,
     homebrew: &'static str,
@@ -43,7 +43,7 @@ const GIT: Tool = Tool {
     homebrew: "git",
 };
 
-/// Without its plots, Maelstrom calls every verdict unknown.
+/// If plotting fails, Maelstrom reports every verdict as unknown.
 const GNUPLOT: Tool = Tool {
     program: "gnuplot",
     version_flag: "--version",
@@ -51,7 +51,7 @@ const GNUPLOT: Tool = Tool {
     homebrew: "gnuplot",
 };
 
-/// Elle draws each cycle that it finds. Without the picture, an invalid run is called unknown.
+/// Elle draws each cycle that it finds. If drawing fails, an invalid run is reported as unknown.
 const DOT: Tool = Tool {
     program: "dot",
     version_flag: "-V",
@@ -81,7 +81,7 @@ impl MissingTools {
         format!("Maelstrom needs {programs}, which {verb} not run here")
     }
 
-    /// Returns the cause with the ways to continue.
+    /// Returns an error with the cause and installation advice.
     pub fn to_error(&self) -> anyhow::Error {
         let debian: Vec<&str> = self.0.iter().map(|tool| tool.debian).collect();
         let homebrew: Vec<&str> = self.0.iter().map(|tool| tool.homebrew).collect();
@@ -99,7 +99,7 @@ impl MissingTools {
 /// How a Maelstrom was found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// The variable `MAELSTROM` names it.
+    /// The `MAELSTROM` variable points to it.
     Named,
     /// `make maelstrom` installed it.
     Installed,
@@ -116,11 +116,11 @@ pub struct Maelstrom {
 }
 
 impl Maelstrom {
-    /// Returns the Maelstrom that the variable `MAELSTROM` names, or else the installed one, or else one on the `PATH`.
+    /// Looks for Maelstrom in the `MAELSTROM` variable, then where `make maelstrom` installs it, then on the `PATH`.
     ///
     /// # Errors
     ///
-    /// The variable names something that does not exist.
+    /// Returns an error if the variable points to a path without Maelstrom.
     pub fn find() -> Result<Option<Maelstrom>> {
         let found = |launcher: Option<PathBuf>, origin| {
             Some(Maelstrom {
@@ -150,7 +150,7 @@ impl Maelstrom {
     ///
     /// # Errors
     ///
-    /// Some do not.
+    /// Returns the missing tools, if there are any.
     pub fn check_tools<'a>(
         &self,
         workloads: impl IntoIterator<Item = &'a str>,

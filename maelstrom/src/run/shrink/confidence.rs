@@ -1,7 +1,7 @@
-//! How often a test fails, as far as a few runs prove it.
+//! Computes a confidence bound on a test's failure rate from a few runs.
 
-/// Returns the greatest p such that at least `failed` of `trials` runs fail with a probability of at
-/// most `alpha` if each fails with probability p: the lower bound of Clopper and Pearson (1934).
+/// Returns the Clopper-Pearson (1934) lower bound on the failure probability of a run. This is the greatest p for which
+/// the probability of `failed` or more failures in `trials` runs is at most `alpha`.
 pub fn lower_bound(failed: u64, trials: u64, alpha: f64) -> f64 {
     let (mut low, mut high) = (0.0, 1.0);
     for _ in 0..60 {

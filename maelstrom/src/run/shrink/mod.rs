@@ -1,7 +1,7 @@
-//! `eddy test --shrink`: the smallest test in which a node program still fails.
+//! Implements `eddy test --shrink`, which searches for the smallest test that a node program still fails.
 //!
-//! A simulated run replays exactly, so single operations and faults can be left out of it. A run in real time does not,
-//! so only the options of its test are made smaller.
+//! A simulated run replays exactly, so individual operations and faults can be removed. A real-time run does not, so
+//! only the test's options are reduced.
 
 #![expect(
     clippy::disallowed_methods,

@@ -1,13 +1,11 @@
 //! Shrinks a test that runs in real time.
 //!
-//! Runs on real processes do not repeat exactly, so a smaller test counts as failing if it fails in
-//! the same way in [`NEEDED`] of [`TRIALS`] runs. The search is greedy: from the smallest test so far
-//! it tries, one option at a time, fewer faults, nodes and clients, a shorter time, a lower rate and
-//! no latency, and starts again from each that fails. At the end the smallest test runs a few more
-//! times, from seeds that the search did not use, for the confidence with which it fails ([`lower_bound`]).
-//! If it fails in none of them, the test before it takes its place.
-//! All of it together takes no longer than `--shrink-for`: no run begins that would end later, judged by the
-//! smallest test so far.
+//! Runs on real processes do not replay exactly, so a smaller test counts as failing if it fails in the same way in
+//! [`NEEDED`] of [`TRIALS`] runs. The search is greedy. It changes one option of the smallest test so far: fewer
+//! faults, nodes or clients, a shorter time, a lower rate or no latency. It restarts from each candidate that fails.
+//! Finally, the smallest test runs with fresh seeds to bound its failure rate ([`lower_bound`]). If it passes all of
+//! these runs, the previous candidate replaces it. To stay within `--shrink-for`, the search starts no run that is
+//! expected to overrun it, based on the duration of the smallest test so far.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -24,11 +22,11 @@ use crate::spec::{TestConfig, TestSpec, Verbosity};
 use eddy_bench::host::Interrupted;
 use eddy_bench::text::counted;
 
-/// The runs of a smaller test, and how many of them must fail.
+/// The number of runs per candidate, and how many of them must fail.
 const TRIALS: u64 = 3;
 const NEEDED: u64 = 2;
 
-/// The runs of the smallest test on which the confidence rests.
+/// The number of runs of the smallest test that are used to compute the confidence bound.
 const FINAL_TRIALS: u64 = 5;
 
 /// The confidence of the bound that is printed.
@@ -37,8 +35,8 @@ const CONFIDENCE: f64 = 0.95;
 /// The time limit of the search unless `--shrink-for` sets one, in seconds.
 const DEFAULT_SECONDS: u64 = 300;
 
-/// Looks for the smallest test that fails as `finished` did, whose run had the seed `seed`. Prints what the search
-/// found, and returns the last failed run of that test if it is smaller.
+/// Searches for the smallest test that fails in the same way as `finished`, the run of `seed`. Prints the outcome.
+/// Returns the last failed run of the smaller test, if one was found.
 pub fn statistically(
     spec: &TestSpec,
     seed: Seed,
@@ -70,7 +68,7 @@ pub fn statistically(
             let Ok(candidate) = options.resolve(bench) else {
                 continue;
             };
-            // At least one run is left for the end.
+            // Reserve time for at least one confirmation run.
             if !search.has_time_for(NEEDED + 1) {
                 break 'search;
             }
@@ -105,14 +103,14 @@ pub fn statistically(
     }
 }
 
-/// A smaller test, with the runs for which the search kept it.
+/// A smaller test, with the runs that qualified it.
 struct Candidate {
     spec: TestSpec,
     trials: Trials,
 }
 
-/// Returns the last candidate that fresh runs do not refute, with those runs. The search tries many tests, so some fail
-/// often enough by luck; such a test passes all its fresh runs, and the one before it takes its place.
+/// Returns the last candidate that fresh runs do not refute, with those runs. The search tries many tests, so some
+/// qualify by luck. A candidate that passes all its fresh runs is dropped in favor of the previous one.
 fn confirm<T>(candidates: Vec<T>, mut measure: impl FnMut(&T) -> Trials) -> Option<(T, Trials)> {
     candidates.into_iter().rev().find_map(|candidate| {
         let trials = measure(&candidate);
@@ -124,7 +122,7 @@ fn confirm<T>(candidates: Vec<T>, mut measure: impl FnMut(&T) -> Trials) -> Opti
     })
 }
 
-/// Returns the kinds of fault that belong to the story of a failure, such as `partition`.
+/// Returns the kinds of fault in the explanation of a failure, such as `partition`.
 fn faults_of(finished: &Finished) -> BTreeSet<String> {
     let story = finished.results.explained();
     story.map_or_else(BTreeSet::new, |story| story.faults(&finished.history))
@@ -134,11 +132,11 @@ fn faults_of(finished: &Finished) -> BTreeSet<String> {
 struct Search {
     /// The failures of the first run.
     wanted: BTreeSet<String>,
-    /// The kinds of fault in the story of that run; a run that fails by another kind fails in another way.
+    /// The kinds of fault in the explanation of the first run. A failure caused by another kind is a different failure.
     faults: BTreeSet<String>,
     seed: Seed,
     deadline: Instant,
-    /// About how long a run of the smallest test takes.
+    /// The approximate duration of a run of the smallest test.
     length: Duration,
     is_interrupted: bool,
     runs: u64,
@@ -175,7 +173,7 @@ impl Search {
         !self.is_interrupted && Instant::now() + self.length * runs <= self.deadline
     }
 
-    /// Runs a smaller test until it has failed often enough, or can no longer.
+    /// Runs a candidate until it has failed often enough, or until too few trials remain for that.
     fn try_out(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         while !self.is_interrupted
@@ -188,7 +186,7 @@ impl Search {
         trials
     }
 
-    /// Runs the smallest test from seeds that its choice does not depend on, as often as there is time.
+    /// Runs the smallest test with seeds that the search did not use, as often as time permits.
     fn measure(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         if self.has_time_for(1) {
@@ -203,7 +201,7 @@ impl Search {
         trials
     }
 
-    /// Returns what the search came to, and how surely the smallest test fails, in a line.
+    /// Returns a line with the outcome of the search and the confidence bound on the failure rate.
     fn outcome(&self, trials: &Trials, is_smaller: bool) -> String {
         let runs = counted(self.runs as usize, "run");
         let mut outcome = match (is_smaller, self.runs) {
@@ -245,7 +243,7 @@ impl Search {
         let begin = Instant::now();
         let finished = match perform(spec, seed, Verbosity::Quiet) {
             Ok(finished) => finished,
-            // A run that breaks off fails in another way.
+            // An aborted run is a different failure.
             Err(failure) => {
                 self.is_interrupted |= failure.is::<Interrupted>();
                 return;
@@ -261,7 +259,7 @@ impl Search {
     }
 }
 
-/// Returns tests that are smaller by one option, the greatest steps first, with what was changed.
+/// Returns tests that are smaller in one option, largest steps first, each with a description of the change.
 fn smaller(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     let (options, settings) = (&spec.config, &spec.settings);
     let mut candidates = Vec::new();
@@ -311,7 +309,7 @@ fn smaller(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     candidates
 }
 
-/// Returns smaller numbers to try instead of a number: its half, and one less.
+/// Returns the smaller values to try for a number: half of it, and one less.
 fn steps(number: u64) -> Vec<u64> {
     let mut steps = vec![number / 2, number - 1];
     steps.dedup();

@@ -17,11 +17,11 @@ use eddy_bench::host::{Interrupted, Interrupts};
 use eddy_bench::text::counted;
 use eddy_bench::trace::fault_intervals;
 
-/// Shrinks the failing run of a seed, stores the smallest run and prints it. Returns whether there is one.
+/// Shrinks the failing run of a seed, then stores and prints the smallest run. Returns whether a smaller run was found.
 ///
 /// # Errors
 ///
-/// The program cannot be simulated, or `EDDY_SHRINK` is not a number.
+/// Returns an error if the program cannot be simulated, or if `EDDY_SHRINK` is not a number.
 pub fn exactly(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
     let interrupts = Interrupts::watch()?;
     if interrupts.arrived() {
@@ -109,7 +109,7 @@ fn why_not(interrupts: &Interrupts) -> &'static str {
     }
 }
 
-/// How much happens in a run.
+/// The size of a run.
 #[derive(Clone, Copy)]
 struct Size {
     nodes: usize,

@@ -1,21 +1,21 @@
-//! The table of `eddy suite`, one row at a time. A run on Maelstrom takes most of a minute, so nobody should have to
-//! wait for the last one.
+//! Prints the table of `eddy suite` one row at a time. A Maelstrom run takes almost a minute, so each row appears as
+//! soon as possible.
 
 use std::collections::BTreeMap;
 
 use super::{Columns, cell};
 use crate::results::{Metric, SuiteResult};
 
-/// The characters that are reserved for a value, as in `1.05` or `1490`. A longer one shifts the rest of its row.
+/// The width reserved for a value such as `1.05` or `1490`. A longer value shifts the rest of its row.
 const VALUE_CHARS: usize = 4;
 
-/// The rows of suites that are still running. They appear in order, each as soon as those before it have.
+/// The rows of suites that are still running. Rows are printed in order, as soon as all earlier rows are ready.
 pub struct Rows {
     /// Every suite, without its runs.
     planned: Vec<SuiteResult>,
-    /// The results that wait for an earlier one, by their position.
+    /// The results that arrived out of order, by position.
     early: BTreeMap<usize, SuiteResult>,
-    /// The number of rows that have appeared.
+    /// The number of rows printed so far.
     shown: usize,
 }
 
@@ -63,7 +63,7 @@ impl Rows {
     }
 }
 
-/// Returns the width of each column, from suites whose values are not known yet.
+/// Estimates the width of each column before the values are known.
 fn widths(columns: &Columns, group: &[&SuiteResult]) -> Vec<usize> {
     let mut widths = Vec::new();
     for result in group {

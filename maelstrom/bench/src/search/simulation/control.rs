@@ -1,4 +1,4 @@
-//! Faults by a script instead of a schedule.
+//! Lets a script inject network faults directly, without a schedule.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,15 +6,14 @@ use std::rc::Rc;
 
 use crate::net::{Cut, EndpointId, Faults};
 
-/// The network as a script of faults sees it.
+/// A handle through which a fault script controls the network.
 #[derive(Clone)]
 pub struct NetworkControl {
     pub(super) faults: Rc<RefCell<Faults>>,
 }
 
 impl NetworkControl {
-    /// Cuts the nodes of `left` off from those of `right`, in both directions, until the result is
-    /// dropped.
+    /// Partitions `left` from `right` in both directions, until the returned guard is dropped.
     pub fn cut(&self, left: &[usize], right: &[usize]) -> Cut {
         let both = left
             .iter()
@@ -22,8 +21,7 @@ impl NetworkControl {
         self.cut_links(both)
     }
 
-    /// Cuts one direction: the nodes of `deaf` do not hear those of `mute`, until the result is
-    /// dropped.
+    /// Drops messages from the nodes in `mute` to the nodes in `deaf`, until the returned guard is dropped.
     pub fn cut_one_way(&self, deaf: &[usize], mute: &[usize]) -> Cut {
         self.cut_links(deaf.iter().flat_map(|&a| mute.iter().map(move |&b| (a, b))))
     }

@@ -3,7 +3,7 @@
 
 /// The outcome of testing a shorter list.
 pub(super) enum Tested<T> {
-    /// The list still fails. These are its items, without any that the test did not use.
+    /// The list still fails. Contains the items that the test actually used.
     Fails(Vec<T>),
     /// The list no longer fails in the same way.
     Passes,

@@ -1,14 +1,14 @@
-//! The first message in which two runs of one seed differ.
+//! Finds the first message that differs between two runs of one seed.
 
 use anyhow::Result;
 
 use crate::text::{cut_off, floor_char_boundary};
 use crate::trace::{MessageRow, MessageTable};
 
-/// The most characters of a body that are shown.
+/// The maximum number of body characters to show.
 const BODY_CHARS_MAX: usize = 100;
 
-/// How many bytes of a long body are shown before the first one that differs.
+/// The number of bytes of a long body to show before the first difference.
 const CONTEXT_BYTES: usize = 50;
 
 /// Compares two message logs in the format of `messages.jsonl`. Returns three lines that show the first message that
@@ -16,13 +16,13 @@ const CONTEXT_BYTES: usize = 50;
 ///
 /// # Errors
 ///
-/// The logs differ, and one of them is malformed.
+/// Returns an error if the logs differ and one of them is malformed.
 pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<String>> {
     if first == replay {
         return Ok(None);
     }
     let mut tables = [MessageTable::read(first)?, MessageTable::read(replay)?];
-    // Times count from the end of the set-up, or from the first message if the run aborted before that.
+    // Times are relative to the end of setup, or to the first message if the run aborted during setup.
     if let [Some(start), Some(replay_start)] = tables
         .each_ref()
         .map(|table| Some(table.rows.first()?.sent_us))
@@ -55,7 +55,7 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
     )))
 }
 
-/// What a sender decides about a message. The seed decides its fate.
+/// The parts of a message that the sender controls. Its fate is omitted, because the seed determines it.
 #[derive(PartialEq)]
 struct Sent<'a> {
     at_us: i64,

@@ -1,8 +1,8 @@
 //! Tiny excerpts of a failing run, built around its witnesses: the operations that its explanation shows.
 //!
 //! Delta debugging assumes that a run still fails without an irrelevant operation. That is false for a node with random
-//! timeouts, where every change leads to other elections and a trial fails only by luck. So that one lucky trial is
-//! enough, an excerpt leaves out nearly everything at once, and is tried several times with other random numbers.
+//! timeouts, where every change leads to different elections and a trial fails only by luck. An excerpt removes nearly
+//! everything at once, so that one lucky trial is enough. It is tried several times with different random numbers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -12,29 +12,29 @@ use crate::generator::PinnedOperation;
 use crate::history::{History, Kind, Operation};
 use crate::trace::fault_intervals;
 
-/// The numbers of successful writes before each witness that an excerpt includes. They set the stage, such as the
-/// value that a compare-and-set expects.
+/// The numbers of successful writes that an excerpt includes before each witness. These writes establish state, such as
+/// the value that a compare-and-set expects.
 const CONTEXTS: [usize; 3] = [0, 2, 4];
 
-/// The number of further trials with other random numbers, among which the excerpts take turns. If no excerpt can fail,
-/// delta debugging lacks the budget that they used.
+/// The number of extra trials with different random numbers, shared round-robin among the excerpts. If no excerpt can
+/// fail, these trials only reduce the budget for delta debugging.
 const RETRIES: usize = 24;
 
 /// How much further from the last fault a retry moves the operations before and after it. A write then replicates
 /// before the fault begins, and a typical election is over before the next read. Much more would let nodes catch up.
 const MARGIN: Duration = Duration::from_millis(500);
 
-/// The part of a run in which it failed. Operations and faults are named by their position among those that the run
-/// performed.
+/// The part of a run that shows its failure. Operations and faults are identified by their index in the run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Witnesses {
-    /// For each of the [`CONTEXTS`], the witnesses and the writes before them. `None` cannot be pinned.
+    /// For each of the [`CONTEXTS`], the witnesses and the writes before them. `None` marks an operation that cannot be
+    /// pinned.
     stages: Vec<BTreeMap<usize, Option<PinnedOperation>>>,
-    /// The faults that were in force between the first witness and the last, with their times.
+    /// The faults that were active between the first witness and the last, with their times.
     faults: BTreeMap<usize, RangeInclusive<Duration>>,
 }
 
-/// What a trial keeps of a run.
+/// The operations and faults that a trial keeps.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Excerpt {
     pub operations: Vec<PinnedOperation>,
@@ -44,7 +44,7 @@ pub(super) struct Excerpt {
 }
 
 impl Witnesses {
-    /// Finds the operations that have these entries in the history of a run with this many threads.
+    /// Finds the operations that `entries` refer to, in the history of a run with `threads` client threads.
     pub fn of(history: &History, entries: &[usize], threads: usize) -> Witnesses {
         let mut witnesses = Witnesses {
             stages: vec![BTreeMap::new(); CONTEXTS.len()],
@@ -78,8 +78,8 @@ impl Witnesses {
         witnesses
     }
 
-    /// Returns the excerpts in the order in which to try them. `count` is the number of operations of the main phase.
-    /// Those of the final phase follow them, and are always performed.
+    /// Returns the excerpts in the order in which to try them. `count` is the number of operations in the main phase.
+    /// The final phase's operations come after them and are always performed.
     pub fn excerpts(&self, count: usize) -> Vec<Excerpt> {
         let mut stages: Vec<Vec<PinnedOperation>> = self
             .stages

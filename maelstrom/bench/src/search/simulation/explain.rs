@@ -1,4 +1,4 @@
-//! What happened in a small run, as a list of events.
+//! Explains a small run as a list of events.
 
 use super::{Reduction, Run, reduced_run};
 use crate::explanation::Explanation;
@@ -7,8 +7,8 @@ use crate::trace::{MessageTable, StateLog};
 
 pub use crate::explanation::EVENTS_MAX;
 
-/// What happened in a run: a line for each event that shows what went wrong, in the order of time. A run
-/// without an anomaly is told by its first operations and its faults.
+/// Returns a line for each event that shows what went wrong, in chronological order. For a run without an anomaly,
+/// lists its first operations and its faults.
 ///
 /// The run must have recorded all messages.
 pub fn story(run: &Run) -> Vec<String> {
@@ -21,7 +21,7 @@ pub fn explain(perform: impl Fn() -> Run) -> Option<Explanation> {
     run.results().explained().cloned()
 }
 
-/// Gives a reduced run an explanation whose cause was tested. `replay` performs the run with another reduction.
+/// Attaches an explanation to a reduced run, and tests its cause. `replay` performs the run with another reduction.
 pub(super) fn test_cause(
     run: &mut Run,
     reduction: &Reduction,
@@ -38,7 +38,7 @@ pub(super) fn test_cause(
         });
 }
 
-/// Tells a run, whatever its verdict is.
+/// Returns an explanation of a run, whatever its verdict.
 pub(super) fn tell(run: &Run) -> Explanation {
     let table = run.message_table();
     let (results, history) = (run.results(), run.history());
@@ -53,7 +53,7 @@ pub(super) fn tell(run: &Run) -> Explanation {
 }
 
 impl<'a> Recording<'a> {
-    /// Writes the recording of a simulated run, with the states that its nodes reported.
+    /// Creates the recording of a simulated run, with the states that its nodes reported.
     pub fn of(
         run: &'a Run,
         table: &'a MessageTable,

@@ -1,4 +1,4 @@
-//! The kinds of faults that a swarm draws from, with their severity and times.
+//! The kinds of fault that a swarm samples from, with their severity and timing.
 
 use std::time::Duration;
 
@@ -10,16 +10,16 @@ use crate::nemesis::{
 };
 use crate::seed::ChaCha8Rng;
 
-/// The longest mean duration of a brief fault: messages that were sent before it arrive after it.
+/// The maximum mean duration of a brief fault, which is short enough for messages in flight to outlast it.
 const BRIEF_MS_MAX: u64 = 50;
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum FaultKind {
-    /// Some nodes do not hear others.
+    /// Some nodes cannot reach others.
     Partition,
-    /// One node does not hear another, which hears it.
+    /// Messages between two nodes are dropped in one direction only.
     OneWay,
     /// Messages are lost.
     Loss,
@@ -27,9 +27,9 @@ pub enum FaultKind {
     Duplication,
     /// Messages are overtaken by later ones.
     Delays,
-    /// Nodes are killed, and started again without their memory.
+    /// Nodes are killed, and restart without their memory.
     Kill,
-    /// Nodes stop, and continue with their memory.
+    /// Nodes are suspended, and resume with their memory intact.
     Pause,
     /// Wall clocks are wrong.
     ClockSkew,
@@ -67,7 +67,7 @@ impl FaultKind {
         }
     }
 
-    /// Returns whether the [adversary](super::Swarm::adversary) makes such faults of the network itself.
+    /// Returns whether the [adversary](super::Swarm::adversary) injects this kind of network fault itself.
     pub fn is_made_by_adversary(self) -> bool {
         matches!(
             self,
@@ -88,7 +88,7 @@ impl FaultKind {
         }
     }
 
-    /// Returns how often it had an effect.
+    /// Returns how often this kind of fault had an effect.
     pub(super) fn effects(self, tally: &Totals) -> u64 {
         match self {
             FaultKind::Partition | FaultKind::OneWay => tally.dropped,
@@ -101,7 +101,7 @@ impl FaultKind {
         }
     }
 
-    /// Draws its severity and its times before `end`: by turns, again and again but briefly, or once.
+    /// Samples a severity and a timing before `end`. The fault is periodic, periodic but brief, or occurs once.
     pub(super) fn draw(self, end: Duration, rng: &mut ChaCha8Rng) -> ScheduledFault {
         let end_ms = end.as_millis() as u64;
         let severity = rng.random::<f64>();
@@ -123,7 +123,7 @@ impl FaultKind {
     }
 }
 
-/// A kind of fault with the severity and the times that were drawn.
+/// A kind of fault with its sampled severity and timing.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ScheduledFault {
     pub(super) kind: FaultKind,
@@ -134,7 +134,7 @@ pub(super) struct ScheduledFault {
 
 impl ScheduledFault {
     pub(super) fn schedule(&self) -> Schedule {
-        // In whole percents and milliseconds, so that what is printed is what was drawn.
+        // Round to whole percentages and milliseconds, so that the printed values are exact.
         let percents = |max: f64| (1.0 + self.severity * (max - 1.0)).round() / 100.0;
         let millis = |max: f64| (10.0 + self.severity * (max - 10.0)).round();
         let target = match self.severity < 0.5 {

@@ -1,4 +1,4 @@
-//! What the clients of a simulated run do.
+//! Configures the client load of a simulated run.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -10,28 +10,28 @@ use crate::check::Availability;
 use crate::generator::Invocation;
 use crate::workload::{AnyWorkload, Settings, Topology, Workload};
 
-/// What the clients of a simulated run do.
+/// The client load of a simulated run: a workload and its settings.
 #[derive(Clone, Debug)]
 pub struct Load {
     pub(super) workload: AnyWorkload,
-    /// What is known without the nodes and the network.
+    /// The settings that do not depend on the nodes or the network.
     pub(super) settings: Settings,
     pub(super) fault_free_tail: Duration,
     /// The number of client threads; `None` for the workload's default.
     pub(super) concurrency: Option<usize>,
     pub(super) final_operation: Option<Invocation>,
-    /// The node and the operations of each client that has its own.
+    /// The node and the operations of each scripted client.
     clients: Vec<(usize, Vec<Invocation>)>,
 }
 
 impl Load {
-    /// Creates a load of the workload's clients, one per node, at 10 operations per second for 10 seconds; everything
-    /// else as upstream has it by default.
+    /// Creates a load with one client per node, at 10 operations per second for 10 seconds. All other settings have
+    /// Maelstrom's defaults.
     pub fn of(workload: impl Workload + 'static) -> Load {
         Load::of_any(Arc::new(workload))
     }
 
-    /// Creates the same load for a workload whose type is not known.
+    /// Like [`Load::of`], but for a type-erased workload.
     pub fn of_any(workload: AnyWorkload) -> Load {
         let settings = Settings {
             rate: 10.0,
@@ -52,7 +52,7 @@ impl Load {
     ///
     /// # Panics
     ///
-    /// If the workload has no such option, or the option does not take this value.
+    /// Panics if the workload has no such option, or if the value is invalid.
     pub fn option(mut self, name: &str, value: impl Display) -> Load {
         let value = value.to_string();
         let specs = self.workload.options();
@@ -77,7 +77,7 @@ impl Load {
         self
     }
 
-    /// Sets how long the end of the main phase is free of faults. Everything must work again there.
+    /// Sets the length of the fault-free period at the end of the main phase, in which the cluster must work again.
     pub fn fault_free_tail(self, fault_free_tail: Duration) -> Load {
         Load {
             fault_free_tail,
@@ -93,20 +93,20 @@ impl Load {
         }
     }
 
-    /// Sets the least fraction of operations that must succeed.
+    /// Sets the minimum fraction of operations that must succeed.
     pub fn availability(mut self, availability: Availability) -> Load {
         self.settings.availability = Some(availability);
         self
     }
 
-    /// Adds a client of a node that performs these operations, one after the other. There are no random operations
-    /// then, and no final phase but that of [`final_operation`](Load::final_operation).
+    /// Adds a scripted client that sends these operations to `node`, in order. Scripted clients replace the random
+    /// operations. There is then no final phase unless [`final_operation`](Load::final_operation) sets one.
     ///
     /// An operation is written as in a history: its function, and its value in EDN, such as `write [0 1]`.
     ///
     /// # Panics
     ///
-    /// If a text is no operation.
+    /// Panics if a string is not a valid operation.
     pub fn client<O: AsRef<str>>(
         mut self,
         node: usize,
@@ -121,8 +121,8 @@ impl Load {
         !self.clients.is_empty()
     }
 
-    /// Returns the script of the clients that have their own operations, if there are any, in a cluster of this size.
-    /// Thread *i* sends to node *i* mod the number of nodes, so some threads have nothing to do.
+    /// Returns the script of the scripted clients, if any, for a cluster of this size. Thread *i* sends to node *i* mod
+    /// the number of nodes, so some threads are idle.
     pub(super) fn script(&mut self, nodes: usize) -> Option<Script> {
         if !self.has_clients() {
             return None;
@@ -151,12 +151,12 @@ impl Load {
         self.option("key-count", key_count)
     }
 
-    /// Sets the longest length of a transaction, in micro-operations.
+    /// Sets the maximum length of a transaction, in micro-operations.
     pub fn max_txn_length(self, max_txn_length: usize) -> Load {
         self.option("max-txn-length", max_txn_length)
     }
 
-    /// Sets the most writes per key.
+    /// Sets the maximum number of writes per key.
     pub fn max_writes_per_key(self, max_writes_per_key: u64) -> Load {
         self.option("max-writes-per-key", max_writes_per_key)
     }

@@ -153,7 +153,7 @@ pub struct Builder<L> {
     notes: Vec<String>,
     reduction: Reduction,
     order: Option<Order>,
-    /// The operations of the clients that have their own, if they are controlled.
+    /// The operations of the scripted clients, if they are stepped externally.
     script: Option<Script>,
 }
 
@@ -168,7 +168,7 @@ impl Simulation {
     ///
     /// # Panics
     ///
-    /// If no nodes were given, or the workload cannot run with these settings.
+    /// Panics if no nodes were given, or if the workload cannot run with these settings.
     pub fn run(mut self, load: Load) -> Run {
         match self.order.take() {
             Some(order) => explore::perform(self, load, &order),
@@ -204,7 +204,7 @@ impl<L> Builder<L> {
         }
     }
 
-    /// Sets the number of nodes, which are called `n0`, `n1`, …, and what makes them.
+    /// Sets the number of nodes and the function that creates them. Nodes are named `n0`, `n1` and so on.
     pub fn nodes<M: IntoNode + 'static>(
         self,
         count: usize,
@@ -239,14 +239,14 @@ impl<L> Builder<L> {
         Self { latency, ..self }
     }
 
-    /// Lets each message between servers arrive by itself, so that every order can occur. By default a message waits
-    /// behind a later one, as on upstream's network: figures that are compared with upstream's depend on it, and
-    /// many orders never occur.
+    /// Delivers messages between servers independently, so that every order can occur. By default a message can wait
+    /// behind a later one, as in Maelstrom's network. The default keeps metrics comparable with Maelstrom's, but rules
+    /// out many orders.
     pub fn reordering(self) -> Self {
         self.in_flight(InFlight::default())
     }
 
-    /// As [`reordering`](Self::reordering); the messages on their way can be listed and controlled in `in_flight`.
+    /// Like [`reordering`](Self::reordering), but `in_flight` can list and control the messages in transit.
     pub fn in_flight(self, in_flight: InFlight) -> Self {
         let in_flight = Some(in_flight);
         Self { in_flight, ..self }
@@ -258,7 +258,7 @@ impl<L> Builder<L> {
         self
     }
 
-    /// Follows these commands, which may be those that a person gave to a live cluster.
+    /// Follows a schedule of commands, such as one recorded from a live cluster.
     pub fn commands(self, commands: steering::Schedule) -> Self {
         let commands = Some(commands);
         Self { commands, ..self }
@@ -269,7 +269,7 @@ impl<L> Builder<L> {
         Self { services, ..self }
     }
 
-    /// Adds a script of faults, which runs beside the nodes, on their clock.
+    /// Adds a fault script, which runs concurrently with the nodes in virtual time.
     pub fn script<F: Future<Output = ()> + 'static>(
         mut self,
         script: impl FnOnce(NetworkControl) -> F + 'static,
@@ -287,7 +287,7 @@ impl<L> Builder<L> {
         }
     }
 
-    /// Lets nodes say their state with [`Context::show`], for a run that people will see; see [`Run::states`].
+    /// Records the states that nodes report with [`Context::show`], for display. See [`Run::states`].
     pub fn watch_states(self) -> Self {
         Self {
             watches_states: true,
@@ -305,8 +305,8 @@ impl<L> Builder<L> {
         }
     }
 
-    /// [Checks convergence](Self::check_convergence), and then injects these faults into the quiet cluster, one
-    /// after the other. [`Run::recovery`] says how it came back from them.
+    /// [Checks convergence](Self::check_convergence), and then injects these faults into the idle cluster, one at a
+    /// time. [`Run::recovery`] reports how the cluster recovered.
     pub fn outages(self, outages: impl IntoIterator<Item = Outage>) -> Self {
         Self {
             outages: outages.into_iter().collect(),
@@ -314,7 +314,7 @@ impl<L> Builder<L> {
         }
     }
 
-    /// Adds a note to the run's description, such as what else was drawn from the seed.
+    /// Adds a note to the run's description, such as other values sampled from the seed.
     pub fn note(mut self, note: impl fmt::Display) -> Self {
         self.notes.push(note.to_string());
         self
@@ -341,10 +341,10 @@ impl<L> Builder<L> {
         }
     }
 
-    /// Leaves out what a reduction does not keep. The nodes and the commands must have been given.
+    /// Applies a reduction. The nodes and the commands must already be set.
     #[doc(hidden)]
     pub fn reduce(&mut self, reduction: Reduction, load: &mut Load) {
-        // The number of clients does not follow the number of nodes down.
+        // Fix the client count first, so that it does not shrink with the node count.
         load.settings = self.settings(load);
         reduction.bound(&mut load.settings, &mut load.fault_free_tail);
         load.concurrency = Some(load.settings.concurrency);
@@ -362,9 +362,9 @@ impl<L> Builder<L> {
     ///
     /// # Errors
     ///
-    /// It cannot; the text says what it needs.
+    /// Returns an error that describes the workload's requirements if they are not met.
     pub fn validate(&self, load: &Load) -> Result<()> {
-        // What a workload demands concerns its own operations.
+        // A workload's requirements apply only to its generated operations, not to scripted clients.
         if load.has_clients() {
             return Ok(());
         }
@@ -385,14 +385,14 @@ impl<L> Builder<L> {
         (0..self.count).map(|node| format!("n{node}")).collect()
     }
 
-    /// Performs the run on a host, and judges it. Scripts and skewed clocks are matters of the simulated one.
+    /// Performs the run on a host and checks it. Scripts and clock skew are left to the simulated host.
     fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
         let (plan, judge) = self.plan(load);
         let outcome = runner::run(plan, host, &mut NoopObserver);
         judge(outcome, host.now())
     }
 
-    /// Simulates the run and checks it, as [`Simulation::run`] does where nothing is replayed, reduced or explored.
+    /// Simulates the run and checks it, like [`Simulation::run`] without replay, reduction or exploration.
     #[doc(hidden)]
     pub fn run_once(mut self, load: Load) -> Run {
         let mut host = self.host();
@@ -412,7 +412,7 @@ impl<L> Builder<L> {
             .watch_states(self.watches_states)
     }
 
-    /// Performs the run with `count` nodes on a host that may be [pending](Host::poll_wait), and judges it.
+    /// Performs the run with `count` nodes on a host that may be [pending](Host::poll_wait), and checks it.
     #[doc(hidden)]
     pub async fn run_elsewhere<H: Host>(self, count: usize, host: &mut H, load: Load) -> Run {
         let (plan, judge) = self.node_count(count).plan(load);
@@ -420,7 +420,7 @@ impl<L> Builder<L> {
         judge(outcome, host.now())
     }
 
-    /// Returns what to do, and what judges its outcome after this much virtual time.
+    /// Returns the plan, and a function that checks its outcome given the elapsed virtual time.
     fn plan(mut self, mut load: Load) -> (Plan, impl FnOnce(Outcome, Duration) -> Run) {
         let script = self.script.take().or_else(|| load.script(self.count));
         let description = self.describe(&load);

@@ -1,4 +1,4 @@
-//! Independent jobs on all cores.
+//! Runs independent jobs on all cores.
 
 use std::ops::ControlFlow;
 use std::sync::Mutex;

@@ -1,8 +1,8 @@
-//! A run of a scenario with parts of it left out.
+//! Runs a scenario with parts of one run removed.
 //!
-//! The shrinker gets the function that replays a run as an argument. A scenario of `for_seeds` or `shrink`, however, is a
-//! closure that builds its own runs and has no parameter for a reduction. This module adapts such a closure: the
-//! thread's [`ActiveReduction`] tells [`Simulation::run`] what to leave out.
+//! The shrinker takes a function that replays a run with a reduction. However, the scenario passed to `for_seeds` or
+//! `shrink` is a closure that builds its own runs and has no reduction parameter. This module adapts such a closure:
+//! [`Simulation::run`] reads the reduction from the thread's [`ActiveReduction`].
 //!
 //! [`Simulation::run`]: super::Simulation::run
 
@@ -29,9 +29,9 @@ pub(super) struct Observed {
     pub(super) failures: BTreeSet<String>,
     /// The kinds of fault that belong to the explanation of the failure, such as `partition`.
     pub(super) faults: BTreeSet<String>,
-    /// Where that failure took place.
+    /// The operations and faults that show the failure.
     pub(super) witnesses: Witnesses,
-    /// What the adversary did, if the run failed and had one.
+    /// The adversary's moves, if the run failed and had an adversary.
     pub(super) attack: Option<PlayedAttack>,
     pub(super) decisions: DecisionCounts,
     pub(super) operations: usize,
@@ -41,20 +41,20 @@ pub(super) struct Observed {
     pub(super) has_scripts: bool,
     /// Whether nodes were killed.
     pub(super) has_kills: bool,
-    /// What the run cost: its messages and operations.
+    /// The cost of the run, as the number of messages and operations.
     pub(super) cost: u64,
-    /// What the run was.
+    /// A hash that identifies the run's behavior.
     pub(super) fingerprint: u64,
 }
 
-/// What a run of the current thread is to leave out.
+/// The reduction that applies to a run on the current thread.
 struct ActiveReduction {
     reduction: Reduction,
     /// The number of runs that the scenario began.
     begun: u64,
-    /// Whether the scenario ends with the reduced run, which is only observed.
+    /// Whether this is a probe, which only observes the reduced run and then ends the scenario.
     is_probe: bool,
-    /// Whether people will see the run.
+    /// Whether the run will appear in a report.
     is_reported: bool,
     /// The run of a probe, and whether it had scripts.
     finished: Option<(Run, bool)>,
@@ -64,10 +64,10 @@ thread_local! {
     static ACTIVE: RefCell<Option<ActiveReduction>> = const { RefCell::new(None) };
 }
 
-/// The payload with which a probe leaves its scenario.
+/// The panic payload with which a probe unwinds out of its scenario.
 struct ProbeIsOver;
 
-/// Returns what the run that begins now is to leave out, if anything.
+/// Returns the reduction for the run that is about to start, if any.
 pub(super) fn next_reduction() -> Option<Reduction> {
     ACTIVE.with_borrow_mut(|active| {
         let active = active.as_mut()?;
@@ -77,17 +77,17 @@ pub(super) fn next_reduction() -> Option<Reduction> {
     })
 }
 
-/// Whether the current thread only observes a run.
+/// Returns whether the current thread is running a probe.
 pub(super) fn is_probing() -> bool {
     ACTIVE.with_borrow(|active| active.as_ref().is_some_and(|active| active.is_probe))
 }
 
-/// Whether people will see the page of the current thread's run.
+/// Returns whether the current thread's run will appear in a report.
 pub(super) fn is_reported() -> bool {
     ACTIVE.with_borrow(|active| active.as_ref().is_some_and(|active| active.is_reported))
 }
 
-/// Takes a reduced run that is over. A probe keeps it and ends its scenario; otherwise it is returned.
+/// Handles a finished reduced run. A probe saves the run and ends its scenario. Otherwise the run is returned.
 pub(super) fn observe(run: Run, has_scripts: bool) -> Run {
     if !is_probing() {
         return run;
@@ -131,7 +131,7 @@ pub(super) fn probe(reduction: Reduction, scenario: &dyn Fn()) -> Option<Observe
     Some(Observed::of(&run, has_scripts))
 }
 
-/// Performs one reduced run of a scenario for people to see. If it fails, replays test the cause.
+/// Performs one reduced run of a scenario for a report. If it fails, tests the cause with replays.
 pub(super) fn explained(reduction: &Reduction, scenario: &dyn Fn()) -> Option<Run> {
     let (mut run, _) = capture(reduction.clone(), true, scenario)?;
     explain::test_cause(&mut run, reduction, |changed| {
@@ -149,7 +149,7 @@ fn capture(reduction: Reduction, is_reported: bool, scenario: &dyn Fn()) -> Opti
     ACTIVE.take()?.finished
 }
 
-/// Writes a run to the store that `EDDY_REPORT_DIR` names. Returns the command that draws its page.
+/// Writes a run to the store that `EDDY_REPORT_DIR` names. Returns a message with the command that renders its page.
 pub(super) fn write_page(run: &Run, command: &str) -> String {
     let root = std::env::var_os("EDDY_REPORT_DIR").unwrap_or_else(|| "store".into());
     match run.store(Path::new(&root), &run.record(Some(command)), None) {
@@ -162,7 +162,7 @@ pub(super) fn write_page(run: &Run, command: &str) -> String {
 }
 
 impl Observed {
-    /// Returns how much a reader of the run has to follow.
+    /// Returns the size of the run, as a measure of how hard it is to read.
     pub(super) fn size(&self) -> usize {
         let moves = self.attack.as_ref().map_or(0, PlayedAttack::move_count);
         2 * self.operations + moves + self.nodes
@@ -200,8 +200,8 @@ impl Observed {
     }
 }
 
-/// Returns how a run failed by its verdict. Messages that no poll returned count only if nothing else is wrong: correct
-/// nodes show that, too, where clients get no replies.
+/// Returns the kinds of failure in a run's verdict. Messages that no poll returned count only if nothing else is wrong,
+/// because correct nodes also show that anomaly when clients get no replies.
 pub(super) fn failures(run: &Run) -> BTreeSet<String> {
     if run.failure().is_some() {
         return ["aborted".to_owned()].into();
@@ -210,7 +210,7 @@ pub(super) fn failures(run: &Run) -> BTreeSet<String> {
     if failures.len() > 1 {
         failures.remove(ErrorType::Unseen.name());
     }
-    // One failed operation violates total availability. A required fraction says nothing about a small part of a run.
+    // One failed operation violates total availability. A required fraction is meaningless for a small part of a run.
     let availability = run.results().availability();
     if failures.is_empty()
         && availability.required == Some(Availability::Total)

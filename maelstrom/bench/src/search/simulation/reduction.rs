@@ -1,8 +1,8 @@
-//! Which part of a run is kept when it is shrunk.
+//! Describes which parts of a run are kept when it is shrunk.
 //!
-//! A run makes numbered decisions: its operations, the starts of its faults, the adversary's moves, and
-//! the messages that a fault loses, duplicates, delays or cuts off. A [`Reduction`] keeps some of each,
-//! and bounds the number of nodes and clients and the time. With the seed it determines the run.
+//! A run makes numbered decisions: its operations, the starts of its faults, the adversary's moves, and the messages
+//! that a fault loses, duplicates, delays or cuts off. A [`Reduction`] keeps a subset of each, and bounds the node
+//! count, the client count and the duration. A reduction and a seed together determine the run.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -22,18 +22,18 @@ use crate::workload::Settings;
 /// The largest index in a token. No run makes that many decisions, and a mistyped range must not fill the memory.
 const INDEX_MAX: u64 = 10_000_000;
 
-/// What is left of a run.
+/// The parts of a run that remain after shrinking.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reduction {
-    /// Which run of the scenario is reduced, from 0; the others stay as they are.
+    /// The zero-based index of the reduced run in its scenario. The other runs are unchanged.
     pub run: u64,
-    /// The greatest number of nodes.
+    /// The maximum number of nodes.
     pub nodes: Option<usize>,
-    /// The greatest number of client threads.
+    /// The maximum number of client threads.
     pub clients: Option<usize>,
-    /// The longest main phase.
+    /// The maximum length of the main phase.
     pub time_limit: Option<Duration>,
-    /// Operations that replace those of the workload, if there are any.
+    /// Operations that replace the workload's generated operations, unless the list is empty.
     pub pinned: Vec<PinnedOperation>,
     /// The operations.
     pub operations: Kept,
@@ -45,10 +45,10 @@ pub struct Reduction {
     pub moves: Kept,
     /// The commands of the run's schedule.
     pub commands: Kept,
-    /// Selects other random numbers for the nodes and the adversary's targets; 0 keeps those of the seed. Operations,
+    /// Selects other random numbers for the nodes and the adversary's targets, or the original ones if 0. Operations,
     /// faults and the adversary's rounds stay the same.
     pub variation: u64,
-    /// The change by which an experiment tests a cause. It is not part of the token.
+    /// The change that a replay makes to test a suspected cause. It is not part of the token.
     pub intervention: Option<Intervention>,
 }
 
@@ -110,9 +110,9 @@ impl Reduction {
 }
 
 impl fmt::Display for Reduction {
-    /// `0,n3,c2,t1500,o3.7-9,f,m12`: run 0 with 3 nodes, 2 clients, 1.5 s, operations 3 and 7 to 9, no
-    /// fault, and one affected message. `s` lists commands, `a` the adversary's moves, and `v` names a variation. Each pinned
-    /// operation follows after a semicolon.
+    /// Writes the token. For example, `0,n3,c2,t1500,o3.7-9,f,m12` is run 0 with 3 nodes, 2 clients, 1.5 s, operations
+    /// 3 and 7 to 9, no faults, and one affected message. `s` lists commands, `a` lists the adversary's moves, and `v`
+    /// selects a variation. Each pinned operation follows a semicolon.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.run)?;
         let time_limit_ms = self.time_limit.map(|limit| limit.as_millis() as usize);
@@ -192,7 +192,7 @@ fn ranges(indices: &BTreeSet<u64>) -> String {
     ranges.collect::<Vec<_>>().join(".")
 }
 
-/// Reads what [`ranges`] writes; `None` if it is malformed.
+/// Parses the output of [`ranges`]. Returns `None` if it is malformed.
 fn indices(text: &str) -> Option<BTreeSet<u64>> {
     let mut indices = BTreeSet::new();
     for range in text.split('.').filter(|range| !range.is_empty()) {

@@ -1,4 +1,4 @@
-//! A simulated run that is over.
+//! A finished simulated run, with its assertions and metrics.
 
 use std::cell::{Ref, RefCell};
 use std::io;
@@ -29,11 +29,11 @@ pub struct Run {
     pub(super) virtual_time: Duration,
     /// The messages, if all of them are recorded.
     pub(super) messages: Option<TextLog>,
-    /// Whether the clients had operations of their own.
+    /// Whether the clients were scripted.
     pub(super) has_own_operations: bool,
 }
 
-/// What is known of a run before it starts.
+/// The parameters of a run, saved before it starts.
 pub(super) struct Started {
     seed: Seed,
     description: String,
@@ -44,7 +44,7 @@ pub(super) struct Started {
 }
 
 impl Started {
-    /// Notes what the plan is about to run.
+    /// Saves the parameters of a plan.
     pub(super) fn new(plan: &Plan, description: String) -> Started {
         Started {
             seed: plan.seed,
@@ -95,7 +95,7 @@ impl io::Write for TextLog {
     }
 }
 
-/// Returns the first position at which two lists differ, and what each has there.
+/// Returns the first index at which two lists differ, and their items at that index.
 fn first_difference<T: PartialEq>([a, b]: [&[T]; 2]) -> Option<(usize, [Option<&T>; 2])> {
     let pairs = (0..a.len().max(b.len())).map(|at| (at, [a.get(at), b.get(at)]));
     pairs.into_iter().find(|(_, [a, b])| a != b)
@@ -118,7 +118,7 @@ impl Run {
     ///
     /// # Errors
     ///
-    /// The run aborted with a fatal failure.
+    /// Returns an error if the run aborted with a fatal failure.
     #[doc(hidden)]
     pub fn unless_failure(
         mut self,
@@ -136,17 +136,16 @@ impl Run {
         self.messages.as_ref().map(|TextLog(log)| log.borrow())
     }
 
-    /// Panics unless the run came to its end and its verdict is valid. The message explains what was
-    /// wrong.
+    /// Panics unless the run completed and its verdict is valid. The message explains what was wrong.
     pub fn assert_valid(&self) {
         self.assert_ended();
         self.assert_verdict(self.verdict(), self.results.explanation());
     }
 
-    /// Panics unless the run came to its end and the workload's own checker finds it valid. That some
-    /// kind of operation never succeeded is allowed, and so is a verdict that is unknown because fewer
-    /// than two operations succeeded: faults may be too frequent for more. Where clients have
-    /// [operations of their own](super::Load::client), any order may leave nothing to judge.
+    /// Panics unless the run completed and the workload's own checker finds it valid. Frequent faults can prevent
+    /// progress, so some kinds of operation may never succeed, and the verdict may be unknown if fewer than two
+    /// operations succeeded. With [scripted clients](super::Load::client), an unknown verdict is always accepted,
+    /// because some orders leave nothing to check.
     pub fn assert_safe(&self) {
         self.assert_ended();
         let analysis = self.results.workload();
@@ -181,8 +180,8 @@ impl Run {
         );
     }
 
-    /// Panics unless the other run is the same as this one, message for message (of those that both
-    /// recorded) and operation for operation; the message names the first difference.
+    /// Panics unless both runs have the same operations and the same recorded messages. The panic message shows the
+    /// first difference.
     pub fn assert_same(&self, other: &Run) {
         let seed = self.seed;
         let events = [self, other].map(|run| run.journal().events());
@@ -233,14 +232,14 @@ impl Run {
         &self.outcome.journal
     }
 
-    /// Returns what nodes said of their state, in the order of time, if the run was
+    /// Returns the states that nodes reported, in chronological order, if the run was
     /// [watched](super::Simulation::watch_states).
     #[doc(hidden)]
     pub fn states(&self) -> &[NodeState] {
         &self.outcome.states
     }
 
-    /// Returns the messages with their fates if all were recorded, or else those of the journal.
+    /// Returns all messages with their fates if they were recorded, or else the messages in the journal.
     #[doc(hidden)]
     pub fn message_table(&self) -> MessageTable {
         let table = self
@@ -254,7 +253,7 @@ impl Run {
         self.outcome.fault_counts
     }
 
-    /// Returns what was run, in one line.
+    /// Returns a one-line description of the run.
     pub fn description(&self) -> &str {
         &self.description
     }
@@ -269,7 +268,7 @@ impl Run {
         &self.settings
     }
 
-    /// Returns a number that differs if operations, their times, or the number of messages do.
+    /// Returns a hash of the operation times, the message counts and the virtual time.
     pub(super) fn fingerprint(&self) -> u64 {
         let times = self.history().iter().map(|op| op.time.as_nanos() as u64);
         let counts = self.journal().all();
@@ -283,18 +282,18 @@ impl Run {
         })
     }
 
-    /// Returns how many decisions can be left out when the run is repeated.
+    /// Returns the number of decisions that a replay can omit.
     pub(super) fn decisions(&self) -> DecisionCounts {
         self.outcome.decisions
     }
 
-    /// Writes the run's record, history and results to a new directory in the store `root`, and returns the path of
-    /// its `results.json`. The messages are included if the run [recorded](super::Simulation::record_all_messages) them.
-    /// `eddy::write_report` also draws the run's pages, and `eddy analyze --report` draws them later.
+    /// Writes the run's record, history and results to a new directory in the store `root`, and returns the path of its
+    /// `results.json`. The messages are included if the run [recorded](super::Simulation::record_all_messages) them. To
+    /// render the run's pages too, use `eddy::write_report`, or run `eddy analyze --report` later.
     ///
     /// # Errors
     ///
-    /// The directory cannot be created, or a file in it cannot be written.
+    /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
     pub fn write_report(&self, root: &Path) -> anyhow::Result<std::path::PathBuf> {
         self.store(root, &self.record(None), None)
     }
@@ -314,7 +313,7 @@ impl Run {
     ///
     /// # Errors
     ///
-    /// The directory cannot be created, or a file in it cannot be written.
+    /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
     #[doc(hidden)]
     pub fn store(
         &self,
@@ -378,16 +377,16 @@ impl Run {
         self.outcome.pauses
     }
 
-    /// Returns what the user should know whatever the verdict is, such as that replies came late.
+    /// Returns the warnings, such as late replies. They are independent of the verdict.
     pub fn warnings(&self) -> &[Warning] {
         &self.outcome.warnings
     }
 
-    /// Returns how the cluster came back after the run and its [outages](super::Simulation::outages).
+    /// Returns how the cluster recovered after the run and its [outages](super::Simulation::outages).
     ///
     /// # Panics
     ///
-    /// If the [convergence check](super::Simulation::check_convergence) did not come to a result. The message says why.
+    /// Panics with the reason if the [convergence check](super::Simulation::check_convergence) has no result.
     pub fn recovery(&self) -> &Recovery {
         self.outcome.recovery.as_ref().unwrap_or_else(|reason| {
             panic!(
@@ -397,12 +396,12 @@ impl Run {
         })
     }
 
-    /// Returns the same as [`recovery`](Run::recovery), or `None` where that panics.
+    /// Like [`recovery`](Run::recovery), but returns `None` instead of panicking.
     pub fn try_recovery(&self) -> Option<&Recovery> {
         self.outcome.recovery.as_ref().ok()
     }
 
-    /// Returns how many times a node did what the protocol forbids.
+    /// Returns the number of protocol violations by nodes.
     pub fn protocol_violations(&self) -> usize {
         self.outcome.protocol_violations()
     }
@@ -412,16 +411,16 @@ impl Run {
         self.virtual_time
     }
 
-    /// Returns how many operations the clients began.
+    /// Returns how many operations the clients invoked.
     pub fn operations(&self) -> usize {
         self.outcome.operations()
     }
 
-    /// Returns the messages between servers per operation of a client.
+    /// Returns the number of messages between servers per client operation.
     ///
     /// # Panics
     ///
-    /// If there were no operations.
+    /// Panics if there were no operations.
     pub fn messages_per_op(&self) -> f64 {
         let per_op = self
             .outcome
@@ -431,11 +430,11 @@ impl Run {
         f64::from(per_op.expect("the run had operations"))
     }
 
-    /// Returns the time after which this fraction of a set's values was in every read.
+    /// Returns a quantile of the stable latency: the time until a value added to a set appears in every read.
     ///
     /// # Panics
     ///
-    /// If the workload is no set, or no value ever became stable.
+    /// Panics if the workload is not a set, or if no value ever became stable.
     pub fn stable_latency(&self, quantile: f64) -> Duration {
         let set = self.results.workload_as::<SetAnalysis>();
         let set = set.expect("the workload is a set");
@@ -448,11 +447,11 @@ impl Run {
         f64::from(self.results.availability().ok_fraction())
     }
 
-    /// Returns the time that this fraction of the ok operations called `f` took at most.
+    /// Returns a quantile of the latency of the successful operations with function `f`.
     ///
     /// # Panics
     ///
-    /// If there was none.
+    /// Panics if no such operation succeeded.
     pub fn latency_of(&self, f: &str, quantile: f64) -> Duration {
         let latencies = self.history().ok_latencies(Some(f));
         let latency = latencies.quantile(quantile);

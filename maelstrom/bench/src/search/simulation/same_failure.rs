@@ -1,9 +1,9 @@
-//! What all shrinkers mean by "the same failure".
+//! Defines "the same failure" for all shrinkers.
 
 use std::collections::BTreeSet;
 
-/// Returns whether a smaller run fails as the original did. Each pair has the smaller run's names first: those of the
-/// anomalies, and those of the faults that the explanation blames.
+/// Returns whether a smaller run fails in the same way as the original. The arguments are the names of the anomalies
+/// and the names of the faults that the explanation blames. In each pair, the smaller run comes first.
 ///
 /// The smaller run must show one of the original's anomalies and no other. If the original is blamed on faults, the
 /// smaller run must not be blamed on another kind.

@@ -1,7 +1,7 @@
-//! What the user sees of a scenario: its progress, its result, and the command that replays a failure.
+//! Reports a scenario's progress, its result, and the command that replays a failure.
 //!
-//! With `EDDY_SIM_REPORT` set (as `make sim` does) each scenario is a line, and a failure a paragraph.
-//! They are written to stderr directly, since the test harness shows nothing of tests that pass.
+//! With `EDDY_SIM_REPORT` set, as in `make sim`, each scenario prints a line and each failure prints a paragraph. This
+//! output goes directly to stderr, because the test harness hides the output of passing tests.
 
 use std::any::Any;
 use std::io::Write;
@@ -20,7 +20,7 @@ use super::tally::{Last, Totals};
 use crate::progress;
 use crate::seed::Seed;
 
-/// What to look for if a run differs when it is repeated.
+/// What to look for if a replay differs.
 pub(super) const WHY_RUNS_DIFFER: &str = "A node may use only its own randomness and clocks: `select!` needs `biased;`, \
      and a HashMap's order changes between runs.";
 
@@ -41,18 +41,17 @@ pub(super) struct Failure {
     pub(super) seed: Seed,
     /// The seed's last run, if there was one.
     pub(super) last_run: Option<Last>,
-    /// The number of runs of the scenario until then.
+    /// The number of runs that the scenario performed before it panicked.
     pub(super) runs: u64,
     pub(super) panic: Box<dyn Any + Send>,
     /// Whether the seed gives the same run again.
     pub(super) is_repeatable: bool,
-    /// The smallest run that fails in the same way, if one was looked for.
+    /// The smallest run that fails in the same way, if the failure was shrunk.
     pub(super) smallest: Option<Smallest>,
 }
 
 impl Scenario {
-    /// Returns the scenario of the test that the current thread runs, after which the harness named
-    /// the thread.
+    /// Returns the scenario of the current test. The test harness names each thread after its test.
     #[expect(
         clippy::disallowed_methods,
         reason = "the report shows how long a scenario takes"
@@ -92,7 +91,7 @@ impl Scenario {
         self.replay_of(&format!("EDDY_SEED={seed}"))
     }
 
-    /// Returns the command that runs this test again with a variable that says which run.
+    /// Returns the command that reruns this test with the environment assignment `what`, which selects the run.
     pub(super) fn replay_of(&self, what: &str) -> String {
         let Scenario { name, command, .. } = self;
         let separator = if command.starts_with("cargo ") {
@@ -103,7 +102,7 @@ impl Scenario {
         format!("{what} {command} {name} {separator}--exact --nocapture")
     }
 
-    /// Ends the process: a seed hangs, and its thread cannot be stopped.
+    /// Exits the process because a seed hangs and its thread cannot be stopped.
     pub(super) fn give_up(&self, seed: Seed) -> ! {
         tell(&format!(
             "\nseed {seed} of {} does not end\nreplay: {}\n",
@@ -218,15 +217,15 @@ impl Scenario {
     }
 }
 
-/// How a scenario went.
+/// The outcome of a scenario.
 struct Conclusion {
     runs: u64,
     /// The number of schedules, if the scenario is an exhaustive search.
     schedules: Option<u64>,
     virtual_s: f64,
-    /// How much was performed.
+    /// The amount of work done, such as the number of runs.
     amount: String,
-    /// What follows the name in the line.
+    /// The summary of fault effects that follows the scenario's name.
     effects: String,
     /// The failure as JSON, and as lines.
     failure: Option<(Json, Vec<String>)>,
@@ -264,11 +263,11 @@ fn paragraph(failure: &Failure, replay: &str) -> Vec<String> {
 
 /// Writes to stderr directly: the harness captures `eprintln`, and drops it if the test passes.
 fn tell(text: &str) {
-    // A closed stderr is no reason to fail.
+    // A closed stderr should not fail the test.
     let _ = std::io::stderr().write_all(text.as_bytes());
 }
 
-/// Returns the name of a test program: that of its file, without the hash that cargo appends.
+/// Returns the file name of a test executable, without the hash that Cargo appends.
 fn program_name(executable: &Path) -> String {
     let stem = executable.file_stem().unwrap_or_default().to_string_lossy();
     match stem.rsplit_once('-') {

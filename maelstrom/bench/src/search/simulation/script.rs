@@ -1,4 +1,4 @@
-//! Clients with operations of their own, in place of a workload's random ones.
+//! Scripted clients, which perform fixed operations instead of a workload's random ones.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -14,14 +14,14 @@ pub(super) struct Script(Rc<RefCell<State>>);
 #[derive(Debug, Default)]
 struct State {
     operations: Vec<VecDeque<Invocation>>,
-    /// Whether threads begin only when they are told to.
+    /// Whether a thread must be released before each operation.
     is_controlled: bool,
-    /// The thread that was told to begin.
+    /// The thread that was released to start its next operation.
     told: Option<usize>,
     has_begun: bool,
     is_over: bool,
     is_free: Vec<bool>,
-    /// The entries of clients that were added to the history since they were last taken.
+    /// The client entries added to the history since they were last taken.
     news: Vec<Operation>,
 }
 
@@ -42,12 +42,13 @@ impl Script {
         self.0.borrow().operations.len()
     }
 
-    /// Lets threads begin an operation only after [`tell`](Script::tell).
+    /// Makes each thread wait for [`release`](Script::release) before it starts an operation.
     pub(super) fn control(&self) {
         self.0.borrow_mut().is_controlled = true;
     }
 
-    /// Returns the generator of the operations. Unless they are controlled, so many begin in a second.
+    /// Returns the generator of the operations. Unless the script is controlled, it starts `rate` operations per
+    /// second.
     pub(super) fn into_generator(self, rate: f64) -> Box<dyn Generator> {
         let is_controlled = self.0.borrow().is_controlled;
         match is_controlled {
@@ -61,12 +62,12 @@ impl Script {
         self.0.borrow_mut().told = Some(thread);
     }
 
-    /// Ends the script; what is left is not performed.
+    /// Ends the script and skips the remaining operations.
     pub(super) fn end(&self) {
         self.0.borrow_mut().is_over = true;
     }
 
-    /// Whether the nodes are set up, so that operations can begin.
+    /// Returns whether the nodes are set up, so that operations can begin.
     pub(super) fn has_begun(&self) -> bool {
         self.0.borrow().has_begun
     }
@@ -131,7 +132,7 @@ impl Generator for Script {
     }
 }
 
-/// Whether an entry of the history ends an operation.
+/// Returns whether a history entry completes an operation.
 pub(super) fn ends(operation: &Operation) -> bool {
     operation.kind != Kind::Invoke
 }

@@ -1,14 +1,13 @@
-//! Many seeds of one scenario.
+//! Runs one scenario with many seeds.
 //!
-//! `EDDY_SEED=7319` replays one, `EDDY_SEEDS=1000` widens; the default is a small fixed range.
-//! `EDDY_SEEDS_PERCENT=33` runs a third of each scenario's default range.
-//! `EDDY_SHARD=3/16` performs the third of sixteen parts, and `EDDY_RESULTS=FILE` appends the outcome of
-//! each scenario as a line of JSON. Seeds run in parallel on all cores. A failure names its seed and the
-//! command that replays it.
+//! The default is a small fixed range of seeds. `EDDY_SEED=7319` replays one seed, `EDDY_SEEDS=1000` runs 1,000, and
+//! `EDDY_SEEDS_PERCENT=33` runs a third of each scenario's default range. `EDDY_SHARD=3/16` runs the third of sixteen
+//! shards, and `EDDY_RESULTS=FILE` appends the outcome of each scenario as a line of JSON. Seeds run in parallel on all
+//! cores. A failure reports its seed and the command that replays it.
 //!
-//! A seed replays a run only if nothing but the seed decides it. A `select!` without `biased;` draws the branch that it
-//! looks at first from a source that cannot be seeded, and a `HashMap` has another order each time. So a run that fails is
-//! repeated, and if it differs, the report says so.
+//! A run replays only if the seed is its sole source of randomness. A `select!` without `biased;` picks its first
+//! branch with a generator that cannot be seeded, and the iteration order of a `HashMap` varies. A failing run is
+//! therefore replayed, and any difference is reported.
 
 use std::any::Any;
 use std::ops::ControlFlow;
@@ -29,20 +28,20 @@ use crate::seed::Seed;
 /// The number of seeds if neither `EDDY_SEEDS` nor `EDDY_SEED` is set.
 const DEFAULT_SEEDS: u64 = 3;
 
-/// Runs a scenario for every seed of the range that `EDDY_SEED` or `EDDY_SEEDS` asks for.
+/// Runs a scenario for every seed that `EDDY_SEED` or `EDDY_SEEDS` selects.
 ///
 /// # Panics
 ///
-/// If the scenario does, for the smallest seed for which it does.
+/// Panics if the scenario panics, with the panic of the smallest failing seed.
 pub fn for_each_seed(scenario: impl Fn(Seed) + Sync) -> Totals {
     for_seeds(DEFAULT_SEEDS, scenario)
 }
 
-/// As [`for_each_seed`], with another number of seeds by default: for long scenarios.
+/// Like [`for_each_seed`], but with `count` seeds by default. Use it for long scenarios.
 ///
 /// # Panics
 ///
-/// If the scenario does.
+/// Panics if the scenario panics.
 pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
     let described = Scenario::current();
     let seeds = match number_from_env("EDDY_SEED") {
@@ -73,7 +72,7 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
     total
 }
 
-/// Returns the share of a default number of seeds that `EDDY_SEEDS_PERCENT` asks for, rounded up.
+/// Scales a default number of seeds by `EDDY_SEEDS_PERCENT`, rounding up.
 fn scaled(count: u64) -> u64 {
     match number_from_env("EDDY_SEEDS_PERCENT") {
         None => count,
@@ -82,7 +81,7 @@ fn scaled(count: u64) -> u64 {
     }
 }
 
-/// Returns the reduction that `EDDY_SHRUNK` asks for.
+/// Returns the reduction in `EDDY_SHRUNK`, if it is set.
 fn replayed_reduction() -> Option<Reduction> {
     let token = std::env::var("EDDY_SHRUNK").ok()?;
     assert!(
@@ -93,7 +92,7 @@ fn replayed_reduction() -> Option<Reduction> {
     Some(reduction.unwrap_or_else(|problem| panic!("EDDY_SHRUNK: {problem}")))
 }
 
-/// Whether a seed's last run is the same when it is repeated. True if it did not end.
+/// Returns whether a seed's last run replays identically. Returns true if that run did not finish.
 fn is_repeatable(failure: &Failure, scenario: &impl Fn(Seed)) -> bool {
     let fingerprint = failure.last_run.as_ref().and_then(|last| last.fingerprint);
     let (Some(run), Some(fingerprint)) = (failure.runs.checked_sub(1), fingerprint) else {
@@ -107,7 +106,7 @@ fn is_repeatable(failure: &Failure, scenario: &impl Fn(Seed)) -> bool {
     repeated.is_some_and(|repeated| repeated.fingerprint == fingerprint)
 }
 
-/// Returns the smallest run that fails as a seed's last run did, if that failed by its verdict.
+/// Returns the smallest run that fails like a seed's last run, if that run's verdict was the failure.
 fn smallest(failure: &Failure, described: &Scenario, scenario: &impl Fn(Seed)) -> Option<Smallest> {
     let run = failure.runs.checked_sub(1)?;
     let seed = failure.seed;
@@ -116,8 +115,7 @@ fn smallest(failure: &Failure, described: &Scenario, scenario: &impl Fn(Seed)) -
     shrink::smallest(run, budget, &replay, &|| scenario(seed))
 }
 
-/// Runs all seeds, or until one fails. Seeds begin in order, and those that have begun are finished,
-/// so that the failure is that of the smallest seed that fails.
+/// Runs the seeds until one fails. Seeds start in order and always finish, so the smallest failing seed is reported.
 fn run_all(
     seeds: &[u64],
     described: &Scenario,
@@ -176,7 +174,7 @@ pub(super) fn number_from_env(name: &str) -> Option<u64> {
     try_number_from_env(name).unwrap_or_else(|problem| panic!("{problem}"))
 }
 
-/// Returns the same outside a test, where a malformed number is an error.
+/// Returns the number in an environment variable, if it is set, or an error if it is malformed.
 pub(super) fn try_number_from_env(name: &str) -> Result<Option<u64>, String> {
     let parse = |text: String| {
         text.parse()

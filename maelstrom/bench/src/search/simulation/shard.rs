@@ -1,9 +1,8 @@
-//! A part of all seeds, for work that is split over several machines.
+//! Splits seeds into shards, for work that is spread over several machines.
 //!
-//! `EDDY_SHARD=3/16` performs the third of sixteen parts. Which part a seed of a scenario belongs to
-//! depends on nothing but its number and the scenario's name, so the parts of all machines together are
-//! the whole, and each seed belongs to one. Scenarios begin at different parts, so that those with few
-//! seeds do not all fall to the first machine.
+//! `EDDY_SHARD=3/16` runs the third of sixteen shards. A seed's shard depends only on the seed and the scenario's name,
+//! so every seed belongs to exactly one shard. Scenarios start at different shards, so that scenarios with few seeds do
+//! not all land on the first machine.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -15,7 +14,7 @@ use glomers::stable_hash;
 use serde::{Serialize, Serializer};
 use serde_json::Value as Json;
 
-/// One of several equal parts.
+/// One of several equal subsets of the seeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shard {
     /// From 1 to `count`.
@@ -24,17 +23,17 @@ pub struct Shard {
 }
 
 impl Shard {
-    /// Everything.
+    /// The single shard that contains all seeds.
     const WHOLE: Shard = Shard {
         number: 1,
         count: 1,
     };
 
-    /// Returns the part that `EDDY_SHARD` asks for, or everything if the variable is unset or empty.
+    /// Returns the shard that `EDDY_SHARD` selects, or all seeds if the variable is unset or empty.
     ///
     /// # Errors
     ///
-    /// `EDDY_SHARD` does not have the form `3/16`.
+    /// Returns an error if `EDDY_SHARD` does not have the form `3/16`.
     pub fn try_from_env() -> Result<Shard, String> {
         match std::env::var("EDDY_SHARD") {
             Ok(text) if !text.is_empty() => text
@@ -44,43 +43,43 @@ impl Shard {
         }
     }
 
-    /// Returns the same in a test, which panics instead of returning an error.
+    /// Like [`Shard::try_from_env`], but panics on an error. It is meant for tests.
     pub(super) fn from_env() -> Shard {
         Shard::try_from_env().unwrap_or_else(|problem| panic!("{problem}"))
     }
 
-    /// Whether this is everything.
+    /// Returns whether this shard contains all seeds.
     pub fn is_whole(self) -> bool {
         self.count == 1
     }
 
-    /// Returns how many of `total` consecutive seeds belong to this part, rounded up.
+    /// Returns how many of `total` consecutive seeds belong to this shard, rounded up.
     pub fn share_of(self, total: u64) -> u64 {
         total.div_ceil(self.count)
     }
 
-    /// Whether what has this hash belongs to this part.
+    /// Returns whether an item with this hash belongs to this shard.
     pub(super) fn contains(self, hash: u64) -> bool {
         hash % self.count == self.number - 1
     }
 
-    /// Returns whether a seed of a scenario belongs to this part.
+    /// Returns whether a seed of a scenario belongs to this shard.
     pub fn has_seed(self, scenario: &str, seed: u64) -> bool {
         self.contains(stable_hash(scenario.as_bytes()) % self.count + seed % self.count)
     }
 
-    /// Returns the seeds below `count` that belong to this part.
+    /// Returns the seeds below `count` that belong to this shard.
     pub(super) fn seeds(self, scenario: &str, count: u64) -> impl DoubleEndedIterator<Item = u64> {
         (0..count).filter(move |seed| self.has_seed(scenario, *seed))
     }
 }
 
-/// What one shard of a scenario found: a line of the file that `scripts/merge-seeds` reads.
+/// The result of one shard of a scenario. It is one line of the file that `scripts/merge-seeds` reads.
 #[derive(Debug, Serialize)]
 pub struct ShardResult {
     /// The name of the scenario, which is the same on all machines.
     pub scenario: String,
-    /// The part that this machine performed.
+    /// The shard that this machine ran.
     pub shard: Shard,
     /// The number of runs.
     pub runs: u64,
@@ -100,7 +99,7 @@ impl ShardResult {
     ///
     /// # Errors
     ///
-    /// The file cannot be written.
+    /// Returns an error if the file cannot be written.
     pub fn append(&self) -> anyhow::Result<()> {
         let Some(path) = std::env::var_os("EDDY_RESULTS").map(PathBuf::from) else {
             return Ok(());

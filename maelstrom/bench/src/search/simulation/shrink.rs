@@ -1,14 +1,14 @@
-//! The smallest run that fails in the same way.
+//! Shrinks a failing run to the smallest run that fails in the same way.
 //!
-//! First, only the operations and faults that show the failure are tried. Then the failing run is replayed with parts
-//! of it left out: faults, time, nodes, clients, operations and affected messages. What still fails is kept and reduced
-//! further, lists by [`delta_debug`]. The search is deterministic. It ends when nothing smaller fails, or when its
-//! budget is used up.
+//! The search first tries only the operations and faults that show the failure. It then replays the failing run with
+//! fewer faults, nodes, clients, operations and affected messages, and with less time. Any run that still fails is
+//! reduced further. Lists are reduced with [`delta_debug`]. The search is deterministic. It ends when nothing smaller
+//! fails, or when its budget is used up.
 //!
 //! The attack of an adversary is reduced [by sampling](super::smaller_attack) instead.
 //!
-//! A smaller run must be the same failure. So it asks of nodes only what correct ones can do: the recovery and the
-//! final phase stay whole. And it must not fail because of a kind of fault that has no part in the original failure.
+//! A smaller run must show the same failure. Correct nodes must be able to pass it, so the recovery and the final phase
+//! are never shortened. It also must not fail because of a kind of fault that played no part in the original failure.
 //!
 //! The search takes any function that replays a run with a reduction. For a scenario in a test, that function is
 //! in [`reduced_run`].
@@ -23,36 +23,35 @@ use super::reduction::Reduction;
 use crate::host::Interrupted;
 use search::search;
 
-/// The cost of a search in multiples of the failing run's cost, unless `EDDY_SHRINK` says otherwise.
+/// The default search budget, in multiples of the failing run's cost. `EDDY_SHRINK` overrides it.
 const DEFAULT_BUDGET: u64 = 60;
 
 /// The smallest run that was found to fail in the same way as another.
 pub(super) struct Smallest {
     /// How many runs the search took.
     pub(super) trials: u64,
-    /// The run in one line.
+    /// A one-line description of the run.
     pub(super) description: String,
-    /// What went wrong in it, and what happened.
+    /// The anomaly and the events that led to it.
     pub(super) explanation: Vec<String>,
-    /// The command that repeats it.
+    /// The command that replays the run.
     pub(super) command: String,
     /// The path of its page, if one was written.
     pub(super) page: Option<String>,
 }
 
-/// Returns the number in `EDDY_SHRINK`, the budget of a search in multiples of the failing run's cost;
-/// 0 for no search.
+/// Returns the search budget from `EDDY_SHRINK`, in multiples of the failing run's cost. 0 disables shrinking.
 ///
 /// # Errors
 ///
-/// The variable is not a number.
+/// Returns an error if the variable is not a number.
 pub fn shrink_budget() -> Result<u64, String> {
     Ok(super::seeds::try_number_from_env("EDDY_SHRINK")?.unwrap_or(DEFAULT_BUDGET))
 }
 
-/// Makes the failing run of a scenario smaller, tells it, and writes its page to the store that
-/// `EDDY_REPORT_DIR` names, by default `store`. `replay` is the command that repeats the whole run. Returns `None` if the run's verdict is not what failed,
-/// or without a budget.
+/// Shrinks the failing run of a scenario, explains it, and writes it to the store that `EDDY_REPORT_DIR` names, by
+/// default `store`. `replay` is the command that replays the full run. Returns `None` if the failure was not the run's
+/// verdict, or if the budget is 0.
 pub(super) fn smallest(
     run: u64,
     budget: u64,
@@ -80,8 +79,8 @@ pub(super) fn smallest(
     })
 }
 
-/// Repeats a failing run with ever more left out, and returns the smallest run that was found to fail
-/// in the same way, with all its messages recorded. `None` if the run is valid.
+/// Replays a failing run with more and more parts removed. Returns the smallest run found that fails in the same way,
+/// with all its messages recorded, or `None` if the run is valid.
 ///
 /// The runs together cost at most `budget` times as many messages and operations as the first.
 /// `perform` must perform the same run whenever it is called.
@@ -111,8 +110,8 @@ pub fn shrink(budget: u64, perform: impl Fn() -> Run) -> Option<Run> {
     Some(smallest)
 }
 
-/// Shrinks a run as [`shrink`] does, and leaves the same out of the run of other nodes. Correct nodes must pass it:
-/// otherwise the smallest run asks of nodes what none can do.
+/// Shrinks a run as [`shrink`] does, and applies the same reduction to a run of other nodes. Correct nodes must pass
+/// that run, or else the reduced test is impossible to pass.
 #[doc(hidden)]
 pub fn shrink_beside(
     budget: u64,
@@ -131,7 +130,7 @@ pub fn shrink_beside(
 /// The result of a search.
 #[derive(Debug)]
 pub struct Shrunk {
-    /// What is left of the run.
+    /// The reduction that produces the smallest run.
     pub reduction: Reduction,
     /// How many smaller runs were tried.
     pub trials: u64,
@@ -154,7 +153,7 @@ pub fn shrink_replays(
     })
 }
 
-/// Shrinks the scenario's run of this number.
+/// Shrinks the scenario's run with index `run`.
 fn search_scenario(run: u64, budget: u64, scenario: &dyn Fn()) -> Option<Shrunk> {
     let whole = Reduction {
         run,

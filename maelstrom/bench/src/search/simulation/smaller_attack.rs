@@ -1,8 +1,8 @@
-//! Smaller versions of an adversary's attack, for the shrinker to try.
+//! Generates smaller versions of an adversary's attack for the shrinker to try.
 //!
-//! With random election timeouts, leaving out one move changes everything after it, so a smaller attack fails only
-//! with some probability. Delta debugging would give up on it after one trial. Instead, the shrinker samples smaller
-//! attacks and other random numbers for the nodes, and goes on from any that fails.
+//! With random election timeouts, removing one move changes everything after it, so a smaller attack fails only with
+//! some probability. Delta debugging would give up on it after one trial. Instead, the shrinker samples smaller attacks
+//! and other random numbers for the nodes, and continues from any sample that fails.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::decisions::Kept;
 use crate::nemesis::{Move, MoveId};
 use crate::seed::ChaCha8Rng;
 
-/// The most rounds of a window. Figure 8 of the Raft paper, the longest known sequence, needs five.
+/// The maximum number of rounds in a window. Figure 8 of the Raft paper, the longest known sequence, needs five.
 const WINDOW_MAX: usize = 7;
 
 /// The attack in a failing run.
@@ -25,12 +25,12 @@ pub(super) struct PlayedAttack {
     witnesses: BTreeSet<MoveId>,
     /// The moves that sent any operation.
     senders: BTreeSet<MoveId>,
-    /// The round in which the last of those operations ended, not counting the final phase.
+    /// The round in which the last operation that shows the failure ended, excluding the final phase.
     failed_in: u64,
 }
 
 impl PlayedAttack {
-    /// Returns the attack of a run whose failure these entries of its history show, if it had an adversary.
+    /// Returns the attack of a run, if it had an adversary. `entries` are the history entries that show the failure.
     pub fn of(run: &Run, entries: &[usize]) -> Option<PlayedAttack> {
         let (history, moves) = (run.history(), &run.outcome.moves);
         let invocations = entries.iter().filter_map(|index| {
@@ -62,7 +62,7 @@ impl PlayedAttack {
         self.keep(|_| true)
     }
 
-    /// Returns the attack up to `extra` rounds after the failure. Until then it is the same run.
+    /// Returns the attack up to `extra` rounds after the failure. The run is unchanged up to that point.
     pub fn until_failure(&self, extra: u64) -> Kept {
         self.keep(|id| id.round() <= self.failed_in + extra)
     }
@@ -105,7 +105,7 @@ impl PlayedAttack {
         rounds[end.saturating_sub(length)..end].to_vec()
     }
 
-    /// Returns a share of the moves without which the rounds still take place and the failure can still be seen.
+    /// Samples a fraction of the optional moves. A move is optional unless it starts a round or shows the failure.
     fn optional_moves(&self, share: f64, rng: &mut ChaCha8Rng) -> BTreeSet<MoveId> {
         self.optional().filter(|_| rng.random_bool(share)).collect()
     }
@@ -115,7 +115,8 @@ impl PlayedAttack {
         moves.filter(|id| !id.is(Move::Round) && !self.witnesses.contains(id))
     }
 
-    /// Returns one optional move, perhaps with those of its kind in other rounds or with the other requests of its round.
+    /// Returns one optional move, either alone, with all moves of the same kind, or with the other requests of its
+    /// round.
     fn one_group(&self, rng: &mut ChaCha8Rng) -> Vec<MoveId> {
         let Some(chosen) = self.optional().choose(rng) else {
             return Vec::new();

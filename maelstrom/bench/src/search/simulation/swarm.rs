@@ -1,9 +1,9 @@
-//! Runs whose very configuration is drawn from the seed.
+//! Swarm testing: runs whose configuration is sampled from the seed.
 //!
-//! A scenario written by hand tests what its author thought of. A swarm draws the rest: the size of
-//! the cluster, the load, the network, and a *subset* of the faults, since a fault that is always
-//! there hides what happens without it (swarm testing: Groce et al., ISSTA 2012). Messages arrive in any order, each by
-//! itself, and an outage may be as short as a message's way.
+//! A handwritten scenario tests only what its author thought of. A swarm samples the cluster size, the load, the
+//! network, and a *subset* of the faults, since a fault that is always present hides what happens without it (Groce et
+//! al., "Swarm Testing", ISSTA 2012). Messages arrive independently and in any order, and an outage can be as short as
+//! one network delay.
 //!
 //! ```no_run
 //! # use eddy_bench::workload::GSet;
@@ -38,24 +38,24 @@ use crate::net::Latency;
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::workload::{AnyWorkload, Workload};
 
-/// A kind that this many configurations contain must have an effect in some of them.
+/// A kind of fault that is sampled at least this often must have an effect in some run.
 const DRAWN_OFTEN: usize = 5;
 
-/// The cluster sizes under the adversary, as often as they should be chosen. Three nodes reach the deepest states per
-/// message, and some bugs need five. The size that the swarm chose in the first place is added once.
+/// The cluster sizes under the adversary, repeated to weight them. Three nodes reach the deepest states per message,
+/// and some bugs need five. The size that the swarm originally sampled is added once.
 const ATTACKED_SIZES: [usize; 7] = [3, 3, 3, 3, 3, 5, 5];
 
-/// The largest mean latency under the adversary. With more, a round is over before its messages have had an effect.
+/// The maximum mean latency under the adversary. With higher latency, a round ends before its messages take effect.
 const ATTACKED_LATENCY_MAX: Duration = ms(25);
 
 /// The share of the adversary's runs in which it is the only client. Other writes overwrite the evidence of deep bugs,
 /// but only they use every kind of operation.
 const QUIET_SHARE: f64 = 0.8;
 
-/// The ranges that configurations are drawn from.
+/// The ranges from which configurations are sampled.
 #[derive(Clone, Debug)]
 pub struct Swarm {
-    /// What does not differ between configurations.
+    /// The load settings that all configurations share.
     load: Load,
     nodes: RangeInclusive<usize>,
     clients_per_node: RangeInclusive<usize>,
@@ -73,7 +73,7 @@ impl Swarm {
         Swarm::of_any(Arc::new(workload))
     }
 
-    /// Creates the same swarm for a workload whose type is not known.
+    /// Like [`Swarm::of`], but for a type-erased workload.
     pub fn of_any(workload: AnyWorkload) -> Swarm {
         Swarm {
             load: Load::of_any(workload)
@@ -88,12 +88,12 @@ impl Swarm {
         }
     }
 
-    /// Sets how many nodes there may be.
+    /// Sets the range of the node count.
     pub fn nodes(self, nodes: RangeInclusive<usize>) -> Swarm {
         Swarm { nodes, ..self }
     }
 
-    /// Sets how many clients each node may have.
+    /// Sets the range of the number of clients per node.
     pub fn clients_per_node(self, clients_per_node: RangeInclusive<usize>) -> Swarm {
         Swarm {
             clients_per_node,
@@ -101,7 +101,7 @@ impl Swarm {
         }
     }
 
-    /// Sets how many operations per second there may be, over all clients.
+    /// Sets the range of the total rate, in operations per second.
     pub fn rate(self, rate: RangeInclusive<f64>) -> Swarm {
         Swarm { rate, ..self }
     }
@@ -127,13 +127,13 @@ impl Swarm {
         self
     }
 
-    /// Gives this share of the configurations, from 0 to 1, the [`Adversary`] instead of random partitions, loss, delays
-    /// and kills. It kills nodes only if kills are not [left out](Swarm::without). Most of these configurations have
-    /// three or five nodes, a low latency, and no requests but the adversary's.
+    /// Sets the fraction of configurations, from 0 to 1, that use the [`Adversary`] instead of random partitions, loss,
+    /// delays and kills. The adversary kills nodes only if kills are not [left out](Swarm::without). Most of these
+    /// configurations have three or five nodes, low latency, and only the adversary's requests.
     ///
     /// # Panics
     ///
-    /// If the share is not between 0 and 1.
+    /// Panics if the share is not between 0 and 1.
     pub fn adversary(self, share: f64) -> Swarm {
         assert!(
             (0.0..=1.0).contains(&share),
@@ -145,7 +145,7 @@ impl Swarm {
         }
     }
 
-    /// Draws the configuration of a seed.
+    /// Samples the configuration of a seed.
     pub fn draw(&self, seed: Seed) -> Configuration {
         let mut rng = seed.stream("configuration");
         let nodes = rng.random_range(self.nodes.clone());
@@ -155,7 +155,7 @@ impl Swarm {
         let time_limit = self.load.settings.time_limit;
         let faults_end = time_limit.saturating_sub(self.load.fault_free_tail);
         let faults = self.kinds.iter().filter_map(|kind| {
-            // A stream of its own, so that one kind more or less does not change the others.
+            // Each kind has its own random stream, so that adding or removing a kind does not change the others.
             let mut rng = seed.stream(kind.name());
             let is_there: bool = rng.random();
             is_there.then(|| kind.draw(faults_end, &mut rng))
@@ -180,7 +180,7 @@ impl Swarm {
         }
     }
 
-    /// Returns a configuration in which the adversary replaces the faults that it makes itself.
+    /// Returns a configuration in which the adversary replaces the kinds of fault that it injects itself.
     fn attacked(&self, mut sampled: Configuration, rng: &mut ChaCha8Rng) -> Configuration {
         let mut sizes = [&ATTACKED_SIZES[..], &[sampled.nodes]].concat();
         sizes.retain(|size| self.nodes.contains(size));
@@ -212,7 +212,7 @@ impl Swarm {
     ///
     /// # Panics
     ///
-    /// If the scenario does, or if a kind of fault was drawn several times and never had an effect.
+    /// Panics if the scenario panics, or if a kind of fault was sampled several times and never had an effect.
     pub fn for_each(&self, seeds: u64, scenario: impl Fn(&Configuration) + Sync) {
         let drawn: Mutex<BTreeMap<FaultKind, usize>> = Mutex::default();
         let total = for_seeds(seeds, |seed| {
@@ -233,12 +233,12 @@ impl Swarm {
         }
     }
 
-    /// Checks that two runs of a seed are the same, message for message. They are if nodes use only
-    /// their own randomness and clocks.
+    /// Checks that two runs of a seed send identical messages. This holds if nodes use only their own randomness and
+    /// clocks.
     ///
     /// # Panics
     ///
-    /// If two runs of a seed differ; the message names the first difference.
+    /// Panics with the first difference if two runs of a seed differ.
     pub fn assert_repeatable(&self, seeds: u64, run: impl Fn(&Configuration) -> Run + Sync) {
         for_seeds(seeds, |seed| {
             let configuration = Configuration {
@@ -267,7 +267,7 @@ fn sample_latency(mean_max: Duration, rng: &mut ChaCha8Rng) -> Latency {
 pub struct Configuration {
     /// The seed.
     pub seed: Seed,
-    /// How many nodes there are.
+    /// The number of nodes.
     pub nodes: usize,
     latency: Latency,
     faults: Vec<ScheduledFault>,
@@ -314,17 +314,17 @@ impl Configuration {
         self.load.settings.rate
     }
 
-    /// Returns how long the end of the main phase is free of faults.
+    /// Returns the length of the fault-free period at the end of the main phase.
     pub fn fault_free_tail(&self) -> Duration {
         self.load.fault_free_tail
     }
 
-    /// Returns what the clients do.
+    /// Returns the client load.
     pub fn load(&self) -> Load {
         self.load.clone()
     }
 
-    /// Returns a load that is like another in everything that was not drawn.
+    /// Returns `load` with this configuration's concurrency, rate, time limit and fault-free tail.
     pub fn load_like(&self, mut load: Load) -> Load {
         load.concurrency = self.load.concurrency;
         load.fault_free_tail(self.load.fault_free_tail)
@@ -332,7 +332,7 @@ impl Configuration {
             .time_limit(self.load.settings.time_limit)
     }
 
-    /// Returns the randomness for whatever else the scenario draws.
+    /// Returns a random number generator for any other choices that the scenario makes.
     pub fn rng(&self) -> ChaCha8Rng {
         self.seed.stream("scenario")
     }

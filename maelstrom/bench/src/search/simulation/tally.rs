@@ -1,4 +1,4 @@
-//! The sums over the runs of one scenario: how much was simulated, and which faults had an effect.
+//! Totals over the runs of one scenario: how much was simulated, and which faults had an effect.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::Run;
 use crate::seed::Seed;
 
-/// The sums over the runs of a scenario.
+/// Totals over the runs of a scenario.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct Totals {
@@ -44,7 +44,7 @@ struct Latest {
 pub(super) struct Last {
     /// The description of the run.
     pub(super) description: String,
-    /// What the run was, so that a repetition can be compared with it; `None` if it did not end.
+    /// A hash of the run, for comparison with a replay. `None` if the run did not finish.
     pub(super) fingerprint: Option<u64>,
 }
 
@@ -52,8 +52,8 @@ thread_local! {
     static LATEST: RefCell<Latest> = RefCell::default();
 }
 
-/// Notes the description of the run that the current thread begins, for the report if it fails. It is
-/// printed at once if a single seed is replayed.
+/// Saves the description of the current thread's new run for the failure report. Prints it immediately if a single seed
+/// is being replayed.
 pub(super) fn announce(seed: Seed, description: &str) {
     if std::env::var_os("EDDY_SEED").is_some() && !super::reduced_run::is_probing() {
         eprintln!("seed {seed}: {description}");
@@ -78,7 +78,7 @@ pub(super) fn count(run: &Run) {
     });
 }
 
-/// Returns the sums over the runs of the current thread since the last call, and its last run.
+/// Takes the current thread's totals since the previous call, and its last run.
 pub(super) fn take() -> (Totals, Option<Last>) {
     let Latest { tally, run } = LATEST.take();
     (tally, run)

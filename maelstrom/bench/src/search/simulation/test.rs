@@ -1,4 +1,4 @@
-//! The methods that only a [`Test`] has: those about its load, and about real processes.
+//! The methods specific to [`Test`], which configure its load and run real processes.
 
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -14,8 +14,8 @@ use crate::workload::{AnyWorkload, Settings, Workload};
 const NODE_COUNT: usize = 5;
 
 impl Test {
-    /// Creates a test that lacks only its nodes. By default there are five, called `n0` to `n4`, with one client each,
-    /// 10 operations per second for 10 s, no latency, no faults, and seed 0.
+    /// Creates a test to which only a node implementation must be added. The defaults are five nodes, `n0` to `n4`,
+    /// with one client each, 10 operations per second for 10 s, no latency, no faults, and seed 0.
     pub fn new(workload: impl Workload + 'static) -> Test {
         Builder::with_load(Load::of(workload)).node_count(NODE_COUNT)
     }
@@ -41,7 +41,7 @@ impl Test {
     ///
     /// # Panics
     ///
-    /// If the workload has no such option, or the option does not take this value.
+    /// Panics if the workload has no such option, or if the value is invalid.
     pub fn option(self, name: &str, value: impl Display) -> Test {
         self.loading(|load| load.option(name, value))
     }
@@ -61,13 +61,14 @@ impl Test {
         self.loading(|load| load.concurrency(concurrency))
     }
 
-    /// Performs the run and checks it. The standard error of processes is kept until the run ends,
-    /// and its last lines are part of the failure of a run that aborted.
+    /// Performs the run and checks it. The standard error of processes is kept until the run ends. If the run aborts,
+    /// the failure includes its last lines.
     ///
     /// # Errors
     ///
-    /// The test has no nodes, the workload cannot run with these settings, the program cannot be started, or processes
-    /// are to run with a script or with outages. A run that aborts later is not an error: see [`Run::failure`].
+    /// Returns an error if the test has no nodes, the workload cannot run with these settings, the program cannot be
+    /// started, or real processes are combined with a script or outages. A run that aborts later is not an error: see
+    /// [`Run::failure`].
     pub fn run(mut self) -> Result<Run> {
         let load = self.load.clone();
         self.validate(&load)?;
@@ -96,11 +97,11 @@ impl Test {
         (self.load.workload.clone(), self.settings(&self.load))
     }
 
-    /// Performs the run for people who watch it: all messages are recorded, and what nodes say of their state.
+    /// Performs the run for display, recording all messages and the states that nodes report.
     ///
     /// # Errors
     ///
-    /// The test has no simulated nodes, or the workload cannot run with these settings.
+    /// Returns an error if the test has no simulated nodes, or if the workload cannot run with these settings.
     #[doc(hidden)]
     pub fn watched(self) -> Result<Run> {
         ensure!(

@@ -1,38 +1,37 @@
-//! Notices a seed that never ends.
+//! Detects a seed that never finishes.
 //!
-//! A node that spins, or never yields, is noticed by the simulated host. This is for whatever else
-//! may hang: a scenario that waits for something that never happens, say.
+//! The simulated host detects a node that spins or never yields. The watchdog catches other hangs, such as a scenario
+//! that waits for an event that never happens.
 //!
-//! It counts its checks, and does not read a clock: a process that was suspended for an hour did not hang
-//! for an hour.
+//! The watchdog counts checks instead of reading a clock, so that a suspended process is not mistaken for a hung one.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-/// The interval at which seeds are looked at.
+/// The interval between checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The number of checks, ten minutes, after which a seed is stuck. Seeds take seconds, on any machine.
+/// The number of checks after which a seed is considered stuck. That is ten minutes, whereas seeds take seconds.
 const MAX_CHECKS: u32 = 120;
 
-/// Watches the seeds of a scenario: the number of checks that each has seen since it began.
+/// Tracks the running seeds of a scenario, with the number of checks since each seed started.
 #[derive(Default)]
 pub(super) struct Watchdog(Mutex<BTreeMap<u64, u32>>);
 
 impl Watchdog {
-    /// Begins to watch a seed.
+    /// Starts watching a seed.
     pub(super) fn begin(&self, seed: u64) {
         self.begun().insert(seed, 0);
     }
 
-    /// Ends the watch of a seed, which ended or panicked.
+    /// Stops watching a seed that finished or panicked.
     pub(super) fn end(&self, seed: u64) {
         self.begun().remove(&seed);
     }
 
-    /// Waits until a seed is stuck, which is returned, or until the other end of the channel is dropped.
+    /// Waits until a seed is stuck and returns it. Returns `None` once the sender of `over` is dropped.
     pub(super) fn watch(&self, over: Receiver<()>) -> Option<u64> {
         while over.recv_timeout(CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
             if let Some(seed) = self.check() {
