@@ -1,8 +1,8 @@
 //! Nodes as real processes.
 //!
-//! One thread serves all nodes: pipes do not block, and `poll` waits until one of them is ready or
-//! the next event is due, with a resolution of less than a millisecond. So a node that does not
-//! read its input, or that is stopped, delays no other node.
+//! One thread serves all nodes. The pipes are non-blocking, and `poll` waits with sub-millisecond resolution until a
+//! pipe is ready or the next event is due. A node that is paused or does not read its input therefore cannot delay
+//! other nodes.
 
 mod child;
 mod command;
@@ -36,44 +36,44 @@ pub(super) use executable::go_arch;
 pub use signals::Interrupts;
 pub use waker::Waker;
 
-/// The interval of the checks for processes that have ended.
+/// The interval between checks for exited processes.
 const EXIT_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The number of events after which lines for the nodes are flushed, even if more events wait.
+/// The number of events after which the nodes' input is flushed, even if more events are queued.
 const EVENTS_PER_FLUSH: usize = 256;
 
-/// The number of bytes read from a pipe at a time. One chunk per turn, so that a node that writes without end does not
-/// delay the others.
+/// The number of bytes read from a pipe at a time. Each poll reads one chunk, so that a node that writes endlessly does
+/// not starve the others.
 const CHUNK_BYTES: usize = 1 << 16;
 
-/// The number of chunks that are read from each pipe of a node that has ended. A child of the node may still write.
+/// The maximum number of chunks read from each pipe of an exited node. A child of the node may still be writing.
 const MAX_FINAL_CHUNKS: usize = 64;
 
-/// The longest wait for killed processes when the host ends.
+/// How long to wait for killed processes when the host is dropped.
 const REAP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The number of files that a node needs open: three pipes, its log, and some spare for its start.
+/// The number of file descriptors per node: three pipes, its log, and spares for starting it.
 const FILES_PER_NODE: u64 = 6;
 
-/// The number of files that this process needs open besides those of nodes.
+/// The number of file descriptors that this process needs for everything else.
 const OTHER_FILES: u64 = 128;
 
 /// Runs one process for each node.
 pub struct ProcessHost {
     command: Command,
     origin: Instant,
-    /// What the run sees: the latencies of the network, the clients' timeouts, the workload's traffic and the times in
-    /// the history follow it. The processes have their own clocks, which run on.
+    /// The run's clock, which drives network latencies, client timeouts, the workload and the history's timestamps. The
+    /// node processes use their own clocks, which never stop.
     clock: Clock,
     nodes: Vec<Node>,
-    /// Killed processes that have not ended yet: a process may be in the kernel for a while.
+    /// Killed processes that have not exited yet. A process can remain in the kernel for a while.
     dying: Vec<Process>,
     events: VecDeque<Event>,
     events_since_flush: usize,
     next_exit_check: Instant,
     buffer: Box<[u8]>,
     outputs: Outputs,
-    /// The input that nodes had not read at the last flush, and all input since then, in bytes.
+    /// The number of input bytes that were unread at the last flush or have been added since.
     unread_bytes: usize,
     /// Whether a line was not delivered because of [`BACKLOG_BYTES`]. The next wait ends the run.
     is_overloaded: bool,
@@ -81,7 +81,7 @@ pub struct ProcessHost {
     /// `None` if no other thread can wake the host.
     wakes: Option<Wakes>,
     guard: Option<Guard>,
-    /// Whether nodes are asked to say their state.
+    /// Whether nodes are asked to report their state.
     watches_states: bool,
     /// Ends the run like an interrupt, once it is set.
     is_canceled: Arc<AtomicBool>,
@@ -100,7 +100,7 @@ impl ProcessHost {
     ///
     /// # Errors
     ///
-    /// The files cannot be created, or signal handlers cannot be set.
+    /// Returns an error if the files cannot be created or the signal handlers cannot be installed.
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
     pub fn new(command: Command, names: &[String], log_dir: &Path) -> Result<ProcessHost> {
         let shown = |path: &Path| path.display().to_string();
@@ -138,13 +138,13 @@ impl ProcessHost {
         })
     }
 
-    /// Sets whether standard error of the nodes is copied to that of this process.
+    /// Sets whether the nodes' stderr is copied to this process's stderr.
     pub fn echo_stderr(mut self, echo_stderr: bool) -> ProcessHost {
         self.outputs.echoes_stderr = echo_stderr;
         self
     }
 
-    /// Sets whether nodes are asked to say their state, with the environment variable `EDDY_STATE`.
+    /// Sets whether nodes are asked to report their state, through the environment variable `EDDY_STATE`.
     pub fn watch_states(mut self, watches_states: bool) -> ProcessHost {
         self.watches_states = watches_states;
         self
@@ -156,11 +156,11 @@ impl ProcessHost {
         self
     }
 
-    /// Lets other threads end a wait of this host.
+    /// Returns a waker with which other threads can interrupt this host's wait.
     ///
     /// # Errors
     ///
-    /// No pipe can be created.
+    /// Returns an error if a pipe cannot be created.
     pub fn waker(&mut self) -> Result<Waker> {
         let (waker, wakes) = Wakes::new()?;
         self.wakes = Some(wakes);
@@ -176,7 +176,7 @@ impl ProcessHost {
             .with_context(|| format!("signalling {name}"))
     }
 
-    /// Writes the lines for all nodes to their pipes, as far as there is room.
+    /// Writes as much buffered input as fits into each node's pipe.
     fn flush(&mut self) {
         self.events_since_flush = 0;
         let processes = self
@@ -207,7 +207,7 @@ impl ProcessHost {
 
     /// Waits for pipes until `until`, and reads those that are ready.
     fn poll(&mut self, until: Option<Duration>) -> Result<()> {
-        // Wake up often enough to notice a process that ended but left its pipes open.
+        // Wake up often enough to notice a process that exited but left its pipes open.
         let exit_check = EXIT_CHECK_INTERVAL * 10;
         let timeout = until.map_or(exit_check, |until| {
             let until = self.clock.time_of(until);
@@ -227,7 +227,7 @@ impl ProcessHost {
                 });
             }
         }
-        // The last one, so that the pipes keep their places.
+        // Add the waker last, so that the indices of `fds` match those of `pipes`.
         fds.extend(self.wakes.as_ref().map(Wakes::watch));
         match rustix::event::poll(&mut fds, Some(&timeout)) {
             Ok(_) | Err(rustix::io::Errno::INTR) => {}
@@ -277,7 +277,7 @@ impl ProcessHost {
         Ok(matches!(chunk, Chunk::Bytes(_)))
     }
 
-    /// Reads what is left in a pipe of a node that has ended.
+    /// Reads the remaining output in a pipe of an exited node.
     fn drain(&mut self, node: usize, pipe: Pipe) -> Result<()> {
         for _ in 0..MAX_FINAL_CHUNKS {
             if !self.read(node, pipe)? {
@@ -287,7 +287,7 @@ impl ProcessHost {
         Ok(())
     }
 
-    /// Notices processes that ended by themselves, and forgets those that were killed.
+    /// Reports processes that exited on their own, and reaps killed processes.
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
     fn check_exits(&mut self) -> Result<()> {
         let now = Instant::now();
@@ -333,7 +333,7 @@ impl ProcessHost {
         });
     }
 
-    /// Forgets killed processes that have ended.
+    /// Removes killed processes that have exited.
     fn reap(&mut self) {
         let guard = &mut self.guard;
         self.dying.retain_mut(|process| {
@@ -381,7 +381,7 @@ impl Host for ProcessHost {
     }
 
     fn deliver(&mut self, node: usize, line: Vec<u8>) {
-        // A node that has ended receives nothing more, as upstream.
+        // As in Maelstrom, messages to an exited node are discarded.
         if let Some(process) = &mut self.nodes[node].process {
             self.unread_bytes += line.len();
             self.is_overloaded |= BACKLOG_BYTES.is_exceeded_by(self.unread_bytes);
@@ -408,7 +408,7 @@ impl Host for ProcessHost {
             self.check_exits()?;
             if self.events.is_empty() {
                 if until.is_some_and(|until| until <= self.now()) {
-                    // Read even in a run that is always late.
+                    // Read output even if the run is always behind schedule.
                     self.poll(Some(Duration::ZERO))?;
                     return Ok(self.events.pop_front().unwrap_or(Event::TimeReached));
                 }
@@ -482,7 +482,7 @@ pub fn raise_file_limit(nodes: usize) {
     let mut limit = rustix::process::getrlimit(Resource::Nofile);
     if limit.current.is_some_and(|current| current < needed) {
         limit.current = Some(limit.maximum.map_or(needed, |maximum| maximum.min(needed)));
-        // If this fails, the start of the first node without a free file reports it.
+        // If this fails, the error surfaces when a node cannot start for lack of file descriptors.
         let _ = rustix::process::setrlimit(Resource::Nofile, limit);
     }
 }
