@@ -42,7 +42,7 @@ impl Script {
         self.0.borrow().operations.len()
     }
 
-    /// Makes each thread wait for [`release`](Script::release) before it starts an operation.
+    /// Makes each thread wait for [`tell`](Script::tell) before it starts an operation.
     pub(super) fn control(&self) {
         self.0.borrow_mut().is_controlled = true;
     }

@@ -83,7 +83,7 @@ pub struct ProcessHost {
     guard: Option<Guard>,
     /// Whether nodes are asked to report their state.
     watches_states: bool,
-    /// Ends the run like an interrupt, once it is set.
+    /// When this flag is set, the run ends as if it were interrupted.
     is_canceled: Arc<AtomicBool>,
 }
 
