@@ -200,8 +200,8 @@ pub(super) fn lacks_feature(options: &TestConfig) -> Option<String> {
         .faults()
         .into_iter()
         .filter(|name| !FAULTS.contains(&&**name));
-    let lacking: Vec<String> = workload.into_iter().chain(faults).collect();
-    (!lacking.is_empty()).then(|| format!("Maelstrom has no {}", lacking.join(", no ")))
+    let unsupported: Vec<String> = workload.into_iter().chain(faults).collect();
+    (!unsupported.is_empty()).then(|| format!("Maelstrom has no {}", unsupported.join(", no ")))
 }
 
 /// Returns a message about the first option of the test that only Eddy supports.
@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn missing_workloads_and_faults_are_named() {
-        for (options, lacking) in [
+        for (options, unsupported) in [
             ("-w lin-kv --nemesis partition", None),
             ("-w lin-kv --nemesis kill,partition", Some("kill")),
             (
@@ -236,8 +236,9 @@ mod tests {
         ] {
             let words = Vec::from_iter(options.split(' ').map(str::to_owned));
             let options = TestConfig::of_suite(&words, &Workbench::new()).unwrap();
-            let lacking = lacking.map(|lacking| format!("Maelstrom has no {lacking}"));
-            assert_eq!(lacks_feature(&options), lacking);
+            let unsupported =
+                unsupported.map(|unsupported| format!("Maelstrom has no {unsupported}"));
+            assert_eq!(lacks_feature(&options), unsupported);
         }
     }
 }

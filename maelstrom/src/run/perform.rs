@@ -167,7 +167,7 @@ pub fn judge_run(
         unchecked::write(&directory, &record, true);
     }
     console.begin_analysis(outcome.history.len());
-    let results = judge(&run, &outcome, is_interrupted);
+    let results = check_history(&run, &outcome, is_interrupted);
     if spec.config.is_simulated() && !is_interrupted && results.verdict() != Verdict::Valid {
         outcome
             .warnings
@@ -205,7 +205,7 @@ pub fn judge_run(
 }
 
 /// Checks the recorded history of a run.
-fn judge(run: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
+fn check_history(run: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
     let history = &outcome.history;
     let net = outcome.journal.to_edn(outcome.operations());
     let mut results = check::check(history, &*run.test.workload, &run.settings, Some(net));

@@ -174,12 +174,12 @@ impl Summary<'_> {
     /// Returns why the verdict is not `valid`, in at most `room` lines: the explanation, and then what the
     /// checkers report.
     fn cause(&self, room: usize) -> Vec<String> {
-        let story = self.results.explained().into_iter();
-        let named = story.flat_map(|story| {
-            [story.headline()]
+        let explanation = self.results.explained().into_iter();
+        let named = explanation.flat_map(|explanation| {
+            [explanation.headline()]
                 .into_iter()
-                .chain(story.lines())
-                .chain(story.replay_summary())
+                .chain(explanation.lines())
+                .chain(explanation.replay_summary())
         });
         let mut lines: Vec<String> = named.map(|line| shortened(&line)).collect();
         lines.extend(self.last_moves());
@@ -246,12 +246,12 @@ impl Summary<'_> {
         if let (Some(median), Some(max)) = (stable(0.5), stable(1.0)) {
             text += &format!("; stable latency {median} ms median, {max} ms max");
         }
-        for figure in self.results.workload().figures() {
+        for metric in self.results.workload().figures() {
             // Stable latency bounds only show how far apart the reads are. The last reads follow the recovery, so the
             // bounds look alarming without an explanation. The report page shows them.
-            let is_bound = figure.name.starts_with("stable-latency-bound");
-            if let Some(value) = figure.value.filter(|_| !is_bound) {
-                text += &format!("; {} {}", figure.name, rounded(value));
+            let is_bound = metric.name.starts_with("stable-latency-bound");
+            if let Some(value) = metric.value.filter(|_| !is_bound) {
+                text += &format!("; {} {}", metric.name, rounded(value));
             }
         }
         text
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn valid_run_ends_with_the_page_and_the_words_of_upstream() {
+    fn valid_run_ends_with_the_page_and_maelstroms_verdict_line() {
         let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
         let lines = lines(text, &[], &[]);
         assert_eq!(

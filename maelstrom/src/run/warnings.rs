@@ -12,8 +12,8 @@ const NODES_MAX: usize = 3;
 pub(super) fn by_kind(warnings: &[Warning]) -> Vec<String> {
     let mut kinds: BTreeMap<(bool, WarningKind), Vec<&Warning>> = BTreeMap::new();
     for warning in warnings {
-        let is_grave = warning.kind.proves_bug() || warning.kind.is_violation();
-        let key = (!is_grave, warning.kind);
+        let is_severe = warning.kind.proves_bug() || warning.kind.is_violation();
+        let key = (!is_severe, warning.kind);
         kinds.entry(key).or_default().push(warning);
     }
     let lines = kinds.into_iter().map(|((_, kind), warnings)| {

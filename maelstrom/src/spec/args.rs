@@ -37,17 +37,17 @@ impl TestArgs {
     /// Parses the arguments after `eddy test`. `--bin` is optional here.
     pub(super) fn parse(
         words: impl IntoIterator<Item = OsString>,
-        bench: &Workbench,
+        workbench: &Workbench,
     ) -> Result<TestArgs> {
         let command = TestArgs::augment_args(Command::new("eddy test"))
             .args_override_self(true)
             .no_binary_name(true)
             .mut_arg("bin", |bin| bin.required(false));
-        let matches = with_options(command, &bench.workloads)
+        let matches = with_options(command, &workbench.workloads)
             .try_get_matches_from(words)
             .map_err(|error| anyhow!(problem_of(&error)))?;
         let mut args = TestArgs::from_arg_matches(&matches)?;
-        args.config.workload_options = given(&matches, &bench.workloads);
+        args.config.workload_options = given(&matches, &workbench.workloads);
         Ok(args)
     }
 
@@ -64,9 +64,9 @@ impl TestConfig {
     /// # Errors
     ///
     /// Returns an error if an argument is not an option of `eddy test`, or has no effect in a suite.
-    pub fn of_suite(words: &[String], bench: &Workbench) -> Result<TestConfig> {
+    pub fn of_suite(words: &[String], workbench: &Workbench) -> Result<TestConfig> {
         let (config, reporting) =
-            TestArgs::parse(words.iter().map(Into::into), bench)?.into_parts();
+            TestArgs::parse(words.iter().map(Into::into), workbench)?.into_parts();
         let before_dashes = "give it to `eddy suite` itself, before the --";
         let single = "give it to `eddy test`";
         let misplaced = [

@@ -72,10 +72,10 @@ impl TestSpec {
     /// Returns an error if the arguments are not valid test options, or if they conflict.
     pub fn parse(
         arguments: impl IntoIterator<Item = OsString>,
-        bench: &Workbench,
+        workbench: &Workbench,
     ) -> anyhow::Result<TestSpec> {
-        let (config, _) = TestArgs::parse(arguments, bench)?.into_parts();
-        config.resolve(bench).map_err(anyhow::Error::msg)
+        let (config, _) = TestArgs::parse(arguments, workbench)?.into_parts();
+        config.resolve(workbench).map_err(anyhow::Error::msg)
     }
 
     /// Returns a warning for each given option that has no effect on this test.
@@ -114,8 +114,8 @@ impl TestConfig {
     /// # Errors
     ///
     /// Returns an error if options conflict, the workload is unknown, or the nodes file cannot be read.
-    pub fn resolve(self, bench: &Workbench) -> Result<TestSpec, String> {
-        let workload = bench.workloads.find(self.workload())?;
+    pub fn resolve(self, workbench: &Workbench) -> Result<TestSpec, String> {
+        let workload = workbench.workloads.find(self.workload())?;
         let nodes = node_names(&self)?;
         refuse_dashes(&self.node_args)?;
         let latency = Latency::new(
@@ -143,7 +143,7 @@ impl TestConfig {
                 settings.options.set(spec.name, value);
             }
         }
-        let mut faults = bench.faults.clone();
+        let mut faults = workbench.faults.clone();
         workload
             .faults(&settings)
             .into_iter()

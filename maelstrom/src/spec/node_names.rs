@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_file_is_read_as_people_and_spreadsheets_write_it() {
+    fn nodes_file_accepts_comments_quotes_and_separators() {
         for text in [
             "n1\nn2",
             "n1\r\nn2\r\n\r\n",
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_lead_out_of_the_run_or_belong_to_others_are_refused() {
+    fn unsafe_and_reserved_names_are_rejected() {
         for (name, problem) in [
             ("../x", "letters, digits"),
             ("a/b", "letters, digits"),

@@ -393,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn outages_follow_only_a_swarm_and_keep_to_its_faults() {
+    fn outages_occur_only_in_a_swarm_and_match_its_faults() {
         let outages = |options: &str| -> Vec<Outage> {
             let test = plan(&format!("-w g-set {options}")).unwrap();
             let of_seed = |seed| RunPlan::new(&test, Seed(seed)).unwrap().outages();
@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_a_swarm_is_a_fault_of_the_command_line() {
+    fn every_swarm_fault_kind_is_accepted_by_nemesis_option() {
         for kind in FaultKind::ALL {
             let test = plan(&format!(
                 "-w echo --simulate --swarm --nemesis {}",

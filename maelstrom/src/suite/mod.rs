@@ -248,7 +248,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn built_in_suites_have_names_of_their_own_and_begin_with_the_official_ones() {
+    fn built_in_suites_have_unique_names_and_official_ones_come_first() {
         let suites = Suite::named("all").unwrap();
         let names: BTreeSet<&String> = suites.iter().map(|suite| &suite.name).collect();
         assert_eq!(names.len(), suites.len());
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn suites_of_users_are_parsed_and_mistakes_are_named() {
+    fn user_suites_are_parsed_and_mistakes_are_reported() {
         let text = r#"
             [[suite]]
             name = "mine"

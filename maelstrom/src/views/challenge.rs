@@ -140,7 +140,7 @@ impl Screen<'_> {
                 let swarm = format!(
                     "{eddy} test {name} {flags} {program}  # a search for deeper bugs, for {time}"
                 );
-                let onward = match following(suite) {
+                let next_step = match next_challenge(suite) {
                     Some(next) => format!(
                         "{eddy} test {} {program}  # the next challenge, {}",
                         next.short_name(),
@@ -148,7 +148,7 @@ impl Screen<'_> {
                     ),
                     None => format!("{eddy} scorecard  # all challenges at once"),
                 };
-                vec![Some(swarm), Some(onward)]
+                vec![Some(swarm), Some(next_step)]
             }
             Assessment::Inconclusive(_) if result.is_incomplete() || result.skipped.is_some() => {
                 Vec::new()
@@ -198,7 +198,7 @@ fn breaks_protocol(run: &RunResult) -> bool {
 }
 
 /// Returns the challenge after this one.
-fn following(suite: &Suite) -> Option<Suite> {
+fn next_challenge(suite: &Suite) -> Option<Suite> {
     let official = Suite::official().into_iter();
     official.skip_while(|other| other.name != suite.name).nth(1)
 }

@@ -26,7 +26,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bound_is_that_of_clopper_and_pearson() {
+    fn lower_bound_matches_clopper_pearson() {
         for (failed, trials, expected) in [(5, 5, 0.549), (4, 5, 0.343), (2, 3, 0.135), (0, 5, 0.0)]
         {
             let bound = lower_bound(failed, trials, 0.05);

@@ -42,7 +42,7 @@ pub fn statistically(
     seed: Seed,
     finished: &Finished,
     time_limit_s: Option<u64>,
-    bench: &Workbench,
+    workbench: &Workbench,
 ) -> Option<Finished> {
     let seconds = time_limit_s.unwrap_or(DEFAULT_SECONDS);
     // A longer limit would overflow the clock.
@@ -65,14 +65,14 @@ pub fn statistically(
     let mut kept: Vec<Candidate> = Vec::new();
     'search: loop {
         for (change, options) in smaller(kept.last().map_or(spec, |last| &last.spec)) {
-            let Ok(candidate) = options.resolve(bench) else {
+            let Ok(candidate) = options.resolve(workbench) else {
                 continue;
             };
             // Reserve time for at least one confirmation run.
             if !search.has_time_for(NEEDED + 1) {
                 break 'search;
             }
-            let trials = search.try_out(&candidate);
+            let trials = search.run_trials(&candidate);
             say(&format!("{change}: {}", trials.text()));
             if trials.are_enough() {
                 search.length = trials.longest;
@@ -124,8 +124,10 @@ fn confirm<T>(candidates: Vec<T>, mut measure: impl FnMut(&T) -> Trials) -> Opti
 
 /// Returns the kinds of fault in the explanation of a failure, such as `partition`.
 fn faults_of(finished: &Finished) -> BTreeSet<String> {
-    let story = finished.results.explained();
-    story.map_or_else(BTreeSet::new, |story| story.faults(&finished.history))
+    let explanation = finished.results.explained();
+    explanation.map_or_else(BTreeSet::new, |explanation| {
+        explanation.faults(&finished.history)
+    })
 }
 
 /// The search for the smallest test.
@@ -174,7 +176,7 @@ impl Search {
     }
 
     /// Runs a candidate until it has failed often enough, or until too few trials remain for that.
-    fn try_out(&mut self, spec: &TestSpec) -> Trials {
+    fn run_trials(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         while !self.is_interrupted
             && !trials.are_enough()
@@ -323,10 +325,10 @@ mod tests {
 
     #[test]
     fn smaller_tests_differ_in_one_option() {
-        let bench = Workbench::new();
+        let workbench = Workbench::new();
         let words = "--bin node -w broadcast --node-count 5 --nemesis partition,kill --latency 10 \
                      --rate 100 --time-limit 20";
-        let spec = TestSpec::parse(words.split_whitespace().map(Into::into), &bench).unwrap();
+        let spec = TestSpec::parse(words.split_whitespace().map(Into::into), &workbench).unwrap();
         let changes: Vec<String> = smaller(&spec)
             .into_iter()
             .map(|(change, _)| change)
@@ -347,7 +349,7 @@ mod tests {
             ]
         );
         let (_, without) = smaller(&spec).swap_remove(4);
-        let spec = without.resolve(&bench).unwrap();
+        let spec = without.resolve(&workbench).unwrap();
         assert_eq!(spec.settings.nodes, ["n0", "n1"]);
     }
 

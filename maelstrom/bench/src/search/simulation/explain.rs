@@ -12,7 +12,7 @@ pub use crate::explanation::EVENTS_MAX;
 ///
 /// The run must have recorded all messages.
 pub fn story(run: &Run) -> Vec<String> {
-    tell(run).lines()
+    explanation_of(run).lines()
 }
 
 /// Explains a failing run, and tests the cause by replays. `perform` must perform the same run whenever it is called.
@@ -39,7 +39,7 @@ pub(super) fn test_cause(
 }
 
 /// Returns an explanation of a run, whatever its verdict.
-pub(super) fn tell(run: &Run) -> Explanation {
+pub(super) fn explanation_of(run: &Run) -> Explanation {
     let table = run.message_table();
     let (results, history) = (run.results(), run.history());
     let anomaly = Explanation::of(results, history, Some(&table));

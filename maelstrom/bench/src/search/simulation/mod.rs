@@ -29,7 +29,7 @@
 //! });
 //! ```
 
-#![expect(clippy::print_stderr, reason = "the harness of tests captures it")]
+#![expect(clippy::print_stderr, reason = "the test harness captures it")]
 
 mod control;
 mod delta_debug;
@@ -275,7 +275,7 @@ impl<L> Builder<L> {
         script: impl FnOnce(NetworkControl) -> F + 'static,
     ) -> Self {
         self.scripts
-            .push(Box::new(move |world| Box::pin(script(world))));
+            .push(Box::new(move |network| Box::pin(script(network))));
         self
     }
 
@@ -387,9 +387,9 @@ impl<L> Builder<L> {
 
     /// Performs the run on a host and checks it. Scripts and clock skew are left to the simulated host.
     fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
-        let (plan, judge) = self.plan(load);
+        let (plan, check_outcome) = self.plan(load);
         let outcome = runner::run(plan, host, &mut NoopObserver);
-        judge(outcome, host.now())
+        check_outcome(outcome, host.now())
     }
 
     /// Simulates the run and checks it, like [`Simulation::run`] without replay, reduction or exploration.
@@ -415,9 +415,9 @@ impl<L> Builder<L> {
     /// Performs the run with `count` nodes on a host that may be [pending](Host::poll_wait), and checks it.
     #[doc(hidden)]
     pub async fn run_elsewhere<H: Host>(self, count: usize, host: &mut H, load: Load) -> Run {
-        let (plan, judge) = self.node_count(count).plan(load);
+        let (plan, check_outcome) = self.node_count(count).plan(load);
         let outcome = runner::run_on(plan, host, &mut NoopObserver).await;
-        judge(outcome, host.now())
+        check_outcome(outcome, host.now())
     }
 
     /// Returns the plan, and a function that checks its outcome given the elapsed virtual time.
@@ -453,12 +453,12 @@ impl<L> Builder<L> {
         if self.recording == Recording::All {
             started.log_messages(&mut plan);
         }
-        let judge = move |outcome: Outcome, virtual_time| {
+        let check_outcome = move |outcome: Outcome, virtual_time| {
             let run = started.check(outcome, virtual_time);
             tally::count(&run);
             run
         };
-        (plan, judge)
+        (plan, check_outcome)
     }
 
     fn client_count(&self, load: &Load) -> usize {

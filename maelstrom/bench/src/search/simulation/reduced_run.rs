@@ -173,7 +173,7 @@ impl Observed {
         let failures = failures(run);
         let (mut faults, mut witnesses, mut attack) = Default::default();
         if !failures.is_empty() {
-            let explanation = explain::tell(run);
+            let explanation = explain::explanation_of(run);
             faults = explanation.faults(run.history());
             attack = PlayedAttack::of(run, &explanation.operations());
             witnesses = Witnesses::of(

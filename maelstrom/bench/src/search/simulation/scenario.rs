@@ -104,7 +104,7 @@ impl Scenario {
 
     /// Exits the process because a seed hangs and its thread cannot be stopped.
     pub(super) fn give_up(&self, seed: Seed) -> ! {
-        tell(&format!(
+        write_stderr(&format!(
             "\nseed {seed} of {} does not end\nreplay: {}\n",
             self.name,
             self.replay(seed)
@@ -125,7 +125,7 @@ impl Scenario {
     /// Writes the heading above the program's first scenario.
     fn begin(&self) {
         static HEADING: Once = Once::new();
-        HEADING.call_once(|| tell(&format!("\n{}\n", self.heading)));
+        HEADING.call_once(|| write_stderr(&format!("\n{}\n", self.heading)));
     }
 
     /// Writes the scenario's line, and the paragraph of its failure.
@@ -201,7 +201,7 @@ impl Scenario {
         }
         if self.reports {
             self.begin();
-            tell(&format!(
+            write_stderr(&format!(
                 "  {verdict:<6} {amount} {wall:>7.1} s wall   {name}{effects}\n"
             ));
         }
@@ -211,7 +211,7 @@ impl Scenario {
         let indented = lines.iter().map(|line| format!("\n         {line}"));
         let text: String = indented.collect();
         match self.reports {
-            true => tell(&format!("{text}\n\n")),
+            true => write_stderr(&format!("{text}\n\n")),
             false => eprintln!("{text}"),
         }
     }
@@ -253,7 +253,7 @@ fn paragraph(failure: &Failure, replay: &str) -> Vec<String> {
             "the smallest run that was found to fail in the same way ({} runs tried): {}",
             smallest.trials, smallest.description
         ));
-        let explanation = smallest.explanation.iter().flat_map(|told| told.lines());
+        let explanation = smallest.explanation.iter().flat_map(|text| text.lines());
         lines.extend(explanation.map(str::to_owned));
         lines.push(format!("replay it: {}", smallest.command));
         lines.extend(smallest.page.iter().map(|page| format!("its page: {page}")));
@@ -262,7 +262,7 @@ fn paragraph(failure: &Failure, replay: &str) -> Vec<String> {
 }
 
 /// Writes to stderr directly: the harness captures `eprintln`, and drops it if the test passes.
-fn tell(text: &str) {
+fn write_stderr(text: &str) {
     // A closed stderr should not fail the test.
     let _ = std::io::stderr().write_all(text.as_bytes());
 }

@@ -17,12 +17,12 @@ struct State {
     /// Whether a thread must be released before each operation.
     is_controlled: bool,
     /// The thread that was released to start its next operation.
-    told: Option<usize>,
+    released: Option<usize>,
     has_begun: bool,
     is_over: bool,
     is_free: Vec<bool>,
     /// The client entries added to the history since they were last taken.
-    news: Vec<Operation>,
+    new_entries: Vec<Operation>,
 }
 
 impl Script {
@@ -59,7 +59,7 @@ impl Script {
 
     /// Lets a thread that is ready begin its next operation.
     pub(super) fn tell(&self, thread: usize) {
-        self.0.borrow_mut().told = Some(thread);
+        self.0.borrow_mut().released = Some(thread);
     }
 
     /// Ends the script and skips the remaining operations.
@@ -87,7 +87,7 @@ impl Script {
 
     /// Takes the invocations and completions of clients since the last call.
     pub(super) fn take_news(&self) -> Vec<Operation> {
-        std::mem::take(&mut self.0.borrow_mut().news)
+        std::mem::take(&mut self.0.borrow_mut().new_entries)
     }
 }
 
@@ -103,7 +103,7 @@ impl Generator for Script {
             return Next::Done;
         }
         let thread = match state.is_controlled {
-            true => state.told.take(),
+            true => state.released.take(),
             false => {
                 let is_ready = |thread: usize| !state.operations[thread].is_empty();
                 turn.threads.random_free_among(turn.rng, is_ready)
@@ -127,7 +127,7 @@ impl Generator for Script {
     fn observe(&mut self, operation: &Operation) {
         let mut state = self.0.borrow_mut();
         if state.is_controlled && matches!(operation.process, Process::Client(_)) {
-            state.news.push(operation.clone());
+            state.new_entries.push(operation.clone());
         }
     }
 }

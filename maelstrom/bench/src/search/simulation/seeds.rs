@@ -43,29 +43,29 @@ pub fn for_each_seed(scenario: impl Fn(Seed) + Sync) -> Totals {
 ///
 /// Panics if the scenario panics.
 pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
-    let described = Scenario::current();
+    let reporter = Scenario::current();
     let seeds = match number_from_env("EDDY_SEED") {
         Some(seed) => vec![seed],
         None => {
             let count = number_from_env("EDDY_SEEDS").unwrap_or_else(|| scaled(count));
-            Shard::from_env().seeds(&described.name, count).collect()
+            Shard::from_env().seeds(&reporter.name, count).collect()
         }
     };
     let replayed = replayed_reduction();
     let is_replay = replayed.is_some();
     let (total, mut failure) = match replayed {
         Some(reduction) => {
-            reduced_run::with_reduction(reduction, || run_all(&seeds, &described, &scenario))
+            reduced_run::with_reduction(reduction, || run_all(&seeds, &reporter, &scenario))
         }
-        None => run_all(&seeds, &described, &scenario),
+        None => run_all(&seeds, &reporter, &scenario),
     };
     if let Some(failure) = failure.as_mut().filter(|_| !is_replay) {
         failure.is_repeatable = is_repeatable(failure, &scenario);
         if failure.is_repeatable {
-            failure.smallest = smallest(failure, &described, &scenario);
+            failure.smallest = smallest(failure, &reporter, &scenario);
         }
     }
-    described.end(&total, failure.as_ref());
+    reporter.end(&total, failure.as_ref());
     if let Some(Failure { panic, .. }) = failure {
         resume_unwind(panic);
     }
@@ -107,10 +107,10 @@ fn is_repeatable(failure: &Failure, scenario: &impl Fn(Seed)) -> bool {
 }
 
 /// Returns the smallest run that fails like a seed's last run, if that run's verdict was the failure.
-fn smallest(failure: &Failure, described: &Scenario, scenario: &impl Fn(Seed)) -> Option<Smallest> {
+fn smallest(failure: &Failure, reporter: &Scenario, scenario: &impl Fn(Seed)) -> Option<Smallest> {
     let run = failure.runs.checked_sub(1)?;
     let seed = failure.seed;
-    let replay = described.replay(seed);
+    let replay = reporter.replay(seed);
     let budget = shrink::shrink_budget().unwrap_or_else(|problem| panic!("{problem}"));
     shrink::smallest(run, budget, &replay, &|| scenario(seed))
 }
@@ -118,11 +118,11 @@ fn smallest(failure: &Failure, described: &Scenario, scenario: &impl Fn(Seed)) -
 /// Runs the seeds until one fails. Seeds start in order and always finish, so the smallest failing seed is reported.
 fn run_all(
     seeds: &[u64],
-    described: &Scenario,
+    reporter: &Scenario,
     scenario: &(impl Fn(Seed) + Sync),
 ) -> (Totals, Option<Failure>) {
     const UNPOISONED: &str = "the lock is not held while a scenario runs";
-    let bar = described.progress_bar(seeds.len() as u64);
+    let bar = reporter.progress_bar(seeds.len() as u64);
     let ended = Mutex::new((Totals::default(), None::<Failure>));
     let watchdog = Watchdog::default();
     let work = |seed| {
@@ -152,7 +152,7 @@ fn run_all(
     std::thread::scope(|scope| {
         scope.spawn(|| {
             if let Some(seed) = watchdog.watch(over) {
-                described.give_up(Seed(seed));
+                reporter.give_up(Seed(seed));
             }
         });
         on_all_cores(seeds.iter().copied(), work);

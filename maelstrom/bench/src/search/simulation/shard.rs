@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn text_that_is_no_shard_is_refused() {
+    fn malformed_shard_is_rejected() {
         assert_eq!("3/16".parse::<Shard>().unwrap().to_string(), "3/16");
         for text in ["", "3", "0/4", "5/4", "1/0", "x/2", "1/2/3"] {
             assert!(text.parse::<Shard>().is_err(), "{text}");

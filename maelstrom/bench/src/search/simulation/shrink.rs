@@ -61,7 +61,7 @@ pub(super) fn smallest(
     let Shrunk { reduction, trials } = search_scenario(run, budget, scenario)?;
     let command = format!("EDDY_SHRUNK='{reduction}' {replay}");
     let mut smallest = reduced_run::explained(&reduction, scenario)?;
-    let explanation = super::explain::tell(&smallest);
+    let explanation = super::explain::explanation_of(&smallest);
     smallest
         .results
         .quote_log(&smallest.outcome.history, &smallest.outcome.log);

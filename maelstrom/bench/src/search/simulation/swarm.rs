@@ -19,7 +19,7 @@
 //! Swarm::of(GSet)
 //!     .nodes(2..=9)
 //!     .without(&[FaultKind::Kill])
-//!     .for_each(20, |drawn| drawn.simulation().nodes(drawn.nodes, make).run(drawn.load()).assert_valid());
+//!     .for_each(20, |config| config.simulation().nodes(config.nodes, make).run(config.load()).assert_valid());
 //! ```
 
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ use crate::seed::{ChaCha8Rng, Seed};
 use crate::workload::{AnyWorkload, Workload};
 
 /// A kind of fault that is sampled at least this often must have an effect in some run.
-const DRAWN_OFTEN: usize = 5;
+const SAMPLED_OFTEN: usize = 5;
 
 /// The cluster sizes under the adversary, repeated to weight them. Three nodes reach the deepest states per message,
 /// and some bugs need five. The size that the swarm originally sampled is added once.
@@ -157,8 +157,8 @@ impl Swarm {
         let faults = self.kinds.iter().filter_map(|kind| {
             // Each kind has its own random stream, so that adding or removing a kind does not change the others.
             let mut rng = seed.stream(kind.name());
-            let is_there: bool = rng.random();
-            is_there.then(|| kind.draw(faults_end, &mut rng))
+            let is_included: bool = rng.random();
+            is_included.then(|| kind.draw(faults_end, &mut rng))
         });
         let configuration = Configuration {
             seed,
@@ -214,19 +214,19 @@ impl Swarm {
     ///
     /// Panics if the scenario panics, or if a kind of fault was sampled several times and never had an effect.
     pub fn for_each(&self, seeds: u64, scenario: impl Fn(&Configuration) + Sync) {
-        let drawn: Mutex<BTreeMap<FaultKind, usize>> = Mutex::default();
+        let sampled: Mutex<BTreeMap<FaultKind, usize>> = Mutex::default();
         let total = for_seeds(seeds, |seed| {
             let configuration = self.draw(seed);
-            let mut drawn_so_far = drawn.lock().expect("counting does not panic");
+            let mut counts = sampled.lock().expect("counting does not panic");
             for fault in &configuration.faults {
-                *drawn_so_far.entry(fault.kind).or_default() += 1;
+                *counts.entry(fault.kind).or_default() += 1;
             }
-            drop(drawn_so_far);
+            drop(counts);
             scenario(&configuration);
         });
-        for (kind, count) in drawn.into_inner().expect("counting does not panic") {
+        for (kind, count) in sampled.into_inner().expect("counting does not panic") {
             assert!(
-                count < DRAWN_OFTEN || kind.effects(&total) > 0,
+                count < SAMPLED_OFTEN || kind.effects(&total) > 0,
                 "{} was sampled {count} times and never had an effect: {total}",
                 kind.name()
             );
@@ -344,31 +344,31 @@ mod tests {
     use crate::workload::GSet;
 
     fn faults(swarm: &Swarm, seed: u64) -> Vec<String> {
-        let drawn = swarm.draw(Seed(seed));
-        drawn
+        let sampled = swarm.draw(Seed(seed));
+        sampled
             .schedules()
             .map(|schedule| schedule.to_string())
             .collect()
     }
 
     #[test]
-    fn every_kind_is_drawn_about_half_of_the_time() {
+    fn every_kind_is_sampled_about_half_of_the_time() {
         let swarm = Swarm::of(GSet);
-        let mut drawn: BTreeMap<FaultKind, usize> = BTreeMap::new();
+        let mut sampled: BTreeMap<FaultKind, usize> = BTreeMap::new();
         for seed in 0..400 {
             for fault in swarm.draw(Seed(seed)).faults {
-                *drawn.entry(fault.kind).or_default() += 1;
+                *sampled.entry(fault.kind).or_default() += 1;
             }
         }
-        assert_eq!(drawn.len(), FaultKind::ALL.len());
+        assert_eq!(sampled.len(), FaultKind::ALL.len());
         assert!(
-            drawn.values().all(|count| (150..250).contains(count)),
-            "{drawn:?}"
+            sampled.values().all(|count| (150..250).contains(count)),
+            "{sampled:?}"
         );
     }
 
     #[test]
-    fn kind_that_is_left_out_is_not_drawn_and_the_rest_is_the_same() {
+    fn excluding_a_kind_does_not_change_the_others() {
         let all = Swarm::of(GSet);
         let some = all.clone().without(&[FaultKind::Loss]);
         for seed in 0..50 {
@@ -386,10 +386,10 @@ mod tests {
             .latency_up_to(ms(50));
         let mut sizes = std::collections::BTreeSet::new();
         for seed in 0..100 {
-            let drawn = swarm.draw(Seed(seed));
-            sizes.insert(drawn.nodes);
-            assert!(drawn.latency.mean() <= ms(50));
-            assert!((20.0..=30.0).contains(&drawn.load.settings.rate));
+            let sampled = swarm.draw(Seed(seed));
+            sizes.insert(sampled.nodes);
+            assert!(sampled.latency.mean() <= ms(50));
+            assert!((20.0..=30.0).contains(&sampled.load.settings.rate));
         }
         assert_eq!(sizes, (2..=4).collect());
     }

@@ -43,22 +43,22 @@ impl Test {
     ///
     /// Panics if the workload has no such option, or if the value is invalid.
     pub fn option(self, name: &str, value: impl Display) -> Test {
-        self.loading(|load| load.option(name, value))
+        self.map_load(|load| load.option(name, value))
     }
 
     /// Sets the operations per second, over all clients.
     pub fn rate(self, rate: f64) -> Test {
-        self.loading(|load| load.rate(rate))
+        self.map_load(|load| load.rate(rate))
     }
 
     /// Sets the length of the main phase.
     pub fn time_limit(self, time_limit: Duration) -> Test {
-        self.loading(|load| load.time_limit(time_limit))
+        self.map_load(|load| load.time_limit(time_limit))
     }
 
     /// Sets the number of clients.
     pub fn concurrency(self, concurrency: usize) -> Test {
-        self.loading(|load| load.concurrency(concurrency))
+        self.map_load(|load| load.concurrency(concurrency))
     }
 
     /// Performs the run and checks it. The standard error of processes is kept until the run ends. If the run aborts,
@@ -111,7 +111,7 @@ impl Test {
         self.record_all_messages().watch_states().run()
     }
 
-    fn loading(self, change: impl FnOnce(Load) -> Load) -> Test {
+    fn map_load(self, change: impl FnOnce(Load) -> Load) -> Test {
         Test {
             load: change(self.load),
             ..self
@@ -133,8 +133,8 @@ mod tests {
         assert!(problem(Test::new(Echo)).contains("call command or simulated"));
         let missing = Test::new(Echo).command("./no-such-program", [""; 0]);
         assert!(problem(missing).contains("no-such-program"));
-        let lonely = Test::new(LinKv).command("./node", [""; 0]).concurrency(1);
-        assert!(problem(lonely).contains("concurrency"));
+        let one_client = Test::new(LinKv).command("./node", [""; 0]).concurrency(1);
+        assert!(problem(one_client).contains("concurrency"));
         let scripted = Test::new(Echo)
             .command("./node", [""; 0])
             .script(|_| async {});
