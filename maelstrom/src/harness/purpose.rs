@@ -14,7 +14,7 @@ use crate::seed::Seed;
 use crate::simulation::WarningKind;
 use crate::spec::{Reporting, TestSpec};
 
-/// What the runs of a task are for.
+/// The purpose of a task's runs.
 #[derive(Clone, Debug)]
 pub enum Purpose {
     /// To assess a program, as `eddy test 3c`, `suite`, `scorecard` and `rank` do.

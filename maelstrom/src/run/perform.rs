@@ -32,7 +32,7 @@ pub struct Audience<'a> {
 /// The error of a run in which a node crashed or did not start.
 #[derive(Debug)]
 pub struct Crashed {
-    /// What happened.
+    /// The cause of the crash.
     pub cause: String,
     /// The command that replays the run, if it was simulated.
     replay: Option<String>,

@@ -35,7 +35,7 @@ pub fn prepare(
     let (run, record) = (run.reopen(), record.clone());
     interrupts.before_the_end(move || {
         let (json, why) = write(&run, &record, is_interrupted);
-        // The process ends now, so nobody would see the warnings.
+        // Ignore any warnings, because the process is about to exit.
         run.link_latest();
         print(&match output {
             Output::Json => format!("{json:#}"),

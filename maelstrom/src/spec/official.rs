@@ -134,7 +134,7 @@ impl Conditions {
     }
 }
 
-/// Returns the options of a run's workload. Maelstrom records those of all workloads, and omits some defaults.
+/// Returns the options of a run's workload. Maelstrom records every workload's options, and omits some defaults.
 pub fn applicable_options(record: &RunRecord) -> BTreeMap<String, String> {
     let Ok(workload) = Workloads::default().find(&record.workload) else {
         return record.options.clone();

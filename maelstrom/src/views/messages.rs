@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::net::Fate;
 
-/// What a line of the output shows.
+/// One line of the output.
 pub enum Entry<'a> {
     Message(&'a MessageRow),
     Log(&'a LogLine),

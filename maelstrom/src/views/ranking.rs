@@ -23,7 +23,7 @@ pub struct Ranking {
 /// The runs of one program.
 pub struct Entry {
     pub name: String,
-    /// What the chart shows instead of the name.
+    /// The label that replaces the name in the chart.
     pub label: Option<String>,
     pub kind: Kind,
     pub result: SuiteResult,

@@ -32,7 +32,7 @@ pub struct Attempt {
     pub result: SuiteResult,
 }
 
-/// A metric of the program beside the limit and our solution.
+/// A metric of the program, compared with the limit and with our solution.
 pub(super) struct Comparison {
     metric: Metric,
     own: Option<f64>,

@@ -32,7 +32,7 @@ pub struct SwarmScreen<'a> {
     pub wall_time: Duration,
 }
 
-/// What the runs of one strategy covered.
+/// The coverage of one strategy's runs.
 #[derive(Default)]
 struct Coverage {
     runs: usize,

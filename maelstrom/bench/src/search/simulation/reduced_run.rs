@@ -21,7 +21,7 @@ use crate::check::log::ErrorType;
 use crate::check::{Analysis, Availability, Verdict};
 use crate::decisions::DecisionCounts;
 
-/// What a shrinker observes of a reduced run.
+/// The shrinker's summary of a reduced run.
 #[derive(Clone, Debug)]
 pub(super) struct Observed {
     /// The kinds of failure: the anomalies that the workload's checker found, or that the run
