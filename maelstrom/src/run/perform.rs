@@ -134,7 +134,7 @@ pub fn judge_run(
         .as_ref()
         .is_some_and(|error| error.is::<Interrupted>());
     console.say(match is_interrupted {
-        true => "Interrupted; the verdict on what was seen follows",
+        true => "Interrupted; checking the history so far",
         false => "Run complete",
     });
     if let Some(failure) = failure.filter(|_| !is_interrupted) {

@@ -121,7 +121,7 @@ pub fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
 pub fn parse_label(text: &str) -> Result<String, String> {
     let text = text.trim();
     if text.is_empty() || text.contains(char::is_control) {
-        return Err("must be a text on one line".to_owned());
+        return Err("must be one line of text".to_owned());
     }
     Ok(text.to_owned())
 }

@@ -207,7 +207,7 @@ fn watch_ignores_a_file_that_the_node_writes() {
     let notes = Vec::from_iter(before.iter().filter(|it| it.contains("seems to write")));
     assert_eq!(
         notes,
-        ["The node seems to write node.log, so that change starts no test."]
+        ["The node seems to write node.log, so the change is ignored."]
     );
 }
 

@@ -38,13 +38,13 @@ pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Resu
             if std::mem::replace(&mut changed_before[index], has_changed) && has_changed {
                 let file = &config.node_args[index];
                 say(format_args!(
-                    "\nThe node seems to write {file}, so that change starts no test."
+                    "\nThe node seems to write {file}, so the change is ignored."
                 ));
                 tested[index + 1] = now;
             }
         }
         say(format_args!(
-            "\nWatching {} for changes. Ctrl-C ends.",
+            "\nWatching {} for changes. Press Ctrl-C to stop.",
             program.display()
         ));
         let mut seen = tested.clone();

@@ -106,7 +106,7 @@ impl Test {
     pub fn watched(self) -> Result<Run> {
         ensure!(
             self.program.is_none(),
-            "only simulated nodes can be played with here: call simulated"
+            "only simulated nodes can be watched here: call simulated"
         );
         self.record_all_messages().watch_states().run()
     }
