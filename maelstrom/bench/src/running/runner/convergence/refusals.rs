@@ -1,4 +1,4 @@
-//! Nodes that serve now and then, but refuse or ignore most requests while nothing is wrong.
+//! Detects nodes that serve occasionally, but refuse or ignore most requests although there are no faults.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,19 +13,19 @@ use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::runner::phases::RECOVERY;
 
-/// The fewest requests to a node from which a share is computed. Challenge 3b sends a node about ten of each kind in
-/// the part of a run that counts.
+/// The minimum number of requests to a node for computing a failure rate. In challenge 3b, a node gets about ten
+/// requests of each kind in the relevant part of a run.
 const REQUESTS_MIN: u64 = 8;
 
-/// The fewest requests to each node from which a history alone proves refusals where nodes may redirect. The served
-/// shares of a sharded cluster then add up to three standard deviations above the threshold.
+/// The minimum number of requests per node for a history alone to prove refusals, in a workload where nodes may redirect.
+/// With this many, the sum of a sharded cluster's success rates is three standard deviations above the threshold.
 const REQUESTS_FOR_PROOF: u64 = 32;
 
-/// The shortest part of a history that proves refusals by itself. The runs of a swarm are shorter, so admission control
-/// under their load and latency does not count.
+/// The minimum length of history that proves refusals by itself. A swarm's runs are shorter, so admission control under
+/// a swarm's load and latency is not reported.
 const WINDOW_MIN: Duration = Duration::from_secs(8);
 
-/// The number of requests of each kind with which a suspicion is tested on each node of the idle cluster.
+/// The number of requests of each kind that are sent to each node of the idle cluster to confirm suspected refusals.
 const SAMPLES: usize = 16;
 
 /// The number of writes in a row that each node must accept to show that the program does not redirect. A leader does
@@ -61,7 +61,7 @@ impl Share {
     }
 }
 
-/// The shares of failed requests, by node and function.
+/// Counts of failed and total requests, by node and function.
 #[derive(Default)]
 struct Tally(BTreeMap<(usize, String), Share>);
 
@@ -83,8 +83,8 @@ impl Tally {
                 names[*node], share.failed, share.total
             ));
         }
-        // Clients do not follow redirects. With one leader, or one owner for each key, the shares that the nodes serve
-        // add up to 1. The share of all requests would not do, because lin-kv can send most of them to one node.
+        // Clients do not follow redirects. With one leader, or one owner for each key, the nodes' success rates
+        // add up to 1. The overall success rate is unsuitable, because lin-kv can send most requests to one node.
         let served: f64 = (0..names.len())
             .map(|node| self.share_of(|it| it == node).served())
             .sum();
@@ -130,7 +130,7 @@ impl<'h> Check<'h, '_> {
         })
     }
 
-    /// Counts the requests of the history from this time on. `counts` selects among their completions.
+    /// Counts the requests in the history that began at or after `from` and whose completions satisfy `counts`.
     fn tally_from(&self, from: Duration, counts: impl Fn(&Operation) -> bool) -> Tally {
         let mut tally = Tally::default();
         for (node, invocation, completion) in self.requests() {
@@ -141,8 +141,8 @@ impl<'h> Check<'h, '_> {
         tally
     }
 
-    /// Describes the refusals of a run without faults. The first seconds do not count, because they may hold an election.
-    /// Timeouts do not count if any reply was late, because the nodes may only be slow.
+    /// Describes the refusals in a run without faults. The first seconds are excluded, because an election may be in
+    /// progress. Timeouts are excluded if any reply was late, because the nodes may just be slow.
     pub(super) fn refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
         let is_long = self.run.plan.settings.time_limit >= RECOVERY + WINDOW_MIN;
         if self.faults_ended.is_some() || !is_long {
