@@ -150,7 +150,7 @@ pub fn check_with_nodes(history: &History, add: &str, node_of: &NodeOf<'_>) -> S
             }
             (Kind::Ok, Some(invocation)) if op.f == "read" => {
                 reads.push(Read {
-                    listed: &op.value,
+                    listed: op.value.as_seq().unwrap_or_default(),
                     invocation: invocation.index,
                     completion: op.index,
                 });

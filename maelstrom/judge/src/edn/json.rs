@@ -162,7 +162,7 @@ impl Value {
             out.push(']');
         };
         match self {
-            Value::List(items) | Value::Vector(items) => write_items(&mut items.items().iter()),
+            Value::List(items) | Value::Vector(items) => write_items(&mut items.iter()),
             Value::Set(items) => write_items(&mut items.iter()),
             Value::Map(entries) => {
                 out.push('{');

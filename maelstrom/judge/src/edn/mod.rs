@@ -13,14 +13,12 @@ mod integer;
 mod json;
 mod map;
 mod read;
-mod seq;
 mod words;
 mod write;
 
 #[cfg(test)]
 mod tests;
 
-use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
@@ -35,7 +33,6 @@ pub use json::{is_json_integer, json_text, parse_json};
 pub use map::Map;
 pub use read::{MAX_DEPTH, ParseError, parse, parse_all};
 pub(crate) use read::{Notation, Place, Reader};
-pub use seq::Seq;
 pub(crate) use words::{look_up, plain};
 pub use write::InOrder;
 
@@ -61,9 +58,9 @@ pub enum Value {
     /// A symbol, or an exact decimal such as `0.1M`, which a float cannot represent.
     Symbol(Arc<str>),
     /// `(…)`.
-    List(Seq),
+    List(Arc<[Value]>),
     /// `[…]`; JSON's arrays.
-    Vector(Seq),
+    Vector(Arc<[Value]>),
     /// `{…}`; JSON's objects.
     Map(Map),
     /// `#{…}`.
@@ -208,15 +205,6 @@ impl Value {
         }
     }
 
-    /// Returns the items of a list or vector, or no items for any other value. Unlike [`as_seq`](Value::as_seq), it
-    /// leaves a packed [`Seq`] packed.
-    pub fn items(&self) -> Cow<'_, [Value]> {
-        match self {
-            Value::List(items) | Value::Vector(items) => items.items(),
-            _ => Cow::Borrowed(&[]),
-        }
-    }
-
     /// Returns the entries of a map or a tagged map (a Clojure record).
     pub fn as_map(&self) -> Option<&Map> {
         match self {
@@ -254,8 +242,8 @@ impl Value {
     pub fn for_each_part(&mut self, replace: &mut dyn FnMut(&mut Value)) {
         let is_plain = |value: &Value| value.rank() <= Value::Float(Float(0.0)).rank();
         match self {
-            Value::List(items) | Value::Vector(items) => {
-                items.unless_all(is_plain).iter_mut().for_each(replace);
+            Value::List(items) | Value::Vector(items) if !items.iter().all(is_plain) => {
+                Arc::make_mut(items).iter_mut().for_each(replace);
             }
             Value::Map(entries) => {
                 for (key, value) in entries.entries_mut() {
@@ -324,7 +312,7 @@ impl Value {
                 serde_json::Number::from_f64(*x).map_or(Json::Null, Json::Number)
             }
             Value::Str(s) | Value::Keyword(s) | Value::Symbol(s) => Json::String(s.to_string()),
-            Value::List(items) | Value::Vector(items) => array(&mut items.items().iter()),
+            Value::List(items) | Value::Vector(items) => array(&mut items.iter()),
             Value::Set(items) => array(&mut items.iter()),
             Value::Map(entries) => {
                 let fields = json::fields(entries).into_iter();

@@ -27,9 +27,7 @@ impl Value {
         match self {
             Value::Nil => "nothing".to_owned(),
             Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) => text.to_string(),
-            Value::Vector(parts)
-                if matches!(parts.items()[..], [Value::Keyword(_), Value::Str(_)]) =>
-            {
+            Value::Vector(parts) if matches!(parts[..], [Value::Keyword(_), Value::Str(_)]) => {
                 format!("{}: {}", parts[0].words(), parts[1].words())
             }
             other => {

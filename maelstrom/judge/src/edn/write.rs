@@ -79,8 +79,8 @@ fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt
             }
             out.write_char('}')
         }
-        Value::List(items) => write_items("(", items.items().iter(), ')', column, out),
-        Value::Vector(items) => write_items("[", items.items().iter(), ']', column, out),
+        Value::List(items) => write_items("(", items.iter(), ')', column, out),
+        Value::Vector(items) => write_items("[", items.iter(), ']', column, out),
         Value::Set(items) => write_items("#{", items.iter(), '}', column, out),
     }
 }

@@ -32,13 +32,9 @@ impl PartialEq for Recent {
 
 impl Recent {
     /// Replaces a value and its parts with equal cached values, or caches them if they are new.
-    /// Also packs long lists of integers.
     pub fn share(&mut self, value: &mut Value) {
         if self.is_off || !is_shareable(value) {
             return;
-        }
-        if let Value::List(items) | Value::Vector(items) = value {
-            items.pack();
         }
         if self.slots.is_empty() {
             self.slots = vec![Value::Nil; SLOTS];

@@ -158,31 +158,3 @@ fn equal_values_of_a_long_history_share_memory() {
     assert_eq!(text(tail[0]), text(tail[1]), "a part of two values");
     assert_eq!(history, History::new((0..1100).map(entry)));
 }
-
-#[test]
-fn long_reads_of_integers_are_packed_and_stay_packed_while_they_are_checked_and_written() {
-    let mut text = String::new();
-    for n in 0..SHARING_THRESHOLD / 2 {
-        text += &format!("0 invoke add {n}\n0 ok add {n}\n");
-    }
-    let integers = Value::vector((0..SHARING_THRESHOLD / 2).rev());
-    let negative = Value::vector(-1..500);
-    for read in [&negative, &integers] {
-        text += &format!("0 invoke read nil\n0 ok read {read}\n");
-    }
-    let history = crate::notation::history(&text);
-    let analysis = crate::check::set_full::check(&history, "add");
-    assert_eq!(analysis.stable_count, SHARING_THRESHOLD / 2);
-
-    let reads = history
-        .iter()
-        .filter(|op| op.kind == Kind::Ok && op.f == "read");
-    let expected = [(negative, false), (integers, true)];
-    for (read, (value, is_packed)) in reads.zip(expected) {
-        assert_eq!(read.value, value);
-        assert_eq!(read.value.words(), value.words());
-        assert!(read.edn_line().ends_with(&format!(":value {value}}}")));
-        assert!(matches!(&read.value, Value::Vector(items) if items.is_packed() == is_packed));
-        assert_eq!(read.value.as_seq(), value.as_seq());
-    }
-}

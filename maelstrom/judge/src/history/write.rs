@@ -134,7 +134,7 @@ impl Operation {
 /// Returns whether a value consists only of `nil`, 64-bit integers and vectors, which JSON represents exactly.
 fn is_exact_in_json(value: &Value) -> bool {
     match value {
-        Value::Vector(items) => items.items().iter().all(is_exact_in_json),
+        Value::Vector(items) => items.iter().all(is_exact_in_json),
         other => other.is_nil() || other.as_int().is_some(),
     }
 }

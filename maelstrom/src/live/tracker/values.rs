@@ -36,7 +36,7 @@ impl Tracker for Values {
         if seen.is_some_and(|(at, _)| completion.time < *at + SAMPLE_INTERVAL) {
             return;
         }
-        let read = completion.value.items();
+        let read = completion.value.as_seq().unwrap_or_default();
         let read: BTreeSet<&Value> = read.iter().collect();
         let missing = self.acknowledged.iter();
         let missing = missing.filter(|(_, value)| !read.contains(value));

@@ -201,7 +201,7 @@ pub(super) fn echoed(completion: &Operation) -> String {
 /// `{k1: [[3, 7]]}` after `poll`. Returns an empty string for `nil`. Lists in transactions are cut down to their last
 /// `elements_max` elements.
 pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usize) -> String {
-    let register = (workload == "lin-kv").then(|| value.as_seq()).flatten();
+    let register = value.as_seq().filter(|_| workload == "lin-kv");
     let after_f = |text: String| match text.strip_prefix(f) {
         Some(rest) if rest.starts_with(' ') || rest.is_empty() => rest.trim_start().to_owned(),
         _ => text,
@@ -229,9 +229,9 @@ fn steps(value: &Value) -> Option<String> {
 }
 
 fn all_steps(value: &Value, elements_max: usize) -> Option<String> {
-    let steps = value.items();
+    let steps = value.as_seq().filter(|steps| !steps.is_empty())?;
     let is_step = |step: &Value| Some(step.as_seq()?.first()?.as_keyword().is_some());
-    if steps.is_empty() || !steps.iter().all(|step| is_step(step) == Some(true)) {
+    if !steps.iter().all(|step| is_step(step) == Some(true)) {
         return None;
     }
     let words = steps.iter().map(|step| match step.as_seq() {

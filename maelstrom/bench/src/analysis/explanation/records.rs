@@ -112,7 +112,7 @@ impl<'a> Records<'a> {
         let sightings = reads.take(READS_SEARCHED).map(|read| Sighting {
             read,
             node: self.node(read),
-            has: read.value.items().contains(element),
+            has: read.value.as_seq().unwrap_or_default().contains(element),
         });
         sightings.collect()
     }

@@ -36,8 +36,8 @@ impl Element<'_> {
 
 /// A read that completed.
 pub(super) struct Read<'h> {
-    /// The list that it returned.
-    pub listed: &'h Value,
+    /// The values that the read returned.
+    pub listed: &'h [Value],
     /// The index of its invocation.
     pub invocation: usize,
     /// The index of its completion.
@@ -104,7 +104,7 @@ impl<'h> Elements<'h> {
 
     /// Records the elements that a read lists. Ignores values whose add had not begun.
     fn list(&mut self, read: &Read<'_>) {
-        for value in read.listed.items().iter() {
+        for value in read.listed {
             let Some(place) = self.places.get(value) else {
                 continue;
             };

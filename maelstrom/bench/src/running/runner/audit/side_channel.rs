@@ -111,7 +111,11 @@ impl SideChannels {
             return;
         };
         let found = match (model, &*op.f) {
-            (Model::Set, "read") => self.unknown_value(&Value::Nil, op.value.items().iter(), past),
+            (Model::Set, "read") => self.unknown_value(
+                &Value::Nil,
+                op.value.as_seq().unwrap_or_default().iter(),
+                past,
+            ),
             (Model::Counter, "read") if op.is_final() => self.unknown_sum(node, op, past, history),
             (Model::Register, "read") => {
                 pair(&op.value).and_then(|(key, value)| self.unknown_value(key, [value], past))
