@@ -290,7 +290,10 @@ impl Results {
     pub fn reasons_so_far(&self) -> Option<String> {
         let mut sections = self.sections();
         // If one kind of request never succeeded, that explains the workload's failure, so report it first.
-        if !self.workload.proves_anomaly() && self.explained.is_none() {
+        if !self.workload.proves_anomaly()
+            && !self.workload.aborts_run()
+            && self.explained.is_none()
+        {
             sections.sort_by_key(|(key, _)| *key != "stats");
         }
         let parts = sections

@@ -63,7 +63,7 @@ fn history_that_is_not_well_formed_gets_no_verdict() {
     assert_eq!(results.findings()[0].operations, [1]);
     let text = results.explanation().unwrap();
     assert!(
-        text.contains("workload: the history is not well-formed: client 0"),
+        text.starts_with("workload: the history is not well-formed: client 0"),
         "{text}"
     );
 }
