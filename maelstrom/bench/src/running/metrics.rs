@@ -1,4 +1,4 @@
-//! The metrics of a run, read from its results and its history, whichever harness wrote them.
+//! The metrics of a run, read from its results and its history, whether Eddy or Maelstrom wrote them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub enum Metric {
 }
 
 impl Metric {
-    /// The metrics that any workload may have, in the order of the table.
+    /// The metrics that any workload may have, in the order in which tables list them.
     pub const COMMON: [Metric; 7] = [
         Metric::Ok,
         Metric::MsgsPerOp,
@@ -79,7 +79,7 @@ impl Metric {
 impl TryFrom<String> for Metric {
     type Error = String;
 
-    /// Parses the name under which a suite sets a target. Names with a hyphen are the workload's.
+    /// Parses the name under which a suite sets a target. A name with a hyphen is a workload-specific metric.
     fn try_from(name: String) -> Result<Metric, String> {
         Ok(match &*name {
             "ok" => Metric::Ok,

@@ -48,7 +48,7 @@ impl Clock {
         match shown.checked_sub(self.shown) {
             Some(ahead) if self.speed == 1.0 => self.since + ahead,
             Some(ahead) => self.since + scaled(ahead, 1.0 / self.speed) + ROUNDING,
-            // A deadline from before the speed change is already due.
+            // A reading from before the speed change is in the past, so its deadline is already due.
             None if self.speed == 1.0 => self.since.saturating_sub(self.shown - shown),
             None => self.since,
         }

@@ -1,21 +1,21 @@
 //! The limits on what Eddy accepts from nodes, options and files. A test checks that `docs/eddy.md` matches them.
 //!
-//! Each limit is far above what the official challenges need, and low enough that Eddy reaches it within an address
-//! space of 2 GB.
+//! Each limit is far above what the official challenges need, and low enough that Eddy needs at most 2 GB of address
+//! space at the limit.
 
 use std::fmt;
 use std::io::{self, BufRead, Read};
 
 const MIB: u64 = 1 << 20;
 
-/// The longest line on a node's stdout. A reply of this size holds four million values, and takes about 15 times
-/// as much memory once it is parsed.
+/// The longest line on a node's stdout. A reply of this size holds four million values, and grows about 15-fold in
+/// memory when it is parsed.
 pub const LINE_BYTES: Limit = Limit::Bytes(32 * MIB);
 
 /// The longest line on a node's stderr. A longer line is split.
 pub const STDERR_LINE_BYTES: Limit = Limit::Bytes(MIB);
 
-/// The size of a node's log: enough for any log that people read, and too little to fill a disk.
+/// The size of a node's log. The limit exceeds any log that a person would read, but cannot fill a disk.
 pub const NODE_LOG_BYTES: Limit = Limit::Bytes(32 * MIB);
 
 /// The data that may be buffered in each of three places: the network, the nodes' stdin queues, and the nodes'
@@ -57,16 +57,17 @@ pub const NODES: Limit = Limit::Count(2_000);
 /// The number of client threads on the command line, over all nodes.
 pub const CLIENTS: Limit = Limit::Count(100_000);
 
-/// Times in seconds, and numbers of runs. A larger time overflows when it is counted in microseconds.
+/// The largest time in seconds or number of runs that an option accepts. A larger time overflows when it is counted in
+/// microseconds.
 pub const SECONDS_OR_RUNS: Limit = Limit::Count(1_000_000_000_000);
 
-/// Latencies and delays in milliseconds: more than eleven days.
+/// The largest latency or delay in milliseconds, which is more than eleven days.
 pub const MILLISECONDS: Limit = Limit::Count(1_000_000_000);
 
 /// The value of `--key-count`. Every active key takes memory from the start.
 pub const KEYS: Limit = Limit::Count(1_000_000);
 
-/// The value of `--max-writes-per-key`. No run has that many writes, so the limit means that keys are never replaced.
+/// The value of `--max-writes-per-key`. No run has that many writes, so at the limit, keys are never replaced.
 pub const WRITES_PER_KEY: Limit = Limit::Count(1_000_000_000);
 
 /// The number of steps in one request: `--max-txn-length` and `--max-lines`.
@@ -140,7 +141,7 @@ impl Quota {
         self.entries == 0 || self.bytes == 0
     }
 
-    /// Counts an entry of this size, and returns `true`, unless the quota was already used up.
+    /// Charges an entry of this size to the quota. Returns `false` if the quota was already used up.
     pub fn admit(&mut self, bytes: usize) -> bool {
         if self.is_used_up() {
             return false;

@@ -16,7 +16,7 @@ fn install_hook() {
     HOOK.call_once(|| {
         let previous_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
-            // The variable is gone if the thread panics while it exits.
+            // Use `try_with`, because the thread-local may already be destroyed if the thread panics while it exits.
             let _ = FIRST.try_with(|first| {
                 first
                     .borrow_mut()

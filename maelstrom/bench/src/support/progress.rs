@@ -1,4 +1,5 @@
-//! Progress lines for long tasks, in one format. They are drawn on standard error, and only if that is a terminal.
+//! Progress lines for long tasks, in a uniform format. They are drawn on standard error, and only if that is a
+//! terminal.
 
 use std::time::Duration;
 

@@ -16,7 +16,7 @@ pub struct Seed(pub u64);
 impl Seed {
     /// Generates a seed from the operating system's entropy.
     pub fn from_entropy() -> Seed {
-        // 32 bits, which are short enough to type.
+        // Use only 32 bits, so that the seed is short enough to type.
         Seed(u64::from(rand::make_rng::<ChaCha8Rng>().next_u32()))
     }
 

@@ -16,7 +16,7 @@ const SKIPS_FILE: &str = "GLOMERS_SKIPS_FILE";
 pub fn skipped(why: &str) {
     let thread = std::thread::current();
     let report = format!("{}: {why}", thread.name().unwrap_or("a test"));
-    // The test harness captures `eprintln`, but not a direct write.
+    // Write to stderr directly, because the test harness captures `eprintln`.
     crate::stderr::say(format_args!("skipped {report}"));
     if let Some(path) = std::env::var_os(SKIPS_FILE) {
         OpenOptions::new()

@@ -8,6 +8,6 @@ use crate::terminal::escaped;
 
 /// Prints a line to standard error, if that is still open. Control characters are [`escaped`].
 pub fn say(line: impl fmt::Display) {
-    // One write, so that lines of several threads do not mix.
+    // Use a single write, so that lines from different threads do not interleave.
     let _ = std::io::stderr().write_all(escaped(&format!("{line}\n")).as_bytes());
 }

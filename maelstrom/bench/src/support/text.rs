@@ -73,7 +73,7 @@ pub fn cut_off(line: &str, chars_max: usize) -> String {
 
 /// Returns the first `chars_max` characters of `text`, or all of it if it is shorter.
 pub(crate) fn first_chars(text: &str, chars_max: usize) -> &str {
-    // Most lines are short, and counting characters is slow.
+    // Check the byte length first, because most lines are short and counting characters is slow.
     if text.len() <= chars_max {
         return text;
     }

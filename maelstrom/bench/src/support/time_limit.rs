@@ -30,7 +30,7 @@ impl TimeLimit {
                 say(format_args!(
                     "process {pid} is still running after {LIMIT:?}; killing it"
                 ));
-                // The process may have exited in the meantime.
+                // Ignore errors, because the process may have exited in the meantime.
                 let _ = Command::new("kill").args(["-KILL", &pid]).status();
             }
         });

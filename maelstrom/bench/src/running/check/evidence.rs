@@ -1,4 +1,4 @@
-//! Checks that a history tested enough for a verdict of `valid` to be meaningful.
+//! Checks that a history contains enough evidence for a verdict of `valid` to be meaningful.
 
 use std::collections::BTreeSet;
 
@@ -69,7 +69,7 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     EvidenceAnalysis { problems }
 }
 
-/// Counts the outcomes of the operations that `counted` selects. Skips functions that can never end `ok`.
+/// Counts the outcomes of the operations that `is_counted` selects. Skips functions that can never end `ok`.
 fn requests(history: &History, counted: impl Fn(&Operation) -> bool) -> Counts {
     let mut counts = Counts::default();
     for (invocation, completion) in history.pairs() {

@@ -11,7 +11,7 @@ pub(super) type Clients = BTreeMap<u64, String>;
 /// Replaces "process" with "client", as in the pictures, and adds the client's node to its first mention in each line:
 /// `client 3 on n3`. The node is not added if the text already names it, or if the nodes are unknown.
 ///
-/// A process that is listed in `clients` gets the name that it has in the messages.
+/// A process that is listed in `clients` is shown under its client name from the messages, such as `c7`.
 pub(super) fn name_nodes(text: &str, settings: &Settings, clients: &Clients) -> String {
     let lines = text.lines().map(|line| in_line(line, settings, clients));
     lines.collect::<Vec<_>>().join("\n")

@@ -38,7 +38,8 @@ pub struct Results {
     further: Vec<String>,
     /// The explanation derived from the run's records.
     pub(crate) explained: Option<Explanation>,
-    /// Whether replays tested the explanation. If so, deriving it again from the records alone would lose information.
+    /// Whether replays tested the explanation. If so, deriving the explanation again from the records alone would lose
+    /// information.
     pub(crate) is_explanation_tested: bool,
     /// The last lines that the nodes involved in a failure logged before it.
     pub(crate) log_excerpt: Vec<LogLine>,
@@ -113,20 +114,21 @@ impl Results {
         self.interrupted.is_some()
     }
 
-    /// Appends findings from outside the checkers to the explanation, such as the path of a missing value. They are
-    /// ignored if the run was interrupted without a proven anomaly.
+    /// Appends sentences to the explanation that do not come from a checker, such as the path that a missing value
+    /// took. The sentences are ignored if the run was interrupted without a proven anomaly.
     pub fn explain_further(&mut self, sentences: Option<String>) {
         if self.counts(&*self.workload) {
             self.further.extend(sentences);
         }
     }
 
-    /// Returns whether the verdict and the findings of a checker count.
+    /// Returns whether a checker's verdict and findings are used. An interrupted run uses only proven anomalies.
     fn counts(&self, analysis: &dyn Analysis) -> bool {
         !self.is_interrupted() || analysis.proves_anomaly()
     }
 
-    /// Returns whether the findings of the workload's checker count. In an interrupted run they must prove an anomaly.
+    /// Returns whether the findings of the workload's checker are used. In an interrupted run, they are used only if
+    /// they prove an anomaly.
     pub(crate) fn workload_counts(&self) -> bool {
         self.counts(&*self.workload)
     }
@@ -370,7 +372,7 @@ impl Results {
         found
     }
 
-    /// Returns the names under which the anomaly reference explains each of the run's problems.
+    /// Returns the entries of the anomaly reference that explain the run's problems, by name.
     #[doc(hidden)]
     pub fn terms(&self) -> Vec<String> {
         let findings = self.findings().into_iter();

@@ -33,7 +33,7 @@ impl Run<'_> {
             settings.nodes.len()
         );
         self.net.intercept(true);
-        // A restarted adversary must not repeat its rounds.
+        // Use a new random stream for each attack, so that a restarted adversary does not repeat its rounds.
         let stream = format!("attack {}", self.attack_count);
         self.attack_count += 1;
         let seeds = [self.plan.seed, self.plan.adversary_dice].map(|seed| seed.derive(&stream));

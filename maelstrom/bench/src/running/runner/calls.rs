@@ -203,7 +203,7 @@ impl Run<'_> {
         }
     }
 
-    /// Hands a message to the client that it was sent to.
+    /// Delivers a message to its client.
     pub(super) fn deliver_to_client(
         &mut self,
         client: EndpointId,

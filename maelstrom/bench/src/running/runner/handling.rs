@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::net::{EndpointId, InFlight};
 
-/// The number of recent messages whose places are remembered. It exceeds the number of messages ever in flight.
+/// The number of recent messages whose link positions are remembered. It exceeds the number of messages ever in flight.
 const RECENT_MAX: usize = 1 << 16;
 
 /// What is done to a message.
@@ -24,7 +24,7 @@ pub(super) struct Handling {
     in_flight: InFlight,
     /// The number of messages from one endpoint to another.
     counts: BTreeMap<(EndpointId, EndpointId), u64>,
-    /// The places of recent messages, by message ID.
+    /// The link positions of recent messages, by message ID.
     places: BTreeMap<u64, Place>,
     /// The treatments for messages that have not been sent yet.
     awaited: BTreeMap<Place, Treatment>,
@@ -56,14 +56,14 @@ impl Handling {
         }
     }
 
-    /// Returns the place of a message that is in flight.
+    /// Returns the link position of a message that is in flight.
     pub(super) fn place_of(&self, id: u64) -> Option<Place> {
         let messages = self.in_flight.list();
         let is_there = messages.iter().any(|(_, message)| message.id == id);
         self.places.get(&id).copied().filter(|_| is_there)
     }
 
-    /// Returns the place of the oldest message in flight.
+    /// Returns the link position of the oldest message in flight.
     pub(super) fn first(&self) -> Option<Place> {
         let messages = self.in_flight.list();
         self.places.get(&messages.first()?.1.id).copied()
@@ -100,7 +100,8 @@ impl Handling {
         is_there
     }
 
-    /// Sets whether all new messages are held. Turning this off delivers the messages that it held.
+    /// Sets whether all new messages are held. Turning this off delivers the held messages, except those that were held
+    /// individually.
     pub(super) fn hold_all(&mut self, holds: bool) {
         self.in_flight.hold_new(holds);
         let held = std::mem::replace(&mut self.holds_all, holds);

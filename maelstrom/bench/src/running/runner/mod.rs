@@ -83,7 +83,8 @@ pub(crate) async fn run_on(
     host: &mut dyn Host,
     observer: &mut dyn Observer,
 ) -> Outcome {
-    // Commands can hold messages and leave nodes down, and then replicas need not converge.
+    // Skip the convergence check in a run with commands. Commands can hold messages and leave nodes down, so replicas
+    // may never converge.
     let checks_convergence = plan.checks_convergence && plan.steering.is_none();
     let mut run = Run::new(plan, host, observer);
     let failure = run.perform().await.err();
@@ -94,7 +95,7 @@ pub(crate) async fn run_on(
     outcome
 }
 
-/// Completes a run on a host that is never pending.
+/// Drives a run to completion with a single poll. The host must never return `Poll::Pending`.
 ///
 /// # Panics
 ///
@@ -187,7 +188,8 @@ impl<'a> Run<'a> {
         let concurrency = plan.settings.concurrency;
         let node_count = plan.settings.nodes.len();
         let mut audit = Audit::new(&plan.settings);
-        // A person can carry a value from one node to another, and a resumed run lacks its earlier messages.
+        // Look for side channels only if all communication is visible. A user can copy a value from one node to
+        // another, and a resumed run lacks its earlier messages.
         if node_count > 1 && plan.steering.is_none() && plan.prefix.is_none() {
             audit.look_for_side_channels(plan.workload.name());
         }

@@ -115,7 +115,7 @@ impl Run<'_> {
         let (src, dest) = (self.net.name(message.src), self.net.name(message.dest));
         let mut write = || -> io::Result<()> {
             write!(line, r#"{{"id":{},"src":"#, message.id)?;
-            // Names come from the command line: they may need escaping.
+            // Node names come from the command line, so they may need escaping.
             serde_json::to_writer(&mut line, &**src)?;
             line.extend_from_slice(br#","dest":"#);
             serde_json::to_writer(&mut line, &**dest)?;

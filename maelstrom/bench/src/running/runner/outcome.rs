@@ -20,7 +20,7 @@ pub struct Outcome {
     pub states: Vec<NodeState>,
     /// The lines that nodes logged, if the plan keeps them.
     pub log: Log,
-    /// How many messages the faults of the network affected.
+    /// How many messages were affected by network faults.
     pub fault_counts: FaultCounts,
     /// How many times a node was killed.
     pub kills: usize,

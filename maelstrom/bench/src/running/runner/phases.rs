@@ -51,14 +51,14 @@ impl Run<'_> {
             let next_fault = earliest(next_fault, self.run_adversary(faults_end)?);
             let next_operation = match self.invoke_next(cutoff)? {
                 Polled::Invoked(at) => {
-                    // The limit counts from the first operation.
+                    // The time limit is measured from the first operation.
                     if std::mem::take(&mut first) {
                         cutoff = at + time_limit;
                     }
                     continue;
                 }
                 Polled::Wait(until) => until,
-                // Time still passes when there are no operations.
+                // Keep running until the time limit, even though there are no more operations.
                 Polled::Done => Some(cutoff),
             };
             let next = earliest(earliest(next_fault, next_command), next_operation);
@@ -150,7 +150,8 @@ impl Run<'_> {
                 if self.keeps_operation() {
                     self.begin(thread, at, invocation)?;
                 } else {
-                    // Threads take turns. Using up this turn keeps later operations on their nodes.
+                    // Threads are assigned round-robin. Use up this operation's turn, so that later operations still go
+                    // to the same nodes.
                     self.threads.dispatch(None);
                 }
                 Ok(Polled::Invoked(at))
@@ -161,8 +162,8 @@ impl Run<'_> {
     }
 
     /// Counts a due operation, and returns whether to perform it. Shrinking never removes operations from the final
-    /// phase. Otherwise the last reads would come from the main phase, and correct nodes may answer those before they
-    /// have recovered.
+    /// phase. Otherwise the last reads would come from the main phase, and correct nodes may answer such reads with
+    /// stale values.
     fn keeps_operation(&mut self) -> bool {
         if self.is_final_phase {
             return true;
@@ -177,7 +178,8 @@ impl Run<'_> {
     fn run_nemesis(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
-            // Faults may come due faster than they can be applied, which must not keep the run from ending.
+            // Give up on overdue faults one second after `end`. Faults may come due faster than they can be applied,
+            // which would keep the run from ending.
             let is_in_time = |at: &Duration| *at < end && now < end + Duration::from_secs(1);
             match self.plan.nemesis.next_at().filter(is_in_time) {
                 Some(at) if at > now => return Ok(Some(at)),

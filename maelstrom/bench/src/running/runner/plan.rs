@@ -39,7 +39,7 @@ pub struct Plan {
     /// The latency of messages between servers.
     pub latency: Latency,
     /// If set, messages between servers are kept here and delivered independently. `None` selects Maelstrom's network,
-    /// in which a message can wait behind a later one.
+    /// in which a message can wait behind a message that was sent later.
     pub in_flight: Option<InFlight>,
     /// The network's faults. They are shared, so that code other than the nemesis can also change them during the run.
     pub faults: Rc<RefCell<Faults>>,
@@ -67,10 +67,10 @@ pub struct Plan {
     pub keeps_log: bool,
     /// Whether requests after the run check that the cluster recovers.
     pub checks_convergence: bool,
-    /// Whether this check waits for values that the final reads lacked in real time too. That can double the length of
-    /// a run that is invalid either way.
+    /// Whether the convergence check also waits in real-time runs for values that were missing from the final reads.
+    /// Waiting can double the length of a run that is invalid either way.
     pub awaits_late_values: bool,
-    /// The faults that the recovery check injects once the cluster has recovered. They require virtual time.
+    /// The faults that the convergence check injects once the cluster has recovered. They require virtual time.
     pub outages: Vec<Outage>,
     /// Whether the observer sees every message that is sent.
     pub log_sent: bool,
@@ -125,7 +125,7 @@ pub trait Observer {
     /// Called with a node's whole state when the node reports it.
     fn state(&mut self, _state: &NodeState) {}
 
-    /// Called with each state report in its stored form, which may be a change.
+    /// Called with each state report in its stored form, which may be a delta instead of the whole state.
     fn state_report(&mut self, _report: StateReport) {}
 
     /// Called when a node writes a line to stderr that is not a state report.

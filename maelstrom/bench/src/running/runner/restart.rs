@@ -43,7 +43,8 @@ impl Run<'_> {
         self.call(client, node, set_up.request, 1, Purpose::Notice);
     }
 
-    /// Delivers a message to a node, or holds it back. Replies pass, because the node may need them to answer `init`.
+    /// Delivers a message to a node, or holds it back. Replies are never held back, because the node may need them to
+    /// answer `init`.
     pub(super) fn deliver_or_hold(&mut self, node: usize, message: Message) {
         let is_from_service = self.net.role(message.src) == Role::Service;
         match self.restarting.get_mut(&node) {

@@ -73,7 +73,7 @@ struct Answers {
 }
 
 impl Answers {
-    /// Records the body of a reply. The lists in the fields named by `sets` are treated as unordered.
+    /// Records the body of a reply. The lists in the fields listed in `sets` are treated as unordered.
     fn note(
         answers: &mut BTreeMap<ReplyKey, Json>,
         sets: &[&str],
@@ -212,7 +212,7 @@ impl Run<'_> {
     /// Waits briefly for recorded replies that the nodes have not sent yet, so that a slow node is not reported as
     /// behaving differently.
     fn await_late_answers(&mut self, answers: &mut Answers) -> Result<()> {
-        /// On a busy machine, a process can wait this long for a core.
+        /// The longest wait for the replies. On a busy machine, a process can wait this long for a CPU core.
         const TIMEOUT: Duration = Duration::from_secs(2);
         const POLL_INTERVAL: Duration = Duration::from_millis(10);
         let deadline = self.host.now() + TIMEOUT;

@@ -17,7 +17,7 @@ pub(super) struct Stderr {
     /// The number of states that did not fit into the quota.
     pub omitted_states: u64,
     state_quota: Quota,
-    /// The state of each running node, to which its changes apply.
+    /// The latest state of each running node. The node's next state change is applied to it.
     latest: BTreeMap<usize, LatestState>,
     /// The log lines, if the plan keeps them.
     pub log: Log,
@@ -78,7 +78,8 @@ impl Run<'_> {
         let state = latest.as_str().to_owned();
         self.audit
             .state(line.at.saturating_sub(self.origin), line.node, &state);
-        // The outcome holds whole states, and the file holds updates.
+        // Charge the quota for the form that is stored: the outcome holds whole states, but the file holds only
+        // updates.
         let kept = if self.plan.keeps_states {
             &state
         } else {

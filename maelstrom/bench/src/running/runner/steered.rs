@@ -224,7 +224,7 @@ impl Run<'_> {
 
     fn set_pace(&mut self, pace: f64) {
         self.host.set_pace(pace);
-        // Without any latency there would be nothing to slow down.
+        // Set a minimum latency in slow motion, because messages with zero latency would still arrive instantly.
         let least_latency = if pace < 1.0 {
             LEAST_LATENCY
         } else {
@@ -257,7 +257,7 @@ impl Run<'_> {
         mut body: Json,
         response_sender: Option<Sender<Response>>,
     ) -> Result<()> {
-        // Clients number their requests themselves.
+        // Remove any `msg_id`, because the client assigns its own.
         if let Some(fields) = body.as_object_mut() {
             fields.remove("msg_id");
         }

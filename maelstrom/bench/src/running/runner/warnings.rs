@@ -11,7 +11,8 @@ use super::audit::Finding;
 #[non_exhaustive]
 pub enum WarningKind {
     /// An error reply that the workload does not normally produce.
-    // The first three kinds were added later but sort first. They are negative so that the others still count from 0.
+    // The first three kinds were added later but sort first. Their discriminants are negative, so that the other kinds
+    // keep their numbers from 0 up.
     ErrorReply = -3,
     /// A stack trace on standard error.
     StackTrace,
@@ -31,11 +32,11 @@ pub enum WarningKind {
     TextAfterMessage,
     /// A reply that has forbidden fields or lacks required fields.
     MalformedReply,
-    /// A message to a waiting client that does not answer its request.
+    /// A message to a waiting client that is not the reply to the client's request.
     NoReply,
-    /// An answer to a request that its client no longer waits for.
+    /// A reply that arrived after the client had stopped waiting.
     LateReply,
-    /// A second answer to a request.
+    /// A second reply to a request.
     DuplicateReply,
     /// A reply from a different node than the one that received the request.
     ForeignReply,
@@ -384,8 +385,8 @@ impl WarningKind {
         self.proves_bug()
     }
 
-    /// Returns whether Maelstrom ignores every later line of the node, so that a run that is valid here would
-    /// fail there.
+    /// Returns whether Maelstrom ignores all further output of a node after this kind of problem, so that a run that is
+    /// valid here would fail there.
     pub fn is_fatal_upstream(self) -> bool {
         matches!(
             self,
@@ -434,7 +435,7 @@ pub struct Warning {
     pub kind: WarningKind,
     /// The name of the affected node, or `None` if the warning concerns the whole run.
     pub node: Option<String>,
-    /// How often it happened, or how many bytes there were.
+    /// The number of occurrences, or the number of bytes for unlogged output.
     pub count: u64,
     /// The first occurrence, explained in a sentence or two.
     pub first: String,

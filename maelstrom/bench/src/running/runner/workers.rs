@@ -28,14 +28,15 @@ const UNKNOWN_CODE: i64 = -1;
 
 /// A client that performs one operation at a time, either for a thread or for manual requests.
 pub(super) struct Worker {
-    /// The node that it sends all its requests to.
+    /// The node that receives all of this worker's requests.
     node: usize,
     connection: Option<Connection>,
     /// The operation in progress.
     invocation: Option<Invocation>,
-    /// The index of its invocation in the history.
+    /// The index of the current operation's invocation in the history.
     pub(super) invoked_at: usize,
-    /// The process of a worker for manual requests. `None` for a thread, whose process is tracked with the threads.
+    /// The process of a worker for manual requests. It is `None` for a thread's worker, because `Threads` tracks that
+    /// process.
     process: Option<u64>,
     /// The channel that receives the response to a manual request.
     pub(super) response_sender: Option<Sender<Response>>,

@@ -30,8 +30,8 @@ pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
     names.map(str::to_owned)
 }
 
-/// Returns the checkers whose verdict is not valid, with the anomalies that they name. Maelstrom's results have no
-/// better explanation.
+/// Returns the checkers whose verdict is not valid, with the anomalies that they name. This is the best explanation
+/// that Maelstrom's results offer.
 pub fn failed_checkers(results: &Value) -> Option<String> {
     let sections = results.as_map()?.iter();
     let at_fault = sections.filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid);

@@ -75,7 +75,7 @@ pub struct RunDirectory {
     path: PathBuf,
     /// The root of the store, whose links point to the newest run.
     root: Option<PathBuf>,
-    /// The record's file, locked while this process performs the run.
+    /// The file `test.json`, which is locked while this process performs the run.
     lock: Option<File>,
     /// Whether the `latest` links were pointed at this run.
     is_latest: Arc<AtomicBool>,
@@ -124,7 +124,7 @@ impl RunDirectory {
         }
         run.root = Some(root.to_owned());
         let current = root.join("current");
-        // `link_latest` warns about a copied link, where the user sees it.
+        // Skip a link that was copied as a directory. `link_latest` later warns the user about it.
         if !is_copied_link(&current) {
             run.link(&current)?;
         }
@@ -186,8 +186,8 @@ impl RunDirectory {
         written.with_context(named)
     }
 
-    /// Returns a stream that writes the operations of a run to `history.edn`, which is the cheapest form
-    /// to write.
+    /// Returns a stream that writes the operations of a run to `history.edn`, the history format that is cheapest to
+    /// write.
     ///
     /// # Errors
     ///
@@ -331,7 +331,7 @@ impl RunDirectory {
     }
 }
 
-/// Returns a sentence for each failure.
+/// Returns a warning for each write that failed.
 fn problems(written: impl IntoIterator<Item = Result<()>>) -> Vec<String> {
     let failures = written.into_iter().filter_map(Result::err);
     failures

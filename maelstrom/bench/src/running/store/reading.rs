@@ -52,7 +52,8 @@ impl RunDirectory {
             if !path.is_file() {
                 continue;
             }
-            // Eddy ends each line with a line break, but other programs may omit the last one.
+            // Drop an unterminated last line only in Eddy's own histories. Eddy ends each line with a line break, but
+            // other programs may omit the last one.
             if name == "history.edn" && self.file(RECORD).is_file() {
                 return complete_lines(&path)
                     .and_then(|text| history::read_edn(&text))
@@ -170,8 +171,9 @@ impl RunDirectory {
         }
     }
 
-    /// Returns whether both history files have the same number of lines. `history.txt` is written after the last
-    /// operation, and a full disk would not truncate both files at the same line.
+    /// Returns whether both history files have the same number of lines, which shows that the history is complete.
+    /// `history.txt` is written after the last operation, and a full disk would not truncate both files at the same
+    /// line.
     fn histories_agree(&self) -> bool {
         let [streamed, written] =
             ["history.edn", "history.txt"].map(|name| count_lines(&self.file(name)).ok());

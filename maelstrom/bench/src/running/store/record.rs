@@ -33,7 +33,7 @@ pub struct RunRecord {
     /// The node program and its arguments; empty for simulated nodes.
     #[serde(default)]
     pub program: Vec<String>,
-    /// Distinguishes this build of the program from others, if it is known.
+    /// A stamp that distinguishes this build of the program from other builds, if one is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program_stamp: Option<String>,
     /// The seed of all randomness. It is meaningless for a Maelstrom run; see [`known_seed`](RunRecord::known_seed).

@@ -48,7 +48,7 @@ impl RunResults<'_> {
     /// | `story` | what went wrong: `anomaly`, `headline`, `cause` (its kind, or `null`), `replay` (what replays showed, or `null`), and `events` with `time-ms`, `place`, `text`, and the record that shows each as `operation` (index in the history), `message` (number in `messages.jsonl`) or `fault` (index in the history); `null` without an anomaly |
     /// | `node-logs` | the last lines that the nodes involved in a failure logged before it: `time-ms`, `node` and `text` of each |
     /// | `seed`, `options`, `command` | what was run; `null` if it is not known |
-    /// | `metrics_by_name` | numbers by name, with the names that suites use in their JSON |
+    /// | `figures` | the metrics by name, with the names that suites use in their JSON |
     /// | `latencies` | latencies of successful operations, in ms: `all`, and each function |
     /// | `warnings` | `kind`, `node`, `count` and `first` of each |
     /// | `page` | the path of the run's page |

@@ -12,7 +12,7 @@ use anyhow::{Context, Result};
 /// The interval at which lines are flushed to the file. If the program is killed, unflushed lines are lost.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The number of items that are formatted before they are written: enough to make a write cheap.
+/// The maximum number of items per write. Batching amortizes the cost of the system call.
 const ITEMS_PER_WRITE: usize = 256;
 
 /// Writes items to a file, one line each, on its own thread.
@@ -52,7 +52,7 @@ impl<T: Send + 'static> LineStream<T> {
 
     /// Adds an item.
     pub fn push(&self, item: T) {
-        // The thread takes items until the stream is closed.
+        // The send cannot fail, because the thread receives items until the stream is closed.
         let _ = self.items.send(item);
     }
 
@@ -117,7 +117,7 @@ fn write_all<T>(
             if text.is_empty() {
                 break;
             }
-            // After a failure the other items are dropped.
+            // After a failed write, all remaining items are discarded.
             outcome = outcome.and_then(|()| file.write_all(text.as_bytes()));
         }
         if is_closed {

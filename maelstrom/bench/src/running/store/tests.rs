@@ -172,7 +172,7 @@ fn settings_equal_those_of_the_recorded_run() {
     let mut record = RunRecord::new("kafka", &settings, Seed(7));
     let read = record.settings(&Kafka);
     assert_eq!(format!("{read:?}"), format!("{settings:?}"));
-    // Values that another version wrote and this one does not accept are left at their defaults.
+    // An option value that this version rejects, perhaps written by another version, falls back to its default.
     record.options.insert("key-count".into(), "many".into());
     assert_eq!(record.settings(&Kafka).options.text("key-count"), "10");
 }

@@ -27,8 +27,8 @@ pub const MAELSTROM_STORE: &str = "upstream/store";
 /// log consists of operations.
 const SEARCHED_BYTES: u64 = 256 * 1024;
 
-/// Maelstrom takes no lock, so a run counts as running while its log is this recent. The log is silent for 10 s
-/// before the final reads, and for the length of the analysis.
+/// A Maelstrom run counts as running if its log was written within this time, because Maelstrom takes no lock. A
+/// healthy run logs nothing for 10 s before the final reads, or during the analysis.
 const LONGEST_SILENCE: Duration = Duration::from_secs(60);
 
 /// The maximum number of characters that a warning quotes from an error, which contains a whole message.
@@ -148,7 +148,7 @@ fn ignored_nodes(lines: impl Iterator<Item = String>) -> Vec<Warning> {
 /// Returns whether Maelstrom has recently written to this log.
 pub(super) fn is_being_written(log: &Path) -> bool {
     let modified = log.metadata().and_then(|log| log.modified());
-    // A time in the future comes from the clock of another machine.
+    // Treat a modification time in the future as recent. It comes from another machine's clock.
     modified.is_ok_and(|at| at.elapsed().unwrap_or_default() < LONGEST_SILENCE)
 }
 
@@ -202,7 +202,7 @@ fn word(value: &Value) -> String {
     name.map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// Returns the faults that the arguments ask for, as `--nemesis partition` or `--nemesis=partition`.
+/// Returns the faults that the arguments select with `--nemesis partition` or `--nemesis=partition`.
 fn faults(arguments: &[String]) -> Vec<String> {
     let mut words = arguments.iter().enumerate();
     let named = words.find_map(|(place, word)| match word.as_str() {
@@ -214,7 +214,7 @@ fn faults(arguments: &[String]) -> Vec<String> {
     named.map(str::to_owned).collect()
 }
 
-/// Returns the command that repeats the run.
+/// Returns the command that reproduces the run.
 fn command(text: &str) -> Option<String> {
     let (_, command) = text.split_once("Command line:\n")?;
     let command = command.lines().next()?.trim();

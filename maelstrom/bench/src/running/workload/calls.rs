@@ -129,7 +129,7 @@ pub(super) fn growing_set(settings: &Settings, write: &'static str) -> Phases {
     with_final_reads(settings, stream)
 }
 
-/// Returns a read of a set, or a write of the value. A set has no keys.
+/// Returns a read of a set, or a write of the value. The key of the access is ignored, because a set has no keys.
 pub(super) fn set_probe(access: Access, write: &'static str) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),

@@ -177,8 +177,8 @@ impl fmt::Debug for dyn Workload {
     }
 }
 
-/// The size of a swarm's runs. Each should take a node in Go or Python about a second or less, because many short runs
-/// find more bugs than a few long ones.
+/// The size of a swarm's runs. Each run should take at most about a second with nodes written in Go or Python, because
+/// many short runs find more bugs than a few long ones.
 #[derive(Clone, Copy, Debug)]
 pub struct Scale {
     /// The largest cluster.
@@ -200,7 +200,7 @@ impl Scale {
         has_leader: false,
     };
 
-    /// The same for nodes that elect a leader.
+    /// The same size as [`Scale::SMALL`], for workloads whose nodes elect a leader.
     pub const WITH_LEADER: Scale = Scale {
         has_leader: true,
         ..Scale::SMALL

@@ -50,8 +50,8 @@ impl Settings {
         Settings::new(workload, Vec::new())
     }
 
-    /// Checks that every node has a client thread. The error starts with the reason `what`, and suggests `hint` threads
-    /// per node.
+    /// Checks that every node has a client thread. The error starts with `reason`, and suggests `hint` threads per
+    /// node.
     pub(super) fn require_all_nodes(&self, what: &str, hint: usize) -> Result<(), String> {
         let (threads, nodes) = (self.concurrency, self.nodes.len());
         match threads >= nodes {

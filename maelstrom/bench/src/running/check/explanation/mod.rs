@@ -34,7 +34,7 @@ pub struct Explanation {
 pub struct Event {
     /// The time since the history began.
     pub at: Duration,
-    /// The node where the event happened, or the client or fault if no node is known.
+    /// The node where the event happened. If no node is known, this names the client or the fault instead.
     pub place: String,
     /// What happened, in a sentence.
     pub text: String,
@@ -47,7 +47,7 @@ pub struct Event {
 pub enum Record {
     /// The index in the history of an operation's completion, or of its invocation if it has none.
     Operation(usize),
-    /// The number of a message.
+    /// The ID of a message.
     Message(u64),
     /// The index in the history of the nemesis' entry.
     Fault(usize),
@@ -122,7 +122,7 @@ impl Explanation {
         self.evidence?.summary()
     }
 
-    /// Returns the operations among the events.
+    /// Returns the history indices of the events that are operations.
     pub fn operations(&self) -> Vec<usize> {
         self.events.iter().filter_map(Event::operation).collect()
     }

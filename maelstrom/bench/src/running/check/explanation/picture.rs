@@ -86,7 +86,7 @@ pub enum Shape {
 pub struct Transaction {
     /// The client, and the node if it is known.
     pub client: String,
-    /// The operations that it consists of.
+    /// The transaction's reads and writes.
     pub parts: Vec<Part>,
     /// A short reason why this transaction precedes the next: `T2 did not see 6`.
     pub reason: String,

@@ -1,7 +1,7 @@
 //! The layout of `results.edn`: Maelstrom's key order and line breaks.
 //!
-//! Scripts read that file with `grep` and `sed`, so they depend on both. A [`Value`] keeps its keys sorted, so this
-//! module restores the order by matching each map's keys against the known orders.
+//! Scripts read that file with `grep` and `sed`, so they depend on both the order and the line breaks. A [`Value`]
+//! keeps its keys sorted, so this module restores the order by matching each map's keys against the known orders.
 
 use std::cmp::Reverse;
 use std::fmt::{self, Formatter, Write};
@@ -68,7 +68,8 @@ pub(super) fn write_results(entries: &[(&str, Value)], out: &mut Formatter<'_>) 
     out.write_char('}')
 }
 
-/// Writes a value that starts at `column`, on several lines if it does not fit. Without a column it writes one line.
+/// Writes a value that starts at `column`, on several lines if it does not fit. If `column` is `None`, the value is
+/// always written on one line.
 fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     let column = column.filter(|&column| !fits(value, column));
     let indented = |by: usize| column.map(|column| column + by);

@@ -9,7 +9,8 @@ use crate::check::stats::NEVER_OK;
 use crate::history::Process;
 use crate::net::Body;
 
-/// The shortest wait that counts. Elections and lease expiries, which correct nodes wait for, are shorter.
+/// The minimum wait that can indicate a deadlock. Correct nodes also wait for elections and lease expiries, but not
+/// this long.
 const WAIT_MIN: Duration = Duration::from_secs(3);
 
 /// The maximum number of unanswered requests kept per link. Only the oldest is reported.
@@ -111,7 +112,7 @@ fn stuck_nodes(run: &Ended<'_>) -> BTreeSet<usize> {
         .map(|fault| fault.to)
         .max()
         .unwrap_or_default();
-    // For each node and function, the time since which no request was answered, and when the last one timed out.
+    // For each node and function, the start of the first unanswered request and the time of the latest timeout.
     let mut unanswered: BTreeMap<(&str, &str), (Duration, Duration)> = BTreeMap::new();
     for (invocation, completion) in run.history.pairs() {
         let Process::Client(process) = invocation.process else {

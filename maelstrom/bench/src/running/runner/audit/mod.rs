@@ -225,7 +225,8 @@ impl Audit {
             Some(deadlock) => findings.push(deadlock),
             None => findings.extend(self.endless_retries(run)),
         }
-        // With any seed, a network fault cannot affect nodes that never talk to each other.
+        // Report untested faults only if the nodes talk to each other. Otherwise no seed would make a network fault
+        // affect them.
         if self.has_peer_traffic {
             findings.extend(faults::findings(run));
         }

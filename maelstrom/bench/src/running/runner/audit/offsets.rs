@@ -11,8 +11,9 @@ use crate::net::Body;
 use crate::trace::FaultInterval;
 use crate::workload::Settings;
 
-/// The time allowed, in addition to two round trips, for a node to pass an acknowledged commit to the key's owner. Keys
-/// retire within about a second at the official rate, so a much longer time would leave nothing to check.
+/// The time allowed, in addition to two round trips, for a node to pass an acknowledged commit to the key's owner. At
+/// the official rate, the workload stops using a key after about a second, so a much longer time would leave nothing to
+/// check.
 const HANDOVER: Duration = Duration::from_millis(100);
 
 /// A commit on one node may overwrite a commit on another node that is up to this much newer, because replication
@@ -76,7 +77,7 @@ struct Regression {
 }
 
 pub(super) struct Offsets {
-    /// How long after its acknowledgement a commit must be listed.
+    /// The grace period after a commit is acknowledged. After this period, the node must list the commit.
     grace: Duration,
     /// How much older a commit may be than the commit that it overwrites.
     reordering: Duration,

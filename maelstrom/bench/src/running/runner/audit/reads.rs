@@ -117,8 +117,8 @@ impl<'a> Reads<'a> {
         }
     }
 
-    /// Returns whether a write that `other` requested may have been applied between two steps of `txn`, which read
-    /// uncommitted allows. A write from another node can arrive at any time.
+    /// Returns whether a write that `other` requested may have been applied between two steps of `txn`, as the
+    /// read-uncommitted level allows. A write from another node can arrive at any time.
     fn may_interleave(&self, other: &Operation, txn: &Operation) -> bool {
         let began = self.history.invocation(txn).unwrap_or(txn).index;
         let had_ended = self
@@ -135,7 +135,8 @@ impl<'a> Reads<'a> {
         }
     }
 
-    /// Counts a wrong read. `what` describes the operation, and is called only for the first read of each kind.
+    /// Counts a wrong read. `describe` returns a description of the operation, and is called only for the first read of
+    /// each kind.
     fn report(&mut self, kind: WarningKind, operation: &Operation, what: impl FnOnce() -> String) {
         let node = self.node(operation);
         let first = || Finding {
@@ -154,7 +155,7 @@ impl<'a> Reads<'a> {
     }
 }
 
-/// Returns a whole number as an integer. Some JSON libraries write 7 back as `7.0`.
+/// Converts a float without a fractional part to an integer, because some JSON libraries write 7 back as `7.0`.
 fn normalized(value: &Value) -> Cow<'_, Value> {
     match (value, value.as_number()) {
         (Value::Float(_), Some(number)) if number.fract() == 0.0 => {

@@ -1,8 +1,8 @@
 //! Detects messages that a node keeps resending until the run ends, even though they are delivered.
 //!
-//! Heartbeats and periodic gossip also repeat. A retry differs in one of two ways: it requests a reply that never
-//! comes, or it piles up with other retries, whereas gossip replaces its previous content. Identical messages are also
-//! not retries if each forwards a separate but identical client request.
+//! Heartbeats and periodic gossip also repeat. A retry differs from them in one of two ways. Either it requests a reply
+//! that never comes, or it piles up with other retries, whereas each gossip message supersedes the previous one.
+//! Identical messages do not count as retries if each forwards a separate client request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
@@ -29,10 +29,10 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// stay below it.
 const PILE_MIN: usize = 16;
 
-/// The size of the table below which it is not pruned.
+/// The table of deliveries is pruned only when it has more entries than this.
 const PRUNE_FROM: usize = 1024;
 
-/// The link under which the requests of all clients are counted.
+/// The placeholder link under which the requests of all clients are counted.
 const FROM_CLIENTS: Link = [usize::MAX; 2];
 
 /// A link, and the hash of a body without its `msg_id`.

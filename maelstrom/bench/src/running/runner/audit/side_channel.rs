@@ -31,8 +31,8 @@ pub(super) struct SideChannels {
     writers: foldhash::HashMap<Value, foldhash::HashMap<Value, Vec<Request>>>,
     /// The requests that added to a counter.
     additions: Vec<Request>,
-    /// The causal-past entries for which a final counter read has been checked. Only the first such read is checked,
-    /// because each check scans all additions.
+    /// The causal-past entries of the final counter reads that have been checked. Only the first read per entry is
+    /// checked, because each check scans all additions.
     checked: BTreeSet<usize>,
     count: u64,
     first: Option<Leak>,
@@ -99,7 +99,8 @@ impl SideChannels {
         }
         let of_key = self.writers.entry(key.clone()).or_default();
         let writers = of_key.entry(value.clone()).or_default();
-        // A causal past that includes a later write to a node also includes the first write.
+        // Keep only the first write to each node, because a causal past that includes a later write also includes the
+        // first.
         if writers.iter().all(|first| first.entry() != request.entry()) {
             writers.push(request);
         }
@@ -188,7 +189,8 @@ impl SideChannels {
             let is_acknowledged = outcome == Some(Kind::Ok);
             add(&mut correct, delta, is_acknowledged);
             if past.includes(addition) {
-                // A chain of messages from another node need not have carried the addition.
+                // An addition on another node is uncertain, because the messages from that node may not have carried
+                // it.
                 add(
                     &mut knowable,
                     delta,

@@ -30,7 +30,7 @@ struct Write<'a> {
     at: Duration,
 }
 
-/// Reads that should have found something, with the first as an example.
+/// The reads that missed a write, with the first as an example.
 #[derive(Default)]
 struct Misses {
     count: u64,
@@ -102,7 +102,7 @@ pub(super) fn findings(run: &Ended<'_>) -> Vec<Finding> {
 fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
     let mut readers: BTreeMap<&str, Reader> = BTreeMap::new();
     let calm = &calm_intervals(run);
-    // `origins` has the node of each requested write, by key and value. `first_writes` has each node's first
+    // `origins` maps the key and value of each requested write to its node. `first_writes` holds each node's first
     // acknowledged write to each key.
     let mut origins: BTreeMap<(&Value, &Value), &str> = BTreeMap::new();
     let mut first_writes: BTreeMap<&Value, Vec<Write<'_>>> = BTreeMap::new();
@@ -167,7 +167,8 @@ fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
     readers
 }
 
-/// Returns the intervals in which no fault keeps a write from spreading, in order. Some partitions cut no link.
+/// Returns the intervals in which no fault keeps a write from spreading, in order. Partitions that cut no link are
+/// ignored.
 fn calm_intervals(run: &Ended<'_>) -> Vec<Range<Duration>> {
     let mut obstacles: Vec<&FaultInterval> = run
         .faults
@@ -188,8 +189,8 @@ fn calm_intervals(run: &Ended<'_>) -> Vec<Range<Duration>> {
     intervals
 }
 
-/// Returns whether a write had `age` plus two round trips to spread, within one calm interval before the read. Returns
-/// false if a kill may have erased the write.
+/// Returns whether a write had `age` plus two round trips to spread, within one fault-free interval before the read.
+/// Returns false if a kill may have erased the write.
 fn has_settled(
     run: &Ended<'_>,
     calm: &[Range<Duration>],

@@ -13,7 +13,8 @@ use crate::runner::audit::txn::steps;
 /// The first key and value that the check writes if it cannot determine which ones the run used.
 const FIRST_UNUSED: u64 = 1_000_000;
 
-/// The number of registers in one request. A node that makes one call to a service per key must not time out.
+/// The number of registers in one request. It is small enough that a node that calls a service once per key does not
+/// time out.
 const REGISTERS_PER_REQUEST: usize = 20;
 
 /// The maximum number of registers that are compared. The official tests write about 2,000.
@@ -22,10 +23,10 @@ const REGISTERS_MAX: usize = 4_000;
 /// The number of lists in one request, which is the length of the workload's longest transaction.
 const LISTS_PER_REQUEST: usize = 4;
 
-/// The number of most recent lists that are read. The workload uses ten at a time.
+/// The number of most recent lists that are read. The workload uses ten lists at a time.
 const LISTS_MAX: usize = 12;
 
-/// The number of most recent lin-kv keys that are read. The adversary uses two.
+/// The number of most recent lin-kv keys that are read. The adversary uses two keys.
 const KEYS_MAX: usize = 2;
 
 /// The writes that have been made so far.
@@ -94,7 +95,7 @@ impl Ledger {
             return;
         };
         self.has_negative_deltas |= delta < 0;
-        // The check only adds positive deltas, so one with an unknown outcome raises the upper bounds.
+        // The check only adds positive deltas, so an addition with an unknown outcome raises only the upper bounds.
         for (low, high) in &mut self.sums {
             *high += i128::from(delta);
             if operation.kind == Kind::Ok {

@@ -2,7 +2,8 @@
 //! value.
 //!
 //! A history can show that nothing bad happened, but not that the cluster still works. The check therefore heals all
-//! faults and then waits for three conditions in turn, each for as long as the cluster makes progress:
+//! faults and then waits for three conditions in turn, and keeps waiting for each as long as the cluster makes
+//! progress:
 //!
 //! 1. Every node returns the acknowledged writes. This comes first, because a new write often triggers a repair.
 //! 2. The cluster accepts new writes.
@@ -74,7 +75,7 @@ struct Check<'h, 'a> {
     serves_everywhere: bool,
     had_endless_retries: bool,
     has_lowered_latency: bool,
-    /// Whether a wait reached its limit.
+    /// Whether a wait reached its time limit while the cluster was still making progress.
     is_unfinished: bool,
     recovery: Recovery,
     warnings: Warnings,
@@ -131,7 +132,8 @@ impl Run<'_> {
         } = check;
         let warnings = warnings.into_list(&self.plan.settings.nodes);
         if warnings.iter().any(|it| it.kind == WarningKind::LateValues) {
-            // The check has read the writes that the history never showed.
+            // The check has now read the writes that no read in the history returned, so drop the warning that they are
+            // unreadable.
             let is_refuted = |it: &Warning| it.kind == WarningKind::UnreadableWrites;
             outcome.warnings.retain(|it| !is_refuted(it));
         }
@@ -173,7 +175,7 @@ impl<'h, 'a> Check<'h, 'a> {
 
         let faults = fault_intervals(history);
         let faults_ended = faults.iter().map(|fault| fault.to).max();
-        // Exponential backoff can delay the next retry by the length of the fault.
+        // Allow extra time, because exponential backoff can delay the next retry by the length of the fault.
         let longest_fault = faults.iter().map(|it| it.to.saturating_sub(it.from)).max();
         let patience = if is_real_time {
             REAL_TIME_PATIENCE
@@ -250,7 +252,8 @@ impl<'h, 'a> Check<'h, 'a> {
                 outages.entry(node).or_default();
             }
         }
-        // A node that redirects keeps refusing requests for as long as another node is the leader.
+        // If nodes redirect, use the shortest outage, because followers keep refusing requests as long as another node
+        // is the leader.
         let outages = outages.into_values();
         let outage = if self.store.allows_redirects() && !self.serves_everywhere {
             outages.min()
@@ -378,7 +381,8 @@ impl<'h, 'a> Check<'h, 'a> {
 
     /// Waits until every node answers the queries, accepts a write, and returns the new writes.
     async fn recover(&mut self, phase: &Phase, queries: Vec<Box<dyn Query>>) -> Result<()> {
-        // Success on the first attempt does not show when the cluster recovered, unless the fault has just ended.
+        // Ignore the time of a success on the first attempt, unless the fault has just ended. The cluster may have
+        // recovered much earlier.
         let counts = |ending: &Ending| !matches!(ending, Ending::Done(done) if done.is_first_round && done.at > phase.began);
         let reads = self.await_values(queries).await?;
         if counts(&reads) && !self.conclude(phase, reads) {
@@ -405,7 +409,7 @@ impl<'h, 'a> Check<'h, 'a> {
         if is_replicated && matches!(self.store, Store::Set(_)) {
             self.run.idle_until(self.run.now() + SPREAD_TIME).await?;
         }
-        // The time that a new write takes to spread is latency, not recovery.
+        // Report only a failure here. The time that a new write takes to spread is latency, not recovery time.
         let spread = self.await_values(queries).await?;
         if !matches!(spread, Ending::Done(_)) {
             let when = format!("after new writes, made {}", phase.when);
@@ -459,7 +463,7 @@ impl<'h, 'a> Check<'h, 'a> {
         }
     }
 
-    /// Returns whether the cluster is in full service, under the conditions of its run.
+    /// Returns whether the cluster is in full service without the check having lowered the latency.
     fn is_healthy(&self) -> bool {
         self.recovery.status <= RecoveryStatus::Slow
             && !self.is_unfinished

@@ -30,13 +30,14 @@ const LAG: Duration = Duration::from_millis(600);
 const LAGGING_WRITES: usize = 20;
 const LAGGING_WRITE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The time after those writes in which their retries must end.
+/// How long after the last write during [`Outage::Lag`] the nodes may keep retrying.
 const LAG_SILENCE: Duration = Duration::from_secs(10);
 
-/// One in this many seeds of a swarm has outages. Outages make a run up to twice as long.
+/// Only one in this many seeds of a swarm has outages, because outages make a run up to twice as long.
 const SEEDS_PER_OUTAGE: u64 = 4;
 
-/// The partition lengths to sample from, repeated according to their weight. The long one outlasts most retry limits.
+/// The partition lengths to sample from, repeated according to their weight. A 30 s partition outlasts most retry
+/// limits.
 const PARTITION_SECONDS: [u64; 3] = [2, 2, 30];
 
 /// A fault that hits a quiet cluster after its run.
@@ -145,7 +146,8 @@ impl Check<'_, '_> {
         Ok(())
     }
 
-    /// Returns neighboring nodes, because replicas and fallbacks usually follow the order of the nodes.
+    /// Chooses the nodes that an outage hits. They are consecutive, because replicas and fallbacks usually follow the
+    /// order of the nodes.
     fn choose_minority(&mut self, outage: Outage, rng: &mut ChaCha8Rng) -> Vec<usize> {
         let count = self.nodes.len();
         let largest = ((count - 1) / 2).max(1);
@@ -186,7 +188,7 @@ impl Check<'_, '_> {
         let majority = self.others(minority);
         let cut = Cut::new(self.run.net.faults(), outage.blocked(minority, &majority));
         self.await_failover(outage, minority).await?;
-        // Both sides now have something that the other lacks, if they accept writes.
+        // Write on both sides of the partition, so that each side that accepts writes has a value that the other lacks.
         let mut wait = self.begin_wait(self.patience);
         self.write_on(&self.nodes.clone(), &mut wait).await?;
         self.run.idle_until(began + length).await?;
@@ -272,7 +274,8 @@ impl Check<'_, '_> {
             Outage::Restart.describe(&self.names_of(minority))
         );
         let phase = Phase::new(self.run.now(), when);
-        // These commits reach the restarted nodes right after `init`. They do not trigger a repair of any log.
+        // Commit the offsets right after the restarted nodes have answered `init`. Unlike new messages, commits do not
+        // trigger the repair of a log.
         let mut queries = self.commit(offsets).await?;
         queries.extend(self.ledger.queries(0));
         self.recover(&phase, queries).await

@@ -14,7 +14,7 @@ struct QueryState {
     query: Box<dyn Query>,
     /// The lowest deficit of each node.
     best: BTreeMap<usize, u64>,
-    /// The last request to each node that it failed to answer.
+    /// For each node, the last request that the node failed to answer.
     failed: BTreeMap<usize, Exchange>,
 }
 
@@ -36,7 +36,8 @@ impl QueryState {
         nodes
             .iter()
             .copied()
-            // Until some node has everything, one that refused earlier may have become the leader.
+            // Keep asking a node that refused until some node has answered completely, because it may have become the
+            // leader.
             .filter(|node| !(is_complete && redirects(*node)))
             .filter(|node| !self.is_complete_on(*node))
             .collect()

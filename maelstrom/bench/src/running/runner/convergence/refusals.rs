@@ -17,8 +17,9 @@ use crate::runner::phases::RECOVERY;
 /// requests of each kind in the relevant part of a run.
 const REQUESTS_MIN: u64 = 8;
 
-/// The minimum number of requests per node for a history alone to prove refusals, in a workload where nodes may redirect.
-/// With this many, the sum of a sharded cluster's success rates is three standard deviations above the threshold.
+/// The minimum number of requests per node for a history alone to prove refusals, in a workload where nodes may
+/// redirect. With this many requests, the sum of a sharded cluster's success rates is three standard deviations above
+/// the threshold.
 const REQUESTS_FOR_PROOF: u64 = 32;
 
 /// The minimum length of history that proves refusals by itself. A swarm's runs are shorter, so admission control under
@@ -28,8 +29,8 @@ const WINDOW_MIN: Duration = Duration::from_secs(8);
 /// The number of requests of each kind that are sent to each node of the idle cluster to confirm suspected refusals.
 const SAMPLES: usize = 16;
 
-/// The number of writes in a row that each node must accept to show that the program does not redirect. A leader does
-/// not move between all nodes that often without a refusal.
+/// The number of writes in a row that each node must accept to show that the program does not redirect. Leadership
+/// would not move among all nodes that often without causing a refusal.
 const ACCEPTED_MIN: usize = 3;
 
 /// The errors with which a node reports the result of an operation that it has executed.
@@ -130,7 +131,7 @@ impl<'h> Check<'h, '_> {
         })
     }
 
-    /// Counts the requests in the history that began at or after `from` and whose completions satisfy `counts`.
+    /// Counts the requests in the history that began at or after `from` and whose completions satisfy `is_counted`.
     fn tally_from(&self, from: Duration, counts: impl Fn(&Operation) -> bool) -> Tally {
         let mut tally = Tally::default();
         for (node, invocation, completion) in self.requests() {
@@ -171,7 +172,8 @@ impl<'h> Check<'h, '_> {
         let (nodes, mut tally) = (self.nodes.clone(), Tally::default());
         for _ in 0..SAMPLES {
             let mut wait = self.begin_wait(self.patience).with_timeout(RECOVERY);
-            // Where nodes may redirect, all get the same key, so that its owner is among them.
+            // If nodes may redirect, write the same key on every node, so that one of the writes reaches the key's
+            // owner.
             let group_size = if self.store.allows_redirects() {
                 nodes.len()
             } else {

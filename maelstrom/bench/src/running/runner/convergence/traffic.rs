@@ -14,12 +14,12 @@ const SHORT_WINDOW_S: u64 = 3;
 /// few seconds.
 const LONG_WINDOW_S: u64 = 10;
 
-/// The factor by which each window must exceed the one before. Traffic that has grown linearly for half a minute still
-/// grows by a tenth in a short window.
+/// The factor by which the traffic in each window must exceed the traffic in the previous window. Traffic that has
+/// grown linearly for half a minute still grows by a tenth in a short window.
 const GROWTH_MIN: f64 = 1.05;
 
-/// The minimum number of messages per second worth reporting. Below it, randomized elections alone vary by more than
-/// the growth factor.
+/// The minimum number of messages per second worth reporting. At lower rates, randomized elections alone vary by more
+/// than the growth factor.
 const RATE_MIN: u64 = 50;
 
 /// Counts of the messages that nodes have sent to nodes and services.
@@ -45,7 +45,7 @@ impl Activity {
         self.by_node[node] += 1;
     }
 
-    /// Returns the number of messages in this many whole seconds.
+    /// Returns the number of messages sent in the `seconds` seconds that start at `first_second`.
     pub(super) fn count(&self, first_second: u64, seconds: u64) -> u64 {
         let from_first = self.by_second.iter().skip(first_second as usize);
         from_first.take(seconds as usize).sum()

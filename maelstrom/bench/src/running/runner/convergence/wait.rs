@@ -1,4 +1,4 @@
-//! Sends the check's requests, and times waits that last as long as the cluster makes progress.
+//! Sends the check's requests, and tracks how long to wait. A wait continues as long as the cluster makes progress.
 
 use std::sync::mpsc::channel;
 use std::time::Duration;
@@ -21,8 +21,8 @@ use crate::text::list;
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
-/// The timeout of the first requests. With a longer one, a request that a node drops during an election would dominate
-/// the recovery time.
+/// The timeout of the first requests. With a longer timeout, a request that a node drops during an election would
+/// dominate the recovery time.
 const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
 /// Late replies double the timeout up to this limit, so that a slow node is not mistaken for an unresponsive one.
@@ -35,7 +35,8 @@ const PATIENCES_MAX: u32 = 5;
 /// [`LOW_LATENCY`]. A program whose timeouts are too short for the run's latency then counts as slow, not stuck.
 const LOWER_LATENCY_AFTER: Duration = Duration::from_secs(30);
 
-/// This is not zero, because two nodes that answer each other immediately would then stop the virtual clock.
+/// The network latency after the check has lowered it. It is not zero, because two nodes that answer each other
+/// immediately would then stop the virtual clock.
 const LOW_LATENCY: Duration = Duration::from_millis(5);
 
 /// A completed request.

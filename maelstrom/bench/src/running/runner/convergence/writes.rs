@@ -17,7 +17,8 @@ use crate::workload::Step;
 /// owners.
 const COMMITS_PER_NODE: usize = 4;
 
-/// The number of committed offsets in one request. A node that makes one call to a service per key must not time out.
+/// The number of committed offsets in one request. It is small enough that a node that calls a service once per key
+/// does not time out.
 const OFFSETS_PER_REQUEST: usize = 20;
 
 /// The outcome of writing to the same new key on several nodes.
@@ -61,8 +62,8 @@ impl Check<'_, '_> {
             if round.failed.is_empty() {
                 return Ok(Ending::Done(done));
             }
-            // A single round is not enough, because an election may have ended while the nodes were being asked in
-            // turn.
+            // Require two rounds of redirects in a row, because an election may have ended while the nodes were being
+            // asked in turn.
             if !self.is_redirected(&round) {
                 first_redirected = None;
             } else if let Some(first) = first_redirected.replace(done) {
@@ -80,8 +81,8 @@ impl Check<'_, '_> {
         }
     }
 
-    /// Returns whether the failures may be redirects to the node that served the write. They are not if the program
-    /// normally serves on every node and several nodes served this key. The failing nodes are then stuck.
+    /// Returns whether the failures may be redirects to the node that served the write. If the program normally serves
+    /// on every node and several nodes served this key, the failing nodes count as stuck instead.
     fn is_redirected(&self, round: &Round) -> bool {
         let is_plausible = match round.served.len() {
             0 => false,
@@ -93,7 +94,8 @@ impl Check<'_, '_> {
             && round.failed.iter().all(Exchange::may_redirect)
     }
 
-    /// Writes a new value on each of these nodes. Writes to one key may conflict, so they take turns.
+    /// Writes a new value on each of these nodes. Writes to one key may conflict, so they are sent one at a time if
+    /// nodes may redirect.
     pub(super) async fn write_on(&mut self, nodes: &[usize], wait: &mut Wait) -> Result<Round> {
         let workload = self.run.plan.workload.clone();
         let key = self.ledger.new_key();

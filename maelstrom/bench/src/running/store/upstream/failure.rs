@@ -129,7 +129,7 @@ impl fmt::Display for MaelstromFailure {
 struct Crash<'a> {
     node: &'a str,
     status: &'a str,
-    /// The last 32 lines, which may lack the beginning of a long stack trace.
+    /// The last 32 lines of the node's stderr, which may lack the beginning of a long stack trace.
     stderr: &'a str,
     log_path: &'a str,
 }
@@ -216,7 +216,7 @@ pub(super) fn without_class(exception: &str) -> &str {
     }
 }
 
-/// The inputs are excerpts of the logs of Maelstrom 0.2.4.
+/// The test inputs are excerpts of logs from Maelstrom 0.2.4.
 #[cfg(test)]
 mod tests {
     use expect_test::expect;

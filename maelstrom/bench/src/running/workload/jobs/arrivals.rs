@@ -18,8 +18,8 @@ const TAIL_EXPONENT: f64 = 1.5;
 /// The size of the largest job, in units. The smallest job has one unit.
 const UNITS_MAX: f64 = 100.0;
 
-/// The most jobs that wait for a client thread in memory. Later arrivals are sampled when there is room, with their
-/// original times, so that a command that multiplies the traffic cannot exhaust the memory.
+/// The maximum number of jobs that wait in memory for a client thread. Later arrivals are sampled once there is room,
+/// and keep their original times. A command that multiplies the traffic therefore cannot exhaust the memory.
 const WAITING_MAX: usize = 1_000_000;
 
 /// The capacity of a node.
@@ -119,7 +119,7 @@ impl Arrivals {
                 units: sample_units(rng),
             });
             self.next_job += 1;
-            // At a tiny load the gap would overflow.
+            // Cap the gap, which would overflow a `Duration` at a tiny load.
             let gap = gap.sample(rng).min(SECONDS_OR_RUNS.get() as f64);
             next_at += Duration::from_secs_f64(gap);
         }

@@ -36,8 +36,8 @@ const JOB_TIMEOUT: Duration = Duration::from_secs(10);
 const ATTEMPTS_MAX: u32 = 5;
 
 /// The default number of client threads per node. If no thread is free, jobs queue in arrival order, outside the
-/// cluster's control. At 70% load, when a node with four slots is five times slower, a few hundred jobs wait at the
-/// first node.
+/// cluster's control. The default must therefore cover the backlog: at 70% load, if a four-slot node is five times
+/// slower, a few hundred jobs wait at the first node.
 const THREADS_PER_NODE: usize = 400;
 
 /// The jobs workload.

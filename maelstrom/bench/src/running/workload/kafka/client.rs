@@ -95,8 +95,8 @@ impl KafkaClient {
         ))
     }
 
-    /// Replaces the assigned keys. A new key starts at offset 0, because Maelstrom's client requests the committed
-    /// offsets but ignores them, and a run's metrics depend on that.
+    /// Replaces the assigned keys. A new key starts at offset 0, as in Maelstrom's client, which requests the committed
+    /// offsets but ignores them. A run's metrics depend on this behavior.
     fn assign(&mut self, keys: &[&str]) {
         let old = std::mem::take(&mut self.positions);
         let position = |key: &str| old.get(key).copied().unwrap_or(0);

@@ -41,7 +41,7 @@ pub(super) struct Traffic {
     next_restock: u64,
     next_order: u64,
     next_payment: u64,
-    /// Products that were restocked before.
+    /// The products that have been restocked at least once.
     stocked: BTreeSet<String>,
     /// Queued operations: the initial restocks of an order's products, and then the order.
     due: VecDeque<Invocation>,
@@ -49,7 +49,8 @@ pub(super) struct Traffic {
     unpaid: VecDeque<String>,
     /// Orders whose payment was sent first.
     paid_early: VecDeque<String>,
-    /// Candidates for a retry whose outcome is known. `unanswered` has those with an unknown outcome.
+    /// Recent operations with a known outcome, which may be retried. `unanswered` holds the operations with an unknown
+    /// outcome.
     answered: VecDeque<Invocation>,
     unanswered: VecDeque<Invocation>,
     orders: Shared,
@@ -148,7 +149,7 @@ impl Traffic {
         id
     }
 
-    /// Adds an order that the adversary or a person sent to the orders that the final phase reads.
+    /// Records an order from the adversary or the user, so that the final phase also reads it.
     fn note_foreign_order(&mut self, order: &Value) {
         let Some(id) = order.get("order").and_then(Value::as_str) else {
             return;

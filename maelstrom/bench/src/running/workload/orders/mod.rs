@@ -28,7 +28,7 @@ use generator::{Shared, Traffic};
 
 pub use check::OrdersAnalysis;
 
-/// The time limit of the final phase. A node that has not answered every final read by then has lost something.
+/// The time limit of the final phase, within which every node must answer all of its final reads.
 const FINALE_LIMIT: Duration = Duration::from_secs(60);
 
 /// The functions that only read.

@@ -14,7 +14,7 @@ const RESTOCK_QUANTITY: u64 = 4;
 
 /// Maps the key to a product, and returns an order, a restock or a stock read for that product.
 pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec<Invocation> {
-    // The final phase reads only the workload's own products.
+    // Map keys onto the workload's own products, because the final phase reads only those.
     let products: u64 = settings.options.get("products");
     let product_of = |key: u64| Value::from(product(key % products));
     let node = ("node", Value::from(node));

@@ -237,7 +237,7 @@ fn assert_fraction(count: usize, total: usize, probability: f64) {
     );
 }
 
-/// The expected rules are Maelstrom's.
+/// The expected rules are the same as in Maelstrom.
 #[test]
 fn errors_become_outcomes_by_each_workloads_own_rules() {
     let second = |seconds| Duration::from_secs(seconds);

@@ -120,7 +120,8 @@ fn request_specs_match_the_page_and_describe_every_field() {
 /// A manual request is checked like a client's request, so the operation derived from it must send the same request.
 #[test]
 fn manual_request_becomes_the_operation_that_sends_it() {
-    // Polls and offset requests depend on the client's earlier reads, and `executed` on the jobs that ran.
+    // These requests have no operation. Polls and offset requests depend on the client's earlier reads, and `executed`
+    // depends on the jobs that ran.
     let others = [
         "poll",
         "commit_offsets",

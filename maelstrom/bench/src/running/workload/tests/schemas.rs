@@ -132,7 +132,7 @@ fn a_good_reply_is_recorded_whether_or_not_it_has_a_msg_id() {
     for (workload, operation, mut reply, expected) in valid_replies() {
         let shown = parse_reply(workload, &operation, reply.clone());
         assert_eq!(shown.as_deref(), Some(expected), "{workload}");
-        // Echo's outcome is the reply itself.
+        // Skip echo, because it records the whole reply, including `msg_id`.
         if workload != "echo" {
             reply["msg_id"] = json!(17);
             assert_eq!(

@@ -164,7 +164,8 @@ impl Workload for TxnRwRegister {
     fn check(&self, history: &History, settings: &Settings) -> Box<dyn Analysis> {
         let models = parse_models(settings.options.text("consistency-models"));
         let analysis = txn::rw_register::check(history, &models);
-        // A history without nodes was recorded elsewhere, and may lack dependencies.
+        // Require dependencies only if the nodes are known. Otherwise the history was recorded elsewhere, and may lack
+        // dependencies.
         match settings.nodes.is_empty() {
             true => Box::new(analysis),
             false => Box::new(analysis.with_dependencies_demanded()),

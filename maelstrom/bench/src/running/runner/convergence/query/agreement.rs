@@ -1,4 +1,4 @@
-//! A query for transactional registers. Any write may win, but it must be the same one on every node.
+//! A query for transactional registers. Any write may win, but all nodes must agree on the winner.
 
 use std::collections::BTreeMap;
 

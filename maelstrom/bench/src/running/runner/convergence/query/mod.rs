@@ -59,7 +59,7 @@ fn integer(json: &Json) -> Option<i64> {
     json.as_i64().or_else(|| whole().map(|it| it as i64))
 }
 
-/// Reads a list. Go writes an empty one as `null`.
+/// Reads a list. Go encodes an empty list as `null`.
 fn items(json: &Json) -> Option<&[Json]> {
     match json {
         Json::Null => Some(&[]),

@@ -41,7 +41,7 @@ impl Query for Sum {
     }
 
     fn observe_history(&mut self, node: usize, read: &Operation) {
-        // The checker counts every final read, so a wrong one is not replaced by a later one.
+        // Keep an incorrect final read even if a later read is correct, because the checker counts every final read.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             self.observe(node, &json!({ "value": read.value.to_json() }));
         }

@@ -113,7 +113,8 @@ impl Query for Values {
     }
 
     fn observe_history(&mut self, node: usize, read: &Operation) {
-        // The checker counts every final read, so one that lacks a value is not replaced by a later one.
+        // Keep a final read that lacks a value even if a later read has it, because the checker counts every final
+        // read.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             let values = read.value.as_seq().unwrap_or_default().iter();
             let shown = values.filter_map(|value| Some(value.as_number()? as i64));

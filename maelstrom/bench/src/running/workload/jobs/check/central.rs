@@ -3,7 +3,8 @@
 //!
 //! These schedulers know the size of each arriving job and the speed of each worker, have all slots of the cluster in
 //! one pool, and move jobs instantly. A job starts on the fastest free slot, or waits for a busy slot on which it would
-//! finish sooner. No queue order minimizes the p99 slowdown at every load, so the best of three counts:
+//! finish sooner. No queue order minimizes the p99 slowdown at every load, so the checker uses the best result of these
+//! three:
 //!
 //! - first come, first served
 //! - shortest job first
@@ -28,7 +29,7 @@ const AGING: f64 = 32.0;
 enum Rule {
     FirstComeFirstServed,
     ShortestFirst,
-    /// By arrival plus work, with a limit for long jobs.
+    /// Orders jobs by arrival time plus weighted work, and limits the slots for long jobs.
     Aged,
 }
 
@@ -76,7 +77,8 @@ fn simulate(jobs: &[Job], mut pool: Pool, rule: Rule) -> Vec<f64> {
     loop {
         let ends = running.iter().map(|run| Some(run.end));
         let arrival = jobs.get(next).map(|job| job.arrival);
-        // Jobs may wait for a slow worker to recover.
+        // A speed change is an event only while jobs are waiting, because they may be waiting for a slow worker to
+        // recover.
         let change = pool.next_change().filter(|_| !waiting.is_empty());
         let Some(now) = first(ends.chain([arrival, change])) else {
             return slowdowns;
@@ -197,7 +199,7 @@ mod tests {
         // On the slow slot the second job would take 50 s.
         let slowdowns = simulate(&jobs, pool.clone(), Rule::FirstComeFirstServed);
         assert_eq!(slowdowns, [1.0, 3.0]);
-        // On the slow slot it takes 5 s, so it does not wait for 20 s.
+        // This second job takes only 5 s on the slow slot, so it does not wait 20 s for the fast slot.
         let jobs = [job(0.0, 20.0), job(0.0, 1.0)];
         let slowdowns = simulate(&jobs, pool, Rule::FirstComeFirstServed);
         assert_eq!(slowdowns, [1.0, 1.0]);

@@ -1,4 +1,4 @@
-//! Compares the jobs that clients sent with the workers' final reports, and allows for faults.
+//! Compares the jobs that clients sent with the workers' final reports, taking faults into account.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -27,7 +27,7 @@ pub(super) fn slowdowns(jobs: &[Job], pool: Pool) -> Vec<f64> {
     slowdowns
 }
 
-/// Runs the jobs and returns their slowdowns in completion order. As for the nodes, a slowdown is relative to the
+/// Runs the jobs and returns their slowdowns in completion order. As with the real nodes, a slowdown is relative to the
 /// service time at the speed of the job's slot when the job started.
 fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
     // Sorted by remaining work. The running jobs come first.
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn short_job_interrupts_a_long_one() {
-        // The long job waits for the short one: 110 instead of 100.
+        // The short job preempts the long job, which therefore takes 110 s instead of 100 s.
         let jobs = jobs([(0.0, 100.0), (50.0, 10.0)]);
         assert_eq!(simulate(&jobs, Pool::at_full_speed(1)), [1.0, 1.1]);
     }

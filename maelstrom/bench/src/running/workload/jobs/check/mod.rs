@@ -133,8 +133,8 @@ fn capacities(settings: &Settings) -> BTreeMap<String, Capacity> {
 }
 
 /// Returns a job's latency divided by its service time, at the speed of its worker when the job started. An unanswered
-/// job counts as waiting until the end of the run, and its service time is taken at full speed. Returns `None` if the
-/// reply names an unknown worker or the job has no work.
+/// job is treated as waiting until the end of the run, and its service time is taken at full speed. Returns `None` if
+/// the reply names an unknown worker or the job has no work.
 fn slowdown(
     job: &Job<'_>,
     end: Duration,

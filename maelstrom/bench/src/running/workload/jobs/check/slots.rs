@@ -8,7 +8,7 @@ use super::MEANINGS;
 use super::evidence::Job;
 use crate::check::findings::{Example, Findings, place};
 
-/// Allows for clocks that are read slightly before or after the event.
+/// The tolerance for timestamps that are taken slightly before or after their event.
 const TOLERANCE: Duration = Duration::from_millis(2);
 
 /// The lengths of the windows over which a worker's work is summed.

@@ -19,9 +19,9 @@ pub struct Tenure {
     /// The invocation time of the last claim. The tenure cannot have ended before then. With only one claim, this is
     /// before `from`, and the interval is empty.
     pub to: Duration,
-    /// The index of the completion of its first claim.
+    /// The history index of the first claim's completion.
     pub first_claim: usize,
-    /// The index of the completion of its last claim.
+    /// The history index of the last claim's completion.
     pub last_claim: usize,
 }
 

@@ -194,7 +194,7 @@ struct OrderPayments<'l, 'a> {
 }
 
 impl<'l, 'a> OrderPayments<'l, 'a> {
-    /// Returns a payment that must have been taken before `moment`, and the reply that proves it. Either the payment
+    /// Returns a payment that must have been captured before `moment`, and the reply that proves it. Either the payment
     /// was reported as paid, or it was held and the order was accepted.
     fn taken_before(&self, moment: Moment) -> Option<(&'l str, &'a Operation)> {
         let accepted = self.order.decided(Decision::Accepted);

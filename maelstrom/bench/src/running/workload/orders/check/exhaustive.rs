@@ -61,7 +61,7 @@ impl Shop {
     }
 }
 
-/// Tries every order of the calls that real time allows.
+/// Tries every ordering of the calls that respects real time.
 fn is_linearizable(shop: &Shop, left: &[Call]) -> bool {
     let Some(first_return) = left.iter().map(|call| call.returned).min() else {
         return true;
@@ -112,7 +112,7 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
                 (effect + until_return, call, 2),
             ]);
         }
-        // Events of one call at the same moment keep their order.
+        // Sort by time. Simultaneous events of one call stay in the order invocation, effect, return.
         events.sort();
         let mut shop = Shop::default();
         let unset = |(request, _): &(Request, _)| Call {

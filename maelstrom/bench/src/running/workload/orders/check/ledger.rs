@@ -87,7 +87,7 @@ pub(super) struct Line<'a> {
     pub quantity: i64,
 }
 
-/// An answer that shows how an order was decided.
+/// A reply that shows how an order was decided.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Evidence<'a> {
     pub decision: Decision,
@@ -99,9 +99,9 @@ pub(super) struct Evidence<'a> {
 pub(super) struct Order<'a> {
     pub lines: Vec<Line<'a>>,
     pub requests: Requests<'a>,
-    /// In the order of completion.
+    /// The replies that show the order's decision, sorted by completion time.
     pub evidence: Vec<Evidence<'a>>,
-    /// The ids of the payments that were sent for it.
+    /// The IDs of the payments that were sent for this order.
     pub payments: Vec<&'a str>,
     /// The successful reads of the order's status.
     pub statuses: Vec<Reading<'a>>,

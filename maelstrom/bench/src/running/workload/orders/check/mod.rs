@@ -57,7 +57,7 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     stock::unjustified_rejections(&mut found, &ledger, &movements);
     agreement::check(&mut found, history, &ledger);
     readings::statistics(&mut found, &ledger, &movements);
-    // Skip the searches if the rules have already found an anomaly.
+    // Skip the linearizability searches if the simpler checks have already found an anomaly.
     if orders_fit {
         linear::orders(&mut found, &ledger);
     }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use super::ledger::{Decision, Ledger, Line, Moment, Reading};
 
-/// A running total over moments.
+/// A running total, indexed by position in the history.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Total(Vec<(Moment, i64)>);
 

@@ -62,7 +62,8 @@ impl Oversold {
     }
 }
 
-/// Reports products whose accepted orders exceed the most that can have been restocked. Returns the first such product.
+/// Reports products whose accepted orders exceed the largest quantity that can have been restocked. Returns the first
+/// such product.
 pub(super) fn oversold(
     found: &mut Findings,
     ledger: &Ledger<'_>,
