@@ -116,30 +116,30 @@ impl Metrics {
     pub fn read(results: &Value, history: &History) -> Metrics {
         let mut values = BTreeMap::new();
         let number = |path: &str| value_at(results, path).and_then(Value::as_number);
-        let mut note = |metric, value: Option<f64>| {
+        let mut record = |metric, value: Option<f64>| {
             values.extend(value.map(|value| (metric, value)));
         };
-        note(Metric::Ok, number("availability ok-fraction"));
-        note(Metric::MsgsPerOp, number("net servers msgs-per-op"));
+        record(Metric::Ok, number("availability ok-fraction"));
+        record(Metric::MsgsPerOp, number("net servers msgs-per-op"));
         let seconds = number("workload worst-realtime-lag lag");
-        note(Metric::Lag, seconds.map(|seconds| seconds * 1000.0));
+        record(Metric::Lag, seconds.map(|seconds| seconds * 1000.0));
         // A run in which no value became stable has no stable latency. Falling back to request latencies would make it
         // look better than it is.
-        let has_stable = ["workload stable-count", "workload stable-latencies"]
+        let reports_stable_latency = ["workload stable-count", "workload stable-latencies"]
             .iter()
             .any(|path| value_at(results, path).is_some());
         let latencies = history.ok_latencies(None);
-        let quantile = |quantile| match has_stable {
+        let quantile = |quantile| match reports_stable_latency {
             true => stable_latency(results, quantile),
             false => latencies.quantile_ms(quantile),
         };
-        note(Metric::Median, quantile(0.5));
-        note(Metric::P95, quantile(0.95));
-        note(Metric::P99, quantile(0.99));
-        note(Metric::Max, quantile(1.0));
+        record(Metric::Median, quantile(0.5));
+        record(Metric::P95, quantile(0.95));
+        record(Metric::P99, quantile(0.99));
+        record(Metric::Max, quantile(1.0));
         let mut unmeasured = BTreeSet::new();
-        let own = results.get("workload").and_then(Value::as_map);
-        for (key, value) in own.into_iter().flatten() {
+        let workload_results = results.get("workload").and_then(Value::as_map);
+        for (key, value) in workload_results.into_iter().flatten() {
             let name = key.as_keyword().filter(|name| name.contains('-'));
             let Some(metric) = name.map(|name| Metric::Workload(name.to_owned())) else {
                 continue;

@@ -12,7 +12,7 @@ pub(crate) struct Clock {
     /// The base time at which the speed was set.
     since: Duration,
     /// This clock's reading when the speed was set.
-    shown: Duration,
+    reading: Duration,
 }
 
 impl Default for Clock {
@@ -20,7 +20,7 @@ impl Default for Clock {
         Clock {
             speed: 1.0,
             since: Duration::ZERO,
-            shown: Duration::ZERO,
+            reading: Duration::ZERO,
         }
     }
 }
@@ -32,24 +32,24 @@ impl Clock {
 
     /// Sets the speed, starting at the base time `time`.
     pub(crate) fn set_speed(&mut self, time: Duration, speed: f64) {
-        self.shown = self.shown_at(time);
+        self.reading = self.shown_at(time);
         (self.since, self.speed) = (time, speed);
     }
 
     /// Returns this clock's reading at the base time `time`.
     pub(crate) fn shown_at(&self, time: Duration) -> Duration {
         let passed = time.saturating_sub(self.since);
-        self.shown + scaled(passed, self.speed)
+        self.reading + scaled(passed, self.speed)
     }
 
-    /// Returns the base time at which this clock reads `shown`. The result is far in the future if the clock is
+    /// Returns the base time at which this clock reads `reading`. The result is far in the future if the clock is
     /// stopped.
-    pub(crate) fn time_of(&self, shown: Duration) -> Duration {
-        match shown.checked_sub(self.shown) {
+    pub(crate) fn time_of(&self, reading: Duration) -> Duration {
+        match reading.checked_sub(self.reading) {
             Some(ahead) if self.speed == 1.0 => self.since + ahead,
             Some(ahead) => self.since + scaled(ahead, 1.0 / self.speed) + ROUNDING,
             // A reading from before the speed change is in the past, so its deadline is already due.
-            None if self.speed == 1.0 => self.since.saturating_sub(self.shown - shown),
+            None if self.speed == 1.0 => self.since.saturating_sub(self.reading - reading),
             None => self.since,
         }
     }

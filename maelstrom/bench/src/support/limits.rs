@@ -95,7 +95,7 @@ impl Limit {
     /// Returns the largest value that is accepted.
     pub const fn get(self) -> u64 {
         match self {
-            Limit::Bytes(most) | Limit::Count(most) => most,
+            Limit::Bytes(max) | Limit::Count(max) => max,
         }
     }
 

@@ -10,14 +10,14 @@ const TICK_INTERVAL: Duration = Duration::from_millis(120);
 
 /// Returns a progress bar that counts to `total` in a unit such as `runs`. The bar is erased when dropped.
 pub fn bar(total: u64, unit: &str, is_hidden: bool) -> ProgressBar {
-    let measure = format!("{{bar:32}} {{pos}}/{{len}} {unit}");
-    start(ProgressBar::new(total), &measure, is_hidden)
+    let template = format!("{{bar:32}} {{pos}}/{{len}} {unit}");
+    start(ProgressBar::new(total), &template, is_hidden)
 }
 
 /// Returns a spinner with a count in the given unit. The spinner is erased when dropped.
 pub fn counter(unit: &str, is_hidden: bool) -> ProgressBar {
-    let measure = format!("{{spinner}} {{pos}} {unit}");
-    start(ProgressBar::new_spinner(), &measure, is_hidden)
+    let template = format!("{{spinner}} {{pos}} {unit}");
+    start(ProgressBar::new_spinner(), &template, is_hidden)
 }
 
 /// Returns a spinner without a count. The spinner is erased when dropped.
@@ -25,11 +25,11 @@ pub fn spinner() -> ProgressBar {
     start(ProgressBar::new_spinner(), "{spinner}", false)
 }
 
-fn start(line: ProgressBar, measure: &str, is_hidden: bool) -> ProgressBar {
+fn start(line: ProgressBar, template: &str, is_hidden: bool) -> ProgressBar {
     if is_hidden || line.is_hidden() {
         return ProgressBar::hidden();
     }
-    let style = ProgressStyle::with_template(&format!("{measure}  {{elapsed}}  {{wide_msg}}"));
+    let style = ProgressStyle::with_template(&format!("{template}  {{elapsed}}  {{wide_msg}}"));
     line.set_style(style.expect("the template is well-formed"));
     line.enable_steady_tick(TICK_INTERVAL);
     line

@@ -76,12 +76,12 @@ impl Svg {
     pub fn arrow(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
         let length = (to.0 - from.0).hypot(to.1 - from.1).max(1.0);
         let (ux, uy) = ((to.0 - from.0) / length, (to.1 - from.1) / length);
-        let behind = |back: f64, side: f64| {
+        let point_behind_tip = |back: f64, side: f64| {
             let (x, y) = (to.0 - ux * back - uy * side, to.1 - uy * back + ux * side);
             (px(x), px(y))
         };
-        self.line(class, from, behind(10.0, 0.0));
-        let [(ax, ay), (bx, by)] = [behind(13.0, 5.5), behind(13.0, -5.5)];
+        self.line(class, from, point_behind_tip(10.0, 0.0));
+        let [(ax, ay), (bx, by)] = [point_behind_tip(13.0, 5.5), point_behind_tip(13.0, -5.5)];
         let tip = format!("M{} {}L{ax} {ay}L{bx} {by}z", px(to.0), px(to.1));
         self.element("path")
             .with("class", format_args!("{class}-tip"))

@@ -46,7 +46,7 @@ pub fn repeats_message(line: &str) -> bool {
     let last_word = prefix
         .rsplit(|c: char| !c.is_alphabetic())
         .find(|word| !["", "message", "msg"].contains(word));
-    let is_announced = last_word.is_none_or(|word| VERBS.contains(&word))
+    let has_message_prefix = last_word.is_none_or(|word| VERBS.contains(&word))
         && !["error", "fail", "panic"]
             .iter()
             .any(|word| prefix.contains(word));
@@ -58,7 +58,7 @@ pub fn repeats_message(line: &str) -> bool {
         .splitn(3, ' ')
         .nth(2)
         .is_some_and(|body| body.starts_with("{\""));
-    is_announced && (has_envelope || is_go_struct)
+    has_message_prefix && (has_envelope || is_go_struct)
 }
 
 /// Truncates a line to `chars_max` characters, and appends a space and an ellipsis if it was longer.

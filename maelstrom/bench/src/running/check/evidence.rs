@@ -27,25 +27,27 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     if history.clients().next().is_none() {
         problems.push("the history has no operations, so nothing was tested".to_owned());
     }
-    let known = workload.functions();
+    let workload_functions = workload.functions();
     let functions = history.clients().map(|op| &*op.f);
-    let foreign: BTreeSet<&str> = functions.filter(|f| !known.contains(f)).collect();
+    let foreign: BTreeSet<&str> = functions
+        .filter(|f| !workload_functions.contains(f))
+        .collect();
     if !foreign.is_empty() {
         problems.push(format!(
             "the history has operations called {}, but those of {name} are {}: was another workload \
              recorded?",
             list(foreign),
-            list(known.iter().copied())
+            list(workload_functions.iter().copied())
         ));
     }
     let expects_answer = |op: &Operation| op.extra.iter().all(|(key, _)| key != TO_ISOLATED_NODE);
-    let counts = requests(history, expects_answer);
+    let counts = count_outcomes(history, expects_answer);
     if 2 * counts.info > counts.total() {
         let completions = history
             .clients()
             .filter(|op| op.kind == Kind::Info && expects_answer(op));
         let unusable = completions.filter(|op| op.error.is_some() && is_answered(op));
-        let why = match unusable.count() {
+        let reason = match unusable.count() {
             0 => "no reply came".to_owned(),
             all if all >= counts.info => "the replies were errors, or malformed".to_owned(),
             some => {
@@ -53,27 +55,27 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
             }
         };
         problems.push(format!(
-            "{} of {} requests have an unknown outcome: {why}. Too few were answered for a verdict",
+            "{} of {} requests have an unknown outcome: {reason}. Too few were answered for a verdict",
             counts.info,
             counts.total()
         ));
     }
     // Only the final phase reveals lost data.
-    let last = requests(history, Operation::is_final);
-    if last.total() > 0 && last.ok == 0 {
+    let final_counts = count_outcomes(history, Operation::is_final);
+    if final_counts.total() > 0 && final_counts.ok == 0 {
         problems.push(format!(
             "none of the {} requests of the final phase succeeded, so the cluster's final state is unknown",
-            last.total()
+            final_counts.total()
         ));
     }
     EvidenceAnalysis { problems }
 }
 
 /// Counts the outcomes of the operations that `is_counted` selects. Skips functions that can never end `ok`.
-fn requests(history: &History, counted: impl Fn(&Operation) -> bool) -> Counts {
+fn count_outcomes(history: &History, is_counted: impl Fn(&Operation) -> bool) -> Counts {
     let mut counts = Counts::default();
     for (invocation, completion) in history.pairs() {
-        if NEVER_OK.contains(&&*invocation.f) || !counted(invocation) {
+        if NEVER_OK.contains(&&*invocation.f) || !is_counted(invocation) {
             continue;
         }
         counts.add(completion.map_or(Kind::Info, |completion| completion.kind));

@@ -13,16 +13,18 @@ pub(super) type Clients = BTreeMap<u64, String>;
 ///
 /// A process that is listed in `clients` is shown under its client name from the messages, such as `c7`.
 pub(super) fn name_nodes(text: &str, settings: &Settings, clients: &Clients) -> String {
-    let lines = text.lines().map(|line| in_line(line, settings, clients));
+    let lines = text
+        .lines()
+        .map(|line| name_nodes_in_line(line, settings, clients));
     lines.collect::<Vec<_>>().join("\n")
 }
 
-fn in_line(line: &str, settings: &Settings, clients: &Clients) -> String {
-    let mut named = Vec::new();
+fn name_nodes_in_line(line: &str, settings: &Settings, clients: &Clients) -> String {
+    let mut mentioned = Vec::new();
     let mut text = String::with_capacity(line.len());
-    let (mut read, mut is_single) = (0, false);
+    let (mut consumed_bytes, mut is_singular) = (0, false);
     for part in parts(line) {
-        read += part.text().len();
+        consumed_bytes += part.text().len();
         let Part::Process(process) = part else {
             text.push_str(match part {
                 Part::ProcessNoun("process") => "client",
@@ -30,7 +32,7 @@ fn in_line(line: &str, settings: &Settings, clients: &Clients) -> String {
                 other => other.text(),
             });
             if let Part::ProcessNoun(noun) = part {
-                is_single = noun == "process";
+                is_singular = noun == "process";
             }
             continue;
         };
@@ -39,14 +41,14 @@ fn in_line(line: &str, settings: &Settings, clients: &Clients) -> String {
         text.push_str(name.map_or(process, String::as_str));
         let node = number.and_then(|process| settings.node_of(process));
         let node = node.filter(|node| {
-            let is_already_named = line[read..].starts_with(&format!(" on {node}"));
-            is_single && !is_already_named && !named.contains(&process)
+            let is_already_named = line[consumed_bytes..].starts_with(&format!(" on {node}"));
+            is_singular && !is_already_named && !mentioned.contains(&process)
         });
         if let Some(node) = node {
             text.push_str(" on ");
             text.push_str(node);
         }
-        named.push(process);
+        mentioned.push(process);
     }
     text
 }

@@ -35,7 +35,7 @@ pub struct Results {
     exceptions: ExceptionsAnalysis,
     evidence: EvidenceAnalysis,
     /// Additional sentences about the causes, added after the checkers have run.
-    further: Vec<String>,
+    extra_sentences: Vec<String>,
     /// The explanation derived from the run's records.
     pub(crate) explained: Option<Explanation>,
     /// Whether replays tested the explanation. If so, deriving the explanation again from the records alone would lose
@@ -79,7 +79,7 @@ pub fn check(
         availability: availability::check(history, settings.availability),
         exceptions: exceptions::check(history),
         evidence: evidence::check(history, workload),
-        further: Vec::new(),
+        extra_sentences: Vec::new(),
         explained: None,
         is_explanation_tested: false,
         log_excerpt: Vec::new(),
@@ -118,7 +118,7 @@ impl Results {
     /// took. The sentences are ignored if the run was interrupted without a proven anomaly.
     pub fn explain_further(&mut self, sentences: Option<String>) {
         if self.counts(&*self.workload) {
-            self.further.extend(sentences);
+            self.extra_sentences.extend(sentences);
         }
     }
 
@@ -248,9 +248,9 @@ impl Results {
         let attached = self.attached.iter();
         let attached = attached.map(|(key, results)| (key.as_str(), results.clone()));
         let mut entries: Vec<_> = checked.into_iter().chain(attached).collect();
-        let place = |key: &str| ORDER.split(' ').position(|known| known == key);
-        let others = ORDER.len();
-        entries.sort_by_key(|(key, _)| (*key == "workload", place(key).unwrap_or(others)));
+        let rank = |key: &str| ORDER.split(' ').position(|name| name == key);
+        let last_rank = ORDER.len();
+        entries.sort_by_key(|(key, _)| (*key == "workload", rank(key).unwrap_or(last_rank)));
         if self.is_interrupted() {
             entries.push(("interrupted", true.into()));
         }
@@ -308,11 +308,11 @@ impl Results {
         let only_other_checkers_failed = self.workload.verdict() == Verdict::Valid
             && !self.is_interrupted()
             && self.sections().iter().any(is_not_valid);
-        let fine = only_other_checkers_failed
+        let workload_note = only_other_checkers_failed
             .then(|| "workload: valid; its checker found no anomaly".to_owned());
         let parts: Vec<_> = parts
-            .chain(fine)
-            .chain(self.further.iter().cloned())
+            .chain(workload_note)
+            .chain(self.extra_sentences.iter().cloned())
             .collect();
         (!parts.is_empty()).then(|| name_nodes(&parts.join("\n"), &self.settings, &self.clients))
     }
@@ -344,27 +344,27 @@ impl Results {
             return BTreeSet::new();
         }
         let findings = analysis.findings().into_iter();
-        let mut named: BTreeSet<String> = findings.map(|finding| finding.anomaly).collect();
-        named.extend(anomalies(&analysis.to_edn()));
-        match named.is_empty() {
+        let mut names: BTreeSet<String> = findings.map(|finding| finding.anomaly).collect();
+        names.extend(anomalies(&analysis.to_edn()));
+        match names.is_empty() {
             true => ["invalid".to_owned()].into(),
-            false => named,
+            false => names,
         }
     }
 
     /// Returns the findings of the workload's checker, the most important first. Processes are named together with
     /// their nodes.
     pub fn findings(&self) -> Vec<Finding> {
-        self.named(self.workload.findings(), |found| &mut found.text)
+        self.with_node_names(self.workload.findings(), |found| &mut found.text)
     }
 
     /// Returns the findings as structured data, with one entry per example.
     pub fn contradictions(&self) -> Vec<Contradiction> {
-        self.named(self.workload.contradictions(), |found| &mut found.text)
+        self.with_node_names(self.workload.contradictions(), |found| &mut found.text)
     }
 
     /// Adds node names to the texts of `found`. Returns an empty list if the workload's findings do not count.
-    fn named<T>(&self, mut found: Vec<T>, text: fn(&mut T) -> &mut String) -> Vec<T> {
+    fn with_node_names<T>(&self, mut found: Vec<T>, text: fn(&mut T) -> &mut String) -> Vec<T> {
         found.retain(|_| self.counts(&*self.workload));
         for text in found.iter_mut().map(text) {
             *text = name_nodes(text, &self.settings, &self.clients);

@@ -29,7 +29,7 @@ pub(crate) struct Silence {
 /// least half of the run. Shorter silences are expected under faults. Time during which a node was killed or paused
 /// does not count.
 pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
-    let heard = |node, since| Silence {
+    let new_silence = |node, since| Silence {
         node,
         since,
         unanswered: 0,
@@ -39,7 +39,7 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
     let outages = |node: usize| outages(&faults, &settings.nodes[node]);
     let end = history.end();
     let nodes = 0..settings.nodes.len();
-    let mut nodes: Vec<Silence> = nodes.map(|node| heard(node, None)).collect();
+    let mut nodes: Vec<Silence> = nodes.map(|node| new_silence(node, None)).collect();
     for (invocation, completion) in history.pairs() {
         let Process::Client(process) = invocation.process else {
             continue;
@@ -53,10 +53,11 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         let ended_at = completion.map_or(end, |completion| completion.time);
         match completion.filter(|completion| is_answered(completion)) {
             Some(answer) if node.since <= Some(answer.time) => {
-                *node = heard(node.node, Some(answer.time));
+                *node = new_silence(node.node, Some(answer.time));
             }
             Some(_) => {}
-            None if outages(node.node).any(|it| it.is_between(invocation.time, ended_at)) => {}
+            None if outages(node.node)
+                .any(|outage| outage.is_between(invocation.time, ended_at)) => {}
             None if node.since <= Some(invocation.time) => {
                 node.unanswered += 1;
                 node.is_final |= invocation.is_final();
@@ -65,7 +66,7 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         }
     }
     let uptime_since = |node: usize, since: Duration| {
-        let downtime = outages(node).map(|it| it.to.saturating_sub(it.from.max(since)));
+        let downtime = outages(node).map(|outage| outage.to.saturating_sub(outage.from.max(since)));
         end.saturating_sub(since + downtime.sum())
     };
     let has_final_phase = history.clients().any(Operation::is_final);
@@ -120,7 +121,7 @@ mod tests {
     use super::*;
     use crate::workload::GSet;
 
-    fn found(text: &str) -> Vec<String> {
+    fn silence_reports(text: &str) -> Vec<String> {
         let names = vec!["n0".to_owned(), "n1".to_owned()];
         let silent = find(&history(text), &Settings::new(&GSet, names.clone()));
         silent
@@ -137,11 +138,11 @@ mod tests {
         let read = "2 invoke read nil :final? true\n1 invoke read nil :final? true\n";
         let ends = "2 info read nil :error :net-timeout :final? true\n1 ok read [1 2] :final? true";
         assert_eq!(
-            found(&[ANSWERED, lost, read, ends].concat()),
+            silence_reports(&[ANSWERED, lost, read, ends].concat()),
             ["n0 has not answered since 0.020 s (2 requests)"]
         );
         let answers = "2 ok read [1 2] :final? true\n1 ok read [1 2] :final? true";
-        assert!(found(&[ANSWERED, lost, read, answers].concat()).is_empty());
+        assert!(silence_reports(&[ANSWERED, lost, read, answers].concat()).is_empty());
     }
 
     #[test]
@@ -149,10 +150,10 @@ mod tests {
         let lost = "0 invoke add 3\n0 info add 3 :error :net-timeout\n\
                     2 invoke add 4\n2 info add 4 :error :net-timeout\n\
                     4 invoke add 5\n4 info add 5 :error :net-timeout\n";
-        assert_eq!(found(&[ANSWERED, lost].concat()).len(), 1);
+        assert_eq!(silence_reports(&[ANSWERED, lost].concat()).len(), 1);
         let long = "1 invoke add 6\n1 ok add 6\n".repeat(20);
         let late = "0 invoke add 7\n0 ok add 7\n";
-        assert!(found(&[ANSWERED, &long, late, lost].concat()).is_empty());
+        assert!(silence_reports(&[ANSWERED, &long, late, lost].concat()).is_empty());
     }
 
     #[test]
@@ -164,9 +165,17 @@ mod tests {
             };
             let run =
                 |node: &str| [ANSWERED, &entry(fault, node), &lost, &entry(repair, node)].concat();
-            assert!(found(&run("n0")).is_empty(), "{fault}");
-            assert_eq!(found(&run("n1")).len(), 1, "{fault} of another node");
-            assert_eq!(found(&(run("n0") + &lost)).len(), 1, "after the {fault}");
+            assert!(silence_reports(&run("n0")).is_empty(), "{fault}");
+            assert_eq!(
+                silence_reports(&run("n1")).len(),
+                1,
+                "{fault} of another node"
+            );
+            assert_eq!(
+                silence_reports(&(run("n0") + &lost)).len(),
+                1,
+                "after the {fault}"
+            );
         }
     }
 
@@ -174,8 +183,8 @@ mod tests {
     fn error_is_an_answer() {
         let error =
             "0 invoke add 3\n0 info add 3 :error \"indeterminate: error 13: no\"\n".repeat(9);
-        assert!(found(&error).is_empty());
+        assert!(silence_reports(&error).is_empty());
         let silent = "0 invoke add 3\n0 fail add 3 :error :net-timeout\n".repeat(9);
-        assert_eq!(found(&silent), ["n0 never answered (9 requests)"]);
+        assert_eq!(silence_reports(&silent), ["n0 never answered (9 requests)"]);
     }
 }

@@ -69,8 +69,8 @@ proptest! {
     #[test]
     fn no_history_makes_these_checkers_fail(history in histories()) {
         // Kafka and the transactional workloads have their own property tests, with their own operations.
-        let plain = ["broadcast", "echo", "g-counter", "g-set", "unique-ids"];
-        for workload in built_in().iter().filter(|workload| plain.contains(&workload.name())) {
+        let workload_names = ["broadcast", "echo", "g-counter", "g-set", "unique-ids"];
+        for workload in built_in().iter().filter(|workload| workload_names.contains(&workload.name())) {
             let settings = Settings::of_history(&**workload);
             let results = check(&history, &**workload, &settings, None);
             let failed = results.workload_as::<CheckerError>().is_some();

@@ -71,10 +71,10 @@ impl Run<'_> {
 
     fn take_adversary_step(&mut self, now: Duration) -> Result<()> {
         let mut attack = self.attack.take().expect("the adversary is active");
-        let acted = self.with_faults(|_, cx| attack.act(now, cx));
+        let result = self.with_faults(|_, cx| attack.act(now, cx));
         let requests = attack.take_requests();
         self.attack = Some(attack);
-        acted?;
+        result?;
         requests.into_iter().try_for_each(|it| self.probe(it))
     }
 

@@ -43,8 +43,11 @@ impl Calls {
         if matches!(call.purpose, Purpose::Init) {
             self.initializing.insert(call.node, client);
         }
-        let before = self.by_client.insert(client, call);
-        assert!(before.is_none(), "a client waits for one answer at a time");
+        let previous = self.by_client.insert(client, call);
+        assert!(
+            previous.is_none(),
+            "a client waits for one answer at a time"
+        );
     }
 
     fn close(&mut self, client: EndpointId) -> Call {
@@ -93,7 +96,7 @@ pub(super) enum Purpose {
     /// Performs this worker's operation.
     Operation(usize),
     /// Sends a manual request that is not an operation. The channel, if any, receives the response.
-    Question(Option<Sender<Response>>),
+    ManualRequest(Option<Sender<Response>>),
 }
 
 /// How a call ended.
@@ -180,7 +183,7 @@ impl Run<'_> {
         let mut calls = self.calls.by_client.values();
         calls.any(|call| match call.purpose {
             Purpose::Operation(worker) => worker >= self.threads.len(),
-            Purpose::Question(_) => true,
+            Purpose::ManualRequest(_) => true,
             _ => false,
         })
     }
@@ -221,14 +224,14 @@ impl Run<'_> {
                 return Ok(());
             }
         };
-        if let Some((kind, why)) = self.reply_mismatch(client, msg_id, &body) {
-            let text = format!("{why}: {}", message.body);
+        if let Some((kind, reason)) = self.reply_mismatch(client, msg_id, &body) {
+            let text = format!("{reason}: {}", message.body);
             self.warn_about(message.src, kind, &text);
             return Ok(());
         }
         if message.src != EndpointId::of_node(node) {
-            let asked = &self.plan.settings.nodes[node];
-            let text = format!("the reply to a request that was sent to {asked}");
+            let requested_node = &self.plan.settings.nodes[node];
+            let text = format!("the reply to a request that was sent to {requested_node}");
             self.warn_about(message.src, WarningKind::ForeignReply, &text);
         }
         let answer = if body["type"] == "error" {
@@ -262,19 +265,21 @@ impl Run<'_> {
                 })
             }
             None | Some(Json::Null) => {
-                let why = format!("a message without in_reply_to, expected the integer {msg_id}");
-                Some((WarningKind::NoReply, why))
+                let reason =
+                    format!("a message without in_reply_to, expected the integer {msg_id}");
+                Some((WarningKind::NoReply, reason))
             }
             Some(id) => {
-                let what = match id {
+                let type_name = match id {
                     Json::String(_) => "the string ",
                     id if id.is_f64() => "the float ",
                     id if is_json_integer(id) => "the integer ",
                     _ => "",
                 };
                 let id = json_text(id);
-                let why = format!("`in_reply_to` is {what}{id}, expected the integer {msg_id}, in");
-                Some((WarningKind::NoReply, why))
+                let reason =
+                    format!("`in_reply_to` is {type_name}{id}, expected the integer {msg_id}, in");
+                Some((WarningKind::NoReply, reason))
             }
         }
     }
@@ -288,13 +293,13 @@ impl Run<'_> {
             Some(other) => json_text(other),
         };
         if !is_json_integer(&code) {
-            let why = match body.get("code") {
+            let reason = match body.get("code") {
                 Some(code) => format!("code must be an integer, not {}", json_text(code)),
                 None => "code must be an integer, and there is none".to_owned(),
             };
-            let shown = format!("an error whose {why}: {}", message.body);
-            self.warn_about(message.src, WarningKind::MalformedReply, &shown);
-            text = format!("{why}: {text}");
+            let warning = format!("an error whose {reason}: {}", message.body);
+            self.warn_about(message.src, WarningKind::MalformedReply, &warning);
+            text = format!("{reason}: {text}");
         }
         Answer::Error(code, text)
     }
@@ -318,7 +323,7 @@ impl Run<'_> {
     /// Caps the remaining wait of all pending operations at `timeout`.
     pub(super) fn limit_operations_to(&mut self, timeout: Duration) {
         let deadline = self.host.now() + timeout;
-        let later: Vec<EndpointId> = self
+        let clients: Vec<EndpointId> = self
             .calls
             .by_client
             .iter()
@@ -326,7 +331,7 @@ impl Run<'_> {
             .filter(|(_, call)| call.deadline > deadline)
             .map(|(client, _)| *client)
             .collect();
-        for client in later {
+        for client in clients {
             self.calls.set_deadline(client, deadline);
         }
     }
@@ -359,7 +364,7 @@ impl Run<'_> {
             }
             Purpose::SetUp(reply_type) => self.check_set_up(node, &reply_type, answer),
             Purpose::Operation(worker) => self.proceed(worker, answer),
-            Purpose::Question(response_sender) => {
+            Purpose::ManualRequest(response_sender) => {
                 self.net.unregister(client);
                 self.end_manual_request(node, response_sender, &answer);
                 Ok(())

@@ -14,7 +14,7 @@ impl Run<'_> {
     pub(super) fn check_init(&self, node: usize, answer: Answer) -> Result<()> {
         match answer {
             Answer::Reply(body) if body["type"] == "init_ok" => Ok(()),
-            answer => Err(self.refusal(node, "init", "init_ok", answer)),
+            answer => Err(self.bad_answer_error(node, "init", "init_ok", answer)),
         }
     }
 
@@ -31,11 +31,11 @@ impl Run<'_> {
                 }
                 Ok(())
             }
-            answer => Err(self.refusal(node, request, reply_type, answer)),
+            answer => Err(self.bad_answer_error(node, request, reply_type, answer)),
         }
     }
 
-    fn refusal(
+    fn bad_answer_error(
         &self,
         node: usize,
         request: &str,

@@ -16,7 +16,7 @@ pub(super) enum Treatment {
 }
 
 /// Identifies a message by its sender, its receiver, and its position on that link, counted from 1.
-pub(super) type Place = (EndpointId, EndpointId, u64);
+pub(super) type LinkPosition = (EndpointId, EndpointId, u64);
 
 /// Tracks the messages between servers, so that commands can refer to them.
 #[derive(Default)]
@@ -25,9 +25,9 @@ pub(super) struct Handling {
     /// The number of messages from one endpoint to another.
     counts: BTreeMap<(EndpointId, EndpointId), u64>,
     /// The link positions of recent messages, by message ID.
-    places: BTreeMap<u64, Place>,
+    link_positions: BTreeMap<u64, LinkPosition>,
     /// The treatments for messages that have not been sent yet.
-    awaited: BTreeMap<Place, Treatment>,
+    pending_treatments: BTreeMap<LinkPosition, Treatment>,
     /// The IDs of the messages that are held manually.
     held: Vec<u64>,
     /// Whether every message is held until it is delivered manually.
@@ -46,37 +46,43 @@ impl Handling {
     pub(super) fn note_sent(&mut self, src: EndpointId, dest: EndpointId, id: u64) {
         let count = self.counts.entry((src, dest)).or_default();
         *count += 1;
-        let place = (src, dest, *count);
-        self.places.insert(id, place);
-        if self.places.len() > RECENT_MAX {
-            self.places.pop_first();
+        let link_position = (src, dest, *count);
+        self.link_positions.insert(id, link_position);
+        if self.link_positions.len() > RECENT_MAX {
+            self.link_positions.pop_first();
         }
-        if let Some(treatment) = self.awaited.remove(&place) {
+        if let Some(treatment) = self.pending_treatments.remove(&link_position) {
             self.treat(id, treatment);
         }
     }
 
     /// Returns the link position of a message that is in flight.
-    pub(super) fn place_of(&self, id: u64) -> Option<Place> {
+    pub(super) fn link_position_of(&self, id: u64) -> Option<LinkPosition> {
         let messages = self.in_flight.list();
-        let is_there = messages.iter().any(|(_, message)| message.id == id);
-        self.places.get(&id).copied().filter(|_| is_there)
+        let is_in_flight = messages.iter().any(|(_, message)| message.id == id);
+        self.link_positions
+            .get(&id)
+            .copied()
+            .filter(|_| is_in_flight)
     }
 
     /// Returns the link position of the oldest message in flight.
-    pub(super) fn first(&self) -> Option<Place> {
+    pub(super) fn first(&self) -> Option<LinkPosition> {
         let messages = self.in_flight.list();
-        self.places.get(&messages.first()?.1.id).copied()
+        self.link_positions.get(&messages.first()?.1.id).copied()
     }
 
     /// Applies a treatment to a message, now or when it is sent. Returns false if the message is no longer in flight.
-    pub(super) fn treat_at(&mut self, place: Place, treatment: Treatment) -> bool {
-        let (src, dest, nth) = place;
+    pub(super) fn treat_at(&mut self, link_position: LinkPosition, treatment: Treatment) -> bool {
+        let (src, dest, nth) = link_position;
         if self.counts.get(&(src, dest)).is_none_or(|sent| *sent < nth) {
-            self.awaited.insert(place, treatment);
+            self.pending_treatments.insert(link_position, treatment);
             return true;
         }
-        let sent = self.places.iter().find(|(_, sent)| **sent == place);
+        let sent = self
+            .link_positions
+            .iter()
+            .find(|(_, sent)| **sent == link_position);
         let id = sent.map(|(id, _)| *id);
         id.is_some_and(|id| self.treat(id, treatment))
     }
@@ -86,18 +92,18 @@ impl Handling {
         if treatment == Treatment::Hold {
             self.held.push(id);
         }
-        let mut is_there = false;
+        let mut is_in_flight = false;
         // The treatment also applies to duplicates, which users see as the same message.
         for (number, message) in self.in_flight.list() {
             if message.id == id {
-                is_there |= match treatment {
+                is_in_flight |= match treatment {
                     Treatment::Hold => self.in_flight.hold(number),
                     Treatment::Drop => self.in_flight.drop_message(number),
                     Treatment::Deliver => self.in_flight.deliver(number),
                 };
             }
         }
-        is_there
+        is_in_flight
     }
 
     /// Sets whether all new messages are held. Turning this off delivers the held messages, except those that were held
@@ -117,7 +123,7 @@ impl Handling {
 
     /// Delivers all held messages. Called at the end of the main phase.
     pub(super) fn release_all(&mut self) {
-        self.awaited.clear();
+        self.pending_treatments.clear();
         for id in std::mem::take(&mut self.held) {
             self.treat(id, Treatment::Deliver);
         }

@@ -53,7 +53,7 @@ use crate::service::{self, Service};
 use crate::steering::Command;
 use crate::workload::{FinalPhase, Phases, Rules};
 
-use audit::{Audit, Ended, Route};
+use audit::{Audit, CompletedRun, Route};
 use calls::Calls;
 use convergence::Activity;
 use handling::Handling;
@@ -312,7 +312,7 @@ impl<'a> Run<'a> {
             &self.plan.settings,
         );
         if failure.is_none() {
-            let run = Ended::new(&self.history, &self.plan.settings, fault_counts, ended_at);
+            let run = CompletedRun::new(&self.history, &self.plan.settings, fault_counts, ended_at);
             findings.extend(self.audit.omissions(&run));
         }
         self.warnings.add_findings(findings);

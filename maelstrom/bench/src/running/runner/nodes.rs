@@ -41,13 +41,13 @@ impl Run<'_> {
     /// Opens a client for each node, and sends the workload's setup requests.
     pub(super) async fn set_up_clients(&mut self) -> Result<()> {
         let is_common = self.plan.workload.has_common_set_up();
-        let mut last: Option<(Body, Cow<'static, str>)> = None;
+        let mut set_up: Option<(Body, Cow<'static, str>)> = None;
         for node in 0..self.plan.settings.nodes.len() {
             let client = self.open_client();
-            if last.is_none() || !is_common {
-                last = self.set_up_text(node);
+            if set_up.is_none() || !is_common {
+                set_up = self.set_up_text(node);
             }
-            if let Some((request, reply_type)) = last.clone() {
+            if let Some((request, reply_type)) = set_up.clone() {
                 self.call_with(client, node, request, 1, Purpose::SetUp(reply_type));
             }
         }
@@ -78,11 +78,12 @@ impl Run<'_> {
         self.last_delivered[node] = None;
         let nodes = &self.plan.settings.nodes;
         // The list of nodes is long in a large cluster, so encode it only once.
-        let all = self
+        let node_ids_json = self
             .node_ids
             .get_or_insert_with(|| json_text(&json!(nodes)));
         let id = json!(nodes[node]);
-        let body = format!(r#"{{"type":"init","node_id":{id},"node_ids":{all},"msg_id":1}}"#);
+        let body =
+            format!(r#"{{"type":"init","node_id":{id},"node_ids":{node_ids_json},"msg_id":1}}"#);
         let client = self.open_client();
         if self.is_under_way {
             self.begin_restart(node, client);

@@ -40,7 +40,7 @@ impl Run<'_> {
         });
         let faults_end = begin + time_limit.saturating_sub(fault_free_tail);
         let mut cutoff = begin + time_limit;
-        let mut first = true;
+        let mut is_first = true;
         while self.now() < cutoff {
             self.settle()?;
             let next_command = self.execute_due_commands()?;
@@ -52,7 +52,7 @@ impl Run<'_> {
             let next_operation = match self.invoke_next(cutoff)? {
                 Polled::Invoked(at) => {
                     // The time limit is measured from the first operation.
-                    if std::mem::take(&mut first) {
+                    if std::mem::take(&mut is_first) {
                         cutoff = at + time_limit;
                     }
                     continue;

@@ -167,8 +167,8 @@ impl Run<'_> {
                     body,
                     ..
                 } => {
-                    let ends = [self.recorded_endpoint(&src), self.recorded_endpoint(&dest)];
-                    let [src, to] = ends;
+                    let endpoints = [self.recorded_endpoint(&src), self.recorded_endpoint(&dest)];
+                    let [src, to] = endpoints;
                     if self.net.role(src) == Role::Node {
                         let sets = self.plan.workload.sets();
                         Answers::note(&mut answers.recorded, sets, src.index(), &dest, body);
@@ -339,17 +339,17 @@ impl Run<'_> {
     /// Generates and discards the operations of the prefix, so that the generator does not repeat them.
     pub(super) fn skip_prefix(&mut self, generator: &mut dyn Generator) {
         let invocations = self.history.clients().filter(|op| op.kind == Kind::Invoke);
-        let mut left = invocations.count();
+        let mut remaining = invocations.count();
         let threads = Threads::new(self.threads.len());
         let mut now = Duration::ZERO;
-        while left > 0 {
+        while remaining > 0 {
             let mut turn = Turn {
                 now,
                 threads: &threads,
                 rng: &mut self.generator_rng,
             };
             match generator.next(&mut turn) {
-                Next::Invoke { .. } => left -= 1,
+                Next::Invoke { .. } => remaining -= 1,
                 Next::Wait(Some(until)) if until > now => now = until,
                 Next::Wait(_) | Next::Done => return,
             }

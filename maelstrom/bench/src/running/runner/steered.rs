@@ -9,7 +9,7 @@ use anyhow::Result;
 use serde_json::{Value as Json, json};
 
 use super::calls::{Answer, Purpose};
-use super::handling::{Handling, Place, Treatment};
+use super::handling::{Handling, LinkPosition, Treatment};
 use super::workers::Worker;
 use super::{Run, WarningKind};
 use crate::edn::Value;
@@ -18,10 +18,10 @@ use crate::steering::{Command, Given, MessageName, Response, Steering};
 use crate::workload::{Phases, Settings, Step};
 
 /// The rate at which the workload's generator is created if the run starts without traffic.
-const PREPARED_RATE: f64 = 10.0;
+const PLACEHOLDER_RATE: f64 = 10.0;
 
 /// The shortest time that a message between servers takes while the clock is slowed down.
-const LEAST_LATENCY: Duration = Duration::from_millis(1);
+const LATENCY_MIN: Duration = Duration::from_millis(1);
 
 /// The `:f` of the history entry for a request that is not one of the workload's operations.
 const REQUEST: &str = "request";
@@ -69,7 +69,7 @@ impl Run<'_> {
         let prepared = match settings.rate > 0.0 {
             true => settings.clone(),
             false => Settings {
-                rate: PREPARED_RATE,
+                rate: PLACEHOLDER_RATE,
                 ..settings.clone()
             },
         };
@@ -124,7 +124,7 @@ impl Run<'_> {
             };
             let command = self.replayable(command);
             let command = command.and_then(|command| match self.refusal_reason(&command) {
-                Some(why) => Err(why),
+                Some(reason) => Err(reason),
                 None => Ok(command),
             });
             let response = match command {
@@ -137,13 +137,13 @@ impl Run<'_> {
                     self.execute_command(&command)?;
                     Response::Done
                 }
-                Err(why) => Response::Refused(why),
+                Err(reason) => Response::Refused(reason),
             };
             match (answer_to, response) {
                 (Some(answer_to), response) => respond(answer_to, response),
-                (None, Response::Refused(why)) => {
+                (None, Response::Refused(reason)) => {
                     self.observer
-                        .warning(&format!("a command was skipped: {why}"));
+                        .warning(&format!("a command was skipped: {reason}"));
                 }
                 _ => {}
             }
@@ -159,7 +159,7 @@ impl Run<'_> {
     /// Converts a command to a replayable form, which identifies messages by link and position. Message IDs differ
     /// between runs.
     fn replayable(&self, mut command: Command) -> Result<Command, String> {
-        let on_link = |(src, dest, nth): Place| {
+        let on_link = |(src, dest, nth): LinkPosition| {
             let [from, to] = [src, dest].map(|end| self.net.name(end).to_string());
             MessageName::OnLink { from, to, nth }
         };
@@ -173,8 +173,8 @@ impl Run<'_> {
             &mut command
             && let MessageName::Number(id) = *message
         {
-            let place = handling.and_then(|messages| messages.place_of(id));
-            *message = on_link(place.ok_or("the message is not in flight")?);
+            let link_position = handling.and_then(|messages| messages.link_position_of(id));
+            *message = on_link(link_position.ok_or("the message is not in flight")?);
         }
         Ok(command)
     }
@@ -226,7 +226,7 @@ impl Run<'_> {
         self.host.set_pace(pace);
         // Set a minimum latency in slow motion, because messages with zero latency would still arrive instantly.
         let least_latency = if pace < 1.0 {
-            LEAST_LATENCY
+            LATENCY_MIN
         } else {
             Duration::ZERO
         };
@@ -267,7 +267,7 @@ impl Run<'_> {
             return self.begin(worker, self.now(), invocation);
         }
         self.note_request(node, "body", &body);
-        self.call_once(node, body, Purpose::Question(response_sender));
+        self.call_once(node, body, Purpose::ManualRequest(response_sender));
         Ok(())
     }
 

@@ -129,8 +129,8 @@ fn echo(replies: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
             return vec![answer(message, json!({})).to_string()];
         }
         requests.set(requests.get() + 1);
-        let good = answer(message, json!({ "echo": message["body"]["echo"] }));
-        replies(requests.get(), message, good)
+        let correct_reply = answer(message, json!({ "echo": message["body"]["echo"] }));
+        replies(requests.get(), message, correct_reply)
     })
 }
 
@@ -153,22 +153,22 @@ fn count(outcome: &Outcome, kind: Kind) -> usize {
 
 #[test]
 fn unusable_answer_to_init_is_explained() {
-    let none = RecentOutput::default;
-    let wrong = |change: Json| {
-        init_failure(none(), move |message| {
+    let no_output = RecentOutput::default;
+    let failure_with = |change: Json| {
+        init_failure(no_output(), move |message| {
             vec![answer(message, change.clone()).to_string()]
         })
     };
-    let string = wrong(json!({ "in_reply_to": "1" }));
+    let string = failure_with(json!({ "in_reply_to": "1" }));
     assert!(
         string.contains("`in_reply_to` is the string \"1\", expected the integer 1"),
         "{string}"
     );
-    let float = wrong(json!({ "in_reply_to": 1.0 }));
+    let float = failure_with(json!({ "in_reply_to": 1.0 }));
     assert!(float.contains("the float 1.0"), "{float}");
-    let missing = wrong(json!({ "in_reply_to": null }));
+    let missing = failure_with(json!({ "in_reply_to": null }));
     assert!(missing.contains("without in_reply_to"), "{missing}");
-    let elsewhere = init_failure(none(), |message| {
+    let misaddressed = init_failure(no_output(), |message| {
         if !is_init(message) {
             // The reply comes back to the node itself.
             return Vec::new();
@@ -178,10 +178,10 @@ fn unusable_answer_to_init_is_explained() {
         vec![reply.to_string()]
     });
     assert!(
-        elsewhere.contains("a message to n0, while c0 waits for the answer to init"),
-        "{elsewhere}"
+        misaddressed.contains("a message to n0, while c0 waits for the answer to init"),
+        "{misaddressed}"
     );
-    let null = init_failure(none(), |message| {
+    let null = init_failure(no_output(), |message| {
         let mut reply = answer(message, json!({}));
         reply["id"] = Json::Null;
         vec![reply.to_string()]
@@ -239,12 +239,12 @@ fn setup_reply_with_an_extra_field_is_refused() {
 
 #[test]
 fn late_duplicate_and_stray_replies_are_counted() {
-    let outcome = echo(|msg_id, message, good| {
+    let outcome = echo(|msg_id, message, correct_reply| {
         let stray = answer(message, json!({ "in_reply_to": null }));
         match msg_id {
-            2 => vec![good.to_string(), good.to_string()],
-            4 => vec![stray.to_string(), good.to_string()],
-            _ => vec![good.to_string()],
+            2 => vec![correct_reply.to_string(), correct_reply.to_string()],
+            4 => vec![stray.to_string(), correct_reply.to_string()],
+            _ => vec![correct_reply.to_string()],
         }
     });
     assert!(outcome.failure.is_none());
@@ -258,11 +258,11 @@ fn late_duplicate_and_stray_replies_are_counted() {
 
 #[test]
 fn only_the_first_message_of_a_line_counts() {
-    let outcome = echo(|msg_id, _, good| match msg_id {
-        1 => vec![format!("{good}{good}")],
-        2 => vec![format!("{good} // done")],
-        3 => vec!["listening".to_owned(), good.to_string()],
-        _ => vec![good.to_string()],
+    let outcome = echo(|msg_id, _, correct_reply| match msg_id {
+        1 => vec![format!("{correct_reply}{correct_reply}")],
+        2 => vec![format!("{correct_reply} // done")],
+        3 => vec!["listening".to_owned(), correct_reply.to_string()],
+        _ => vec![correct_reply.to_string()],
     });
     assert_eq!(count(&outcome, Kind::Ok), outcome.operations());
     assert_eq!(
@@ -285,11 +285,11 @@ fn only_the_first_message_of_a_line_counts() {
 
 #[test]
 fn error_without_an_integer_code_is_unknown_and_keeps_its_text() {
-    let outcome = echo(|msg_id, message, good| {
+    let outcome = echo(|msg_id, message, correct_reply| {
         let change = match msg_id {
             1 => json!({ "type": "error", "code": "11", "text": "busy" }),
             2 => json!({ "type": "error", "code": 11, "text": { "a": [1] } }),
-            _ => return vec![good.to_string()],
+            _ => return vec![correct_reply.to_string()],
         };
         vec![answer(message, change).to_string()]
     });

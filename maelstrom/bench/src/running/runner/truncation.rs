@@ -10,19 +10,20 @@ impl Run<'_> {
     /// Warns once if messages or states were left out of their files.
     pub(super) fn warn_of_truncation(&mut self) {
         let messages = self.net.journal().omitted_from_log();
-        let mut full = Vec::new();
+        let mut limits_reached = Vec::new();
         if messages > 0 {
-            full.push(format!(
+            limits_reached.push(format!(
                 "{MESSAGES_FILE} reached its limit of {RECORDED_MESSAGES} messages or {RECORDED_MESSAGE_BYTES}"
             ));
         }
         if self.stderr.omitted_states > 0 {
-            full.push(format!(
+            limits_reached.push(format!(
                 "{STATES_FILE} reached its limit of {RECORDED_STATES} states or {RECORDED_STATE_BYTES}"
             ));
         }
-        if !full.is_empty() {
-            let text = full.join("; ") + ". The verdict and the metrics cover the whole run";
+        if !limits_reached.is_empty() {
+            let text =
+                limits_reached.join("; ") + ". The verdict and the metrics cover the whole run";
             let count = messages + self.stderr.omitted_states;
             self.warnings
                 .add_many(WarningKind::TruncatedRecord, None, count, &text);

@@ -481,7 +481,10 @@ impl Warnings {
 
     /// Returns the number of warnings of a kind, over all nodes.
     pub(super) fn count(&self, kind: WarningKind) -> u64 {
-        let of_kind = self.0.iter().filter(|((known, _), _)| *known == kind);
+        let of_kind = self
+            .0
+            .iter()
+            .filter(|((entry_kind, _), _)| *entry_kind == kind);
         of_kind.map(|(_, (count, _))| count).sum()
     }
 

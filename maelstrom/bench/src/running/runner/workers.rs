@@ -130,7 +130,7 @@ impl Run<'_> {
             Answer::Error(code, text) => error_warning(code, text, &invocation.f, rules),
             Answer::Reply(_) | Answer::Timeout => None,
         };
-        let uncertain = if rules.idempotent.contains(&invocation.f) {
+        let indefinite_kind = if rules.idempotent.contains(&invocation.f) {
             Kind::Fail
         } else {
             Kind::Info
@@ -160,14 +160,14 @@ impl Run<'_> {
                 let kind = if code.is_definite() {
                     Kind::Fail
                 } else {
-                    uncertain
+                    indefinite_kind
                 };
                 let name = Value::keyword(error_name(code));
                 let error = Value::Vector([name, text.into()].into());
                 Completion::failure(invocation, kind, error)
             }
             Answer::Timeout => {
-                Completion::failure(invocation, uncertain, Value::keyword("net-timeout"))
+                Completion::failure(invocation, indefinite_kind, Value::keyword("net-timeout"))
             }
         };
         self.complete(thread, completion)?;
@@ -207,8 +207,8 @@ impl Run<'_> {
             worker.connection.as_ref().map(|it| it.endpoint),
         );
         let crashed = completion.kind == Kind::Info;
-        let gives_up = crashed && !self.rules.reusable;
-        if gives_up && let Some(connection) = worker.connection.take() {
+        let closes_connection = crashed && !self.rules.reusable;
+        if closes_connection && let Some(connection) = worker.connection.take() {
             self.net.unregister(connection.endpoint);
         }
         let operation = Operation {

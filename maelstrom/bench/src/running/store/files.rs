@@ -1,9 +1,9 @@
 //! File locks and symbolic links, which the standard library does not provide on every platform.
 
+#[cfg(not(unix))]
+pub(super) use stubs::{is_locked, link, lock};
 #[cfg(unix)]
 pub(super) use unix::{is_locked, link, lock};
-#[cfg(not(unix))]
-pub(super) use without::{is_locked, link, lock};
 
 #[cfg(unix)]
 mod unix {
@@ -32,7 +32,7 @@ mod unix {
 
 /// Stubs for WebAssembly, where runs are not stored.
 #[cfg(not(unix))]
-mod without {
+mod stubs {
     use std::fs::File;
     use std::io;
     use std::path::Path;

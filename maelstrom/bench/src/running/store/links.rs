@@ -12,7 +12,7 @@ impl RunDirectory {
     /// Points the store's `latest` links at this run. Returns a warning for each link that cannot be updated. Only the
     /// first call has an effect, because another run may have ended since.
     pub fn link_latest(&self) -> Vec<String> {
-        let (Some(root), Some(of_workload)) = (&self.root, self.path.parent()) else {
+        let (Some(root), Some(workload_directory)) = (&self.root, self.path.parent()) else {
             return Vec::new();
         };
         if self.is_latest.swap(true, Ordering::Relaxed) {
@@ -20,7 +20,7 @@ impl RunDirectory {
         }
         problems([
             self.link(&root.join("latest")),
-            self.link(&of_workload.join("latest")),
+            self.link(&workload_directory.join("latest")),
             refuse_directory(&root.join("current")),
         ])
     }
@@ -31,28 +31,28 @@ impl RunDirectory {
         let Ok(relative) = self.path.strip_prefix(root) else {
             return Vec::new();
         };
-        let of_workload = || {
+        let link_workload = || {
             let directory = root.join(workload);
             fs::create_dir_all(&directory).with_context(|| directory.display().to_string())?;
             let link = directory.join("latest");
             refuse_directory(&link)?;
-            replace(&link, |new| {
-                files::link(&Path::new("..").join(relative), new)
+            replace(&link, |temporary| {
+                files::link(&Path::new("..").join(relative), temporary)
             })
         };
         problems([
             self.link(&root.join("latest")),
             self.link(&root.join("current")),
-            of_workload(),
+            link_workload(),
         ])
     }
 
     /// Atomically points a link at this run, using a path relative to the link's directory.
     pub(super) fn link(&self, link: &Path) -> Result<()> {
         refuse_directory(link)?;
-        let above = link.parent().unwrap_or(Path::new(""));
-        let target = self.path.strip_prefix(above).unwrap_or(&self.path);
-        replace(link, |new| files::link(target, new))
+        let parent = link.parent().unwrap_or(Path::new(""));
+        let target = self.path.strip_prefix(parent).unwrap_or(&self.path);
+        replace(link, |temporary| files::link(target, temporary))
     }
 }
 
@@ -63,10 +63,10 @@ pub(super) fn replace(
 ) -> Result<()> {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let number = NEXT.fetch_add(1, Ordering::Relaxed);
-    let new = path.with_file_name(format!(".new-{}-{number}", std::process::id()));
-    let replaced = create(&new).and_then(|()| fs::rename(&new, path));
+    let temporary = path.with_file_name(format!(".new-{}-{number}", std::process::id()));
+    let replaced = create(&temporary).and_then(|()| fs::rename(&temporary, path));
     if replaced.is_err() {
-        let _ = fs::remove_file(&new);
+        let _ = fs::remove_file(&temporary);
     }
     replaced.with_context(|| path.display().to_string())
 }

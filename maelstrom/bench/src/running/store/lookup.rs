@@ -34,8 +34,8 @@ pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
 /// that Maelstrom's results offer.
 pub fn failed_checkers(results: &Value) -> Option<String> {
     let sections = results.as_map()?.iter();
-    let at_fault = sections.filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid);
-    let named = at_fault.filter_map(|(key, section)| {
+    let failed = sections.filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid);
+    let descriptions = failed.filter_map(|(key, section)| {
         let key = key.as_keyword().filter(|key| *key != "valid?")?;
         let lost = section.get("lost-count").and_then(Value::as_int);
         let lost = lost.filter(|count| *count > 0);
@@ -53,6 +53,6 @@ pub fn failed_checkers(results: &Value) -> Option<String> {
             format!("{key}: {}", anomalies.join(", "))
         })
     });
-    let named: Vec<String> = named.collect();
-    (!named.is_empty()).then(|| named.join("; "))
+    let descriptions: Vec<String> = descriptions.collect();
+    (!descriptions.is_empty()).then(|| descriptions.join("; "))
 }

@@ -103,13 +103,14 @@ impl RunDirectory {
     /// Returns an error if the directory or the link cannot be created.
     pub fn create(root: &Path, workload: &str) -> Result<RunDirectory> {
         let is_new = !root.exists();
-        let of_workload = root.join(workload);
-        fs::create_dir_all(&of_workload).with_context(|| format!("{}", of_workload.display()))?;
+        let workload_directory = root.join(workload);
+        fs::create_dir_all(&workload_directory)
+            .with_context(|| format!("{}", workload_directory.display()))?;
         let mut run = loop {
             let time = ZonedDateTime::now()
                 .strftime("%Y%m%dT%H%M%S.%3f%z")
                 .to_string();
-            let path = of_workload.join(time);
+            let path = workload_directory.join(time);
             match fs::create_dir(&path) {
                 Ok(()) => break RunDirectory::open(&path),
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => {
@@ -177,13 +178,13 @@ impl RunDirectory {
     /// Returns an error if the file cannot be written.
     pub fn begin(&mut self, record: &RunRecord) -> Result<()> {
         let path = self.file(RECORD);
-        let named = || format!("{}", path.display());
-        let mut file = File::create(&path).with_context(named)?;
+        let path_text = || format!("{}", path.display());
+        let mut file = File::create(&path).with_context(path_text)?;
         // If locks are unsupported, as on some network file systems, a running run appears to have died.
         files::lock(&file);
         let written = writeln!(file, "{:#}", record.to_json());
         self.lock = Some(file);
-        written.with_context(named)
+        written.with_context(path_text)
     }
 
     /// Returns a stream that writes the operations of a run to `history.edn`, the history format that is cheapest to

@@ -131,14 +131,14 @@ impl RunRecord {
     /// with the same program and options differ only by chance.
     pub fn options(&self) -> Vec<(String, String)> {
         let faults = self.faults_in_words().unwrap_or("none".to_owned());
-        let shape = self.latency_dist.as_deref().unwrap_or("constant");
+        let distribution = self.latency_dist.as_deref().unwrap_or("constant");
         let common = [
             ("program", self.program.join(" ")),
             ("nodes", nodes(&self.nodes)),
             ("concurrency", self.concurrency.to_string()),
             ("rate", self.rate.to_string()),
             ("time-limit", format!("{} s", self.time_limit_s)),
-            ("latency", format!("{} ms {shape}", self.latency_ms)),
+            ("latency", format!("{} ms {distribution}", self.latency_ms)),
             ("nemesis", faults),
             (
                 "availability",

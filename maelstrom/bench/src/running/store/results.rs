@@ -112,14 +112,14 @@ impl RunResults<'_> {
     }
 
     fn latencies(&self) -> Json {
-        let of = |f: Option<&str>| -> BTreeMap<&str, f64> {
+        let quantiles_of = |f: Option<&str>| -> BTreeMap<&str, f64> {
             let latencies = self.history.ok_latencies(f);
             let quantile = |(name, quantile)| Some((name, latencies.quantile_ms(quantile)?));
             QUANTILES.into_iter().filter_map(quantile).collect()
         };
         let functions = self.results.stats().by_f.keys();
-        let by_f: BTreeMap<&String, _> = functions.map(|f| (f, of(Some(f)))).collect();
-        json!({ "unit": "ms", "all": of(None), "by-f": by_f })
+        let by_f: BTreeMap<&String, _> = functions.map(|f| (f, quantiles_of(Some(f)))).collect();
+        json!({ "unit": "ms", "all": quantiles_of(None), "by-f": by_f })
     }
 }
 
@@ -127,11 +127,11 @@ impl RunResults<'_> {
 pub(super) fn unchecked(
     record: &RunRecord,
     is_interrupted: bool,
-    why: &str,
+    reason: &str,
 ) -> (InOrder<'static>, Json) {
     let unknown = Verdict::Unknown;
     let edn = InOrder(vec![
-        ("error", why.into()),
+        ("error", reason.into()),
         ("interrupted", is_interrupted.into()),
         ("valid?", unknown.to_edn()),
     ]);
@@ -139,7 +139,7 @@ pub(super) fn unchecked(
         "valid?": unknown.name(),
         "verdict": unknown.name(),
         "interrupted": is_interrupted,
-        "explanation": { "text": why, "findings": [] },
+        "explanation": { "text": reason, "findings": [] },
         "seed": record.seed,
         "options": record,
         "command": record.command,

@@ -24,7 +24,7 @@ pub struct LineStream<T> {
     path: PathBuf,
     items: Sender<T>,
     /// The thread keeps waiting for items until this sender is dropped.
-    is_open: Option<Sender<()>>,
+    keep_open: Option<Sender<()>>,
     thread: Option<JoinHandle<std::io::Result<()>>>,
 }
 
@@ -40,12 +40,12 @@ impl<T: Send + 'static> LineStream<T> {
         line: impl Fn(&T, &mut String) + Send + 'static,
     ) -> Result<LineStream<T>> {
         let file = File::create(path).with_context(|| format!("{}", path.display()))?;
-        let ((items, pushed), (is_open, closed)) = (channel(), channel());
+        let ((items, pushed), (keep_open, closed)) = (channel(), channel());
         let thread = thread::spawn(move || write_all(file, &pushed, &closed, line));
         Ok(LineStream {
             path: path.to_owned(),
             items,
-            is_open: Some(is_open),
+            keep_open: Some(keep_open),
             thread: Some(thread),
         })
     }
@@ -82,7 +82,7 @@ impl<T: Send + 'static> LineStream<T> {
 
 impl<T> LineStream<T> {
     fn close(&mut self) -> std::io::Result<()> {
-        self.is_open = None;
+        self.keep_open = None;
         match self.thread.take() {
             Some(thread) => thread.join().expect("writing lines does not panic"),
             None => Ok(()),

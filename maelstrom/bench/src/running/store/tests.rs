@@ -18,15 +18,15 @@ fn record() -> RunRecord {
 }
 
 fn directory() -> (tempfile::TempDir, RunDirectory) {
-    let place = tempfile::tempdir().unwrap();
-    let run = RunDirectory::create(&place.path().join("store"), "echo").unwrap();
-    (place, run)
+    let temp_dir = tempfile::tempdir().unwrap();
+    let run = RunDirectory::create(&temp_dir.path().join("store"), "echo").unwrap();
+    (temp_dir, run)
 }
 
 #[test]
 fn simultaneous_runs_get_distinct_directories() {
-    let place = tempfile::tempdir().unwrap();
-    let create = || RunDirectory::create(place.path(), "echo").unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
+    let create = || RunDirectory::create(temp_dir.path(), "echo").unwrap();
     let begin = std::sync::Barrier::new(8);
     let paths = thread::scope(|scope| {
         let runs = [(); 8].map(|()| {
@@ -43,7 +43,7 @@ fn simultaneous_runs_get_distinct_directories() {
 
 #[test]
 fn streamed_history_of_a_killed_run_is_read_up_to_its_last_complete_line() {
-    let (_place, mut run) = directory();
+    let (_temp_dir, mut run) = directory();
     run.begin(&record()).unwrap();
     let recorded = history(ECHO);
     let stream = run.history_stream().unwrap();
@@ -74,14 +74,14 @@ fn stream_to_a_full_disk_returns_the_error_when_it_finishes() {
 
 #[test]
 fn run_is_running_while_its_directory_is_held_and_died_afterwards() {
-    let (_place, mut run) = directory();
+    let (_temp_dir, mut run) = directory();
     assert_eq!(run.state(), RunState::Died, "nothing began");
     run.begin(&record()).unwrap();
     let other = RunDirectory::open(run.path());
     assert_eq!(other.state(), RunState::Running);
     drop(run);
     assert_eq!(other.state(), RunState::Died);
-    assert_eq!(other.record().unwrap(), Some(record_of(&other)));
+    assert_eq!(other.record().unwrap(), Some(expected_record(&other)));
     other.write_failure("Node n0 exited").unwrap();
     let reason = "Node n0 exited".to_owned();
     assert_eq!(other.state(), RunState::BrokeOff(reason));
@@ -93,7 +93,7 @@ fn run_is_running_while_its_directory_is_held_and_died_afterwards() {
 }
 
 /// Returns the expected record, with the time at which it was written.
-fn record_of(run: &RunDirectory) -> RunRecord {
+fn expected_record(run: &RunDirectory) -> RunRecord {
     let started = run.record().unwrap().unwrap().started;
     RunRecord {
         started,
@@ -103,7 +103,7 @@ fn record_of(run: &RunDirectory) -> RunRecord {
 
 #[test]
 fn unchecked_run_has_an_unknown_verdict_and_the_reason() {
-    let (_place, run) = directory();
+    let (_temp_dir, run) = directory();
     let json = run
         .write_unchecked(&record(), true, "nobody waited")
         .unwrap();
@@ -116,7 +116,7 @@ fn unchecked_run_has_an_unknown_verdict_and_the_reason() {
 
 #[test]
 fn history_is_cut_off_unless_the_run_completed() {
-    let (_place, mut run) = directory();
+    let (_temp_dir, mut run) = directory();
     assert!(!run.is_cut_off(), "a Maelstrom history is complete");
     run.begin(&record()).unwrap();
     assert!(run.is_cut_off(), "the run is still in progress");
@@ -135,8 +135,8 @@ fn history_is_cut_off_unless_the_run_completed() {
 
 #[test]
 fn links_point_to_the_newest_run() {
-    let (place, run) = directory();
-    let store = place.path().join("store");
+    let (temp_dir, run) = directory();
+    let store = temp_dir.path().join("store");
     let target = run.path().canonicalize().unwrap();
     assert_eq!(store.join("current").canonicalize().unwrap(), target);
     assert!(!store.join("latest").exists());
@@ -152,7 +152,7 @@ fn links_point_to_the_newest_run() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for /dev/full")]
 fn files_that_cannot_be_written_are_returned_with_the_reason() {
-    let (_place, run) = directory();
+    let (_temp_dir, run) = directory();
     std::os::unix::fs::symlink("/dev/full", run.file("history.txt")).unwrap();
     let problems = run.write_history(&history(ECHO));
     assert_eq!(problems.len(), 1);
@@ -179,8 +179,8 @@ fn settings_equal_those_of_the_recorded_run() {
 
 #[test]
 fn error_about_a_directory_without_a_history_states_what_was_expected() {
-    let place = tempfile::tempdir().unwrap();
-    let run = RunDirectory::open(place.path());
+    let temp_dir = tempfile::tempdir().unwrap();
+    let run = RunDirectory::open(temp_dir.path());
     assert_eq!(run.record().unwrap(), None);
     let error = run.history().unwrap_err().to_string();
     assert!(error.contains("history.jsonl") && error.contains("store/latest"));
@@ -204,14 +204,14 @@ fn results_json_contains_everything_known_about_the_run() {
         first: "late".to_owned(),
     }];
     let record = record();
-    let whole = RunResults {
+    let run_results = RunResults {
         results: &results,
         history: &history,
         record: Some(&record),
         warnings: &warnings,
         page: Some(Path::new("store/index.html")),
     };
-    let json = whole.to_json();
+    let json = run_results.to_json();
     assert_eq!(json["verdict"], "invalid");
     assert_eq!(json["interrupted"], true);
     assert_eq!(json["valid?"], false);
@@ -265,8 +265,8 @@ lein run test -w txn-rw-register --bin ./node --node-count 2 --nemesis partition
 
 #[test]
 fn options_of_a_maelstrom_run_are_read_from_its_log() {
-    let place = tempfile::tempdir().unwrap();
-    let run = RunDirectory::open(place.path());
+    let temp_dir = tempfile::tempdir().unwrap();
+    let run = RunDirectory::open(temp_dir.path());
     fs::write(run.file("jepsen.log"), MAELSTROM_LOG_START).unwrap();
     let record = run.record().unwrap().unwrap();
     let description = "Maelstrom: txn-rw-register, 2 nodes, 4 clients, 1000 op/s for 20 s, latency 100 ms constant, \
@@ -290,8 +290,8 @@ fn options_of_a_maelstrom_run_are_read_from_its_log() {
 
 #[test]
 fn aborted_maelstrom_run_has_the_reason_from_its_log() {
-    let place = tempfile::tempdir().unwrap();
-    let run = RunDirectory::open(place.path());
+    let temp_dir = tempfile::tempdir().unwrap();
+    let run = RunDirectory::open(temp_dir.path());
     let crash = "2024-01-06 15:07:59,001{GMT}\tWARN\t[main] jepsen.core: Test crashed!\n\
                  clojure.lang.ExceptionInfo: Node n0 crashed with exit status 1.\n\nTraceback: no such file\n\
                  \tat maelstrom.process$stop_node_BANG_.invoke(process.clj:240)\n";
@@ -307,7 +307,7 @@ fn aborted_maelstrom_run_has_the_reason_from_its_log() {
 #[test]
 fn history_above_20_mb_is_not_copied_as_json() {
     for (bytes, has_copy) in [(20_000_000, true), (20_000_001, false)] {
-        let (_place, run) = directory();
+        let (_temp_dir, run) = directory();
         let streamed = fs::File::create(run.file("history.edn")).unwrap();
         streamed.set_len(bytes).unwrap();
         assert_eq!(run.write_history(&history(ECHO)), [""; 0]);
@@ -318,7 +318,7 @@ fn history_above_20_mb_is_not_copied_as_json() {
 
 #[test]
 fn history_is_cut_off_if_a_full_disk_left_no_results() {
-    let (_place, mut run) = directory();
+    let (_temp_dir, mut run) = directory();
     run.begin(&record()).unwrap();
     run.write_history(&history(ECHO));
     for name in ["history.txt", "results.edn", "results.json"] {
@@ -329,8 +329,8 @@ fn history_is_cut_off_if_a_full_disk_left_no_results() {
 
 #[test]
 fn history_of_maelstrom_is_cut_off_if_a_node_crashed() {
-    let place = tempfile::tempdir().unwrap();
-    let run = RunDirectory::open(place.path());
+    let temp_dir = tempfile::tempdir().unwrap();
+    let run = RunDirectory::open(temp_dir.path());
     let crash = "jepsen.core: Test crashed!\nNode n0 crashed with exit status 1.\n";
     fs::write(
         run.file("jepsen.log"),
@@ -342,8 +342,8 @@ fn history_of_maelstrom_is_cut_off_if_a_node_crashed() {
 
 #[test]
 fn run_of_maelstrom_is_running_while_its_log_is_recent() {
-    let place = tempfile::tempdir().unwrap();
-    let run = RunDirectory::open(place.path());
+    let temp_dir = tempfile::tempdir().unwrap();
+    let run = RunDirectory::open(temp_dir.path());
     fs::write(run.file("jepsen.log"), MAELSTROM_LOG_START).unwrap();
     assert_eq!(run.state(), RunState::Running);
     let log = File::options().write(true).open(run.file("jepsen.log"));

@@ -44,7 +44,7 @@ const WORKLOAD_OPTIONS: [&str; 4] = [
 
 /// Returns the record of the run with this log, or `None` if the log does not start like a Maelstrom log.
 pub(super) fn record(log: &Path) -> Option<RunRecord> {
-    let text = part(log, SeekFrom::Start(0))?;
+    let text = read_excerpt(log, SeekFrom::Start(0))?;
     let (_, test) = text.split_once("Running test:\n")?;
     let test = Options::read(test);
     let workload = test.text("workload").or_else(|| test.text("name"))?;
@@ -57,7 +57,7 @@ pub(super) fn record(log: &Path) -> Option<RunRecord> {
     let faults = faults(&words("argv").unwrap_or_default());
     let interval = test.number("nemesis-interval");
     let models: Option<Vec<String>> = words("consistency-models");
-    let own = WORKLOAD_OPTIONS
+    let workload_options = WORKLOAD_OPTIONS
         .into_iter()
         .filter_map(|name| Some((name.to_owned(), test.text(name)?)));
     let models = models.map(|models| ("consistency-models".to_owned(), models.join(" , ")));
@@ -74,7 +74,7 @@ pub(super) fn record(log: &Path) -> Option<RunRecord> {
         fault_interval_s: interval.filter(|_| !faults.is_empty()),
         faults,
         availability: test.text("availability"),
-        options: own.chain(models).collect(),
+        options: workload_options.chain(models).collect(),
         workload,
         ..RunRecord::default()
     };
@@ -92,7 +92,7 @@ impl RunDirectory {
         if let Some(results) = self.results_edn() {
             return MaelstromFailure::of_results(&results);
         }
-        let end_of = |file: &Path| part(file, SeekFrom::End(-(SEARCHED_BYTES as i64)));
+        let end_of = |file: &Path| read_excerpt(file, SeekFrom::End(-(SEARCHED_BYTES as i64)));
         let log = end_of(&self.file(MAELSTROM_LOG))?;
         let (_, trace) = log.rsplit_once("jepsen.core: Test crashed!")?;
         MaelstromFailure::of_crash(trace, |node| {
@@ -121,7 +121,7 @@ fn ignored_nodes(lines: impl Iterator<Item = String>) -> Vec<Warning> {
         if let Some(node) = node
             && warnings
                 .iter()
-                .all(|known| known.node.as_deref() != Some(node))
+                .all(|warning| warning.node.as_deref() != Some(node))
         {
             let error = without_class(&line).trim_start_matches("Assert failed: ");
             let kind = match error {
@@ -153,7 +153,7 @@ pub(super) fn is_being_written(log: &Path) -> bool {
 }
 
 /// Reads up to `SEARCHED_BYTES` of a log, starting at `from`. If the log is too short for that, reads from its start.
-fn part(log: &Path, from: SeekFrom) -> Option<String> {
+fn read_excerpt(log: &Path, from: SeekFrom) -> Option<String> {
     let mut file = File::open(log).ok()?;
     if file.seek(from).is_err() {
         file.rewind().ok()?;
@@ -205,13 +205,13 @@ fn word(value: &Value) -> String {
 /// Returns the faults that the arguments select with `--nemesis partition` or `--nemesis=partition`.
 fn faults(arguments: &[String]) -> Vec<String> {
     let mut words = arguments.iter().enumerate();
-    let named = words.find_map(|(place, word)| match word.as_str() {
-        "--nemesis" => arguments.get(place + 1).map(String::as_str),
+    let names = words.find_map(|(index, word)| match word.as_str() {
+        "--nemesis" => arguments.get(index + 1).map(String::as_str),
         word => word.strip_prefix("--nemesis="),
     });
-    let named = named.unwrap_or_default().split(',').map(str::trim);
-    let named = named.filter(|fault| !fault.is_empty());
-    named.map(str::to_owned).collect()
+    let names = names.unwrap_or_default().split(',').map(str::trim);
+    let names = names.filter(|fault| !fault.is_empty());
+    names.map(str::to_owned).collect()
 }
 
 /// Returns the command that reproduces the run.

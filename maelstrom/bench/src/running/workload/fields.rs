@@ -21,7 +21,7 @@ impl fmt::Display for Malformed {
 /// alerts the author of a node that replies with the wrong fields.
 pub struct Fields<'a> {
     body: &'a Map<String, Json>,
-    seen: Vec<&'static str>,
+    taken: Vec<&'static str>,
 }
 
 impl<'a> Fields<'a> {
@@ -42,16 +42,16 @@ impl<'a> Fields<'a> {
         }
         Ok(Fields {
             body,
-            seen: vec!["type", "in_reply_to", "msg_id"],
+            taken: vec!["type", "in_reply_to", "msg_id"],
         })
     }
 
     /// Takes the field `name`.
     pub fn take(&mut self, name: &'static str) -> Result<&'a Json, Malformed> {
-        self.seen.push(name);
+        self.taken.push(name);
         self.body.get(name).ok_or_else(|| {
             let others = self.body.keys().map(String::as_str);
-            let others = others.filter(|key| !self.seen.contains(key));
+            let others = others.filter(|key| !self.taken.contains(key));
             let reply = json(self.body);
             Malformed(match similar(name, others).first() {
                 Some(wrong) => format!("field {wrong} must be called {name} in {reply}"),
@@ -121,7 +121,7 @@ impl<'a> Fields<'a> {
         match self
             .body
             .keys()
-            .find(|key| !self.seen.contains(&key.as_str()))
+            .find(|key| !self.taken.contains(&key.as_str()))
         {
             None => Ok(()),
             Some(key) => Err(Malformed(format!(

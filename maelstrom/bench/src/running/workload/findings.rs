@@ -51,21 +51,21 @@ impl Meanings {
 
 /// Returns the invocations whose last attempt did not succeed, sorted by node.
 pub(super) fn unanswered<'a>(
-    asked: impl Iterator<Item = (&'a Operation, Option<&'a Operation>)>,
+    attempts: impl Iterator<Item = (&'a Operation, Option<&'a Operation>)>,
 ) -> impl Iterator<Item = &'a Operation> {
-    let mut open = BTreeMap::new();
-    for (invocation, completion) in asked {
+    let mut unanswered_requests = BTreeMap::new();
+    for (invocation, completion) in attempts {
         let key = (
             invocation.value.get("node"),
             &invocation.f,
             &invocation.value,
         );
         match completion.is_some_and(|done| done.kind == Kind::Ok) {
-            true => open.remove(&key),
-            false => open.insert(key, invocation),
+            true => unanswered_requests.remove(&key),
+            false => unanswered_requests.insert(key, invocation),
         };
     }
-    open.into_values()
+    unanswered_requests.into_values()
 }
 
 /// Returns an example that cites one operation. Appends the operation's position in the history to `text`.
@@ -100,7 +100,7 @@ pub(super) struct Report {
     pub figures: Vec<Figure>,
     pub charts: Vec<Chart>,
     /// Additional entries of the results map.
-    pub further: Vec<(Value, Value)>,
+    pub extra_entries: Vec<(Value, Value)>,
 }
 
 impl Report {
@@ -131,15 +131,21 @@ impl Report {
             (Value::keyword("valid?"), self.verdict().to_edn()),
             (Value::keyword("anomalies"), to_edn(&self.findings)),
         ];
-        let further = self.further.iter().cloned();
-        Value::Map(entries.into_iter().chain(figures).chain(further).collect())
+        let extra_entries = self.extra_entries.iter().cloned();
+        Value::Map(
+            entries
+                .into_iter()
+                .chain(figures)
+                .chain(extra_entries)
+                .collect(),
+        )
     }
 }
 
-/// Implements `Analysis` for a struct with a `report` field. `needs_the_end` names the anomaly that only a complete run
-/// can prove.
+/// Implements `Analysis` for a struct with a `report` field. `requires_complete_run` names the anomaly that only a
+/// complete run can prove.
 macro_rules! analysis_by_report {
-    ($analysis:ty, needs_the_end: $anomaly:literal) => {
+    ($analysis:ty, requires_complete_run: $anomaly:literal) => {
         impl $crate::check::Analysis for $analysis {
             fn verdict(&self) -> $crate::check::Verdict {
                 self.report.verdict()

@@ -47,7 +47,7 @@ impl Workloads {
     pub fn add(&mut self, workload: impl Workload + 'static) {
         let name = workload.name();
         assert!(
-            self.iter().all(|known| known.name() != name),
+            self.iter().all(|existing| existing.name() != name),
             "two workloads are called {name}"
         );
         self.0.push(Arc::new(workload));

@@ -52,12 +52,12 @@ impl Settings {
 
     /// Checks that every node has a client thread. The error starts with `reason`, and suggests `hint` threads per
     /// node.
-    pub(super) fn require_all_nodes(&self, what: &str, hint: usize) -> Result<(), String> {
+    pub(super) fn require_all_nodes(&self, reason: &str, hint: usize) -> Result<(), String> {
         let (threads, nodes) = (self.concurrency, self.nodes.len());
         match threads >= nodes {
             true => Ok(()),
             false => Err(format!(
-                "{what}, so it needs at least one client thread for each: {threads} is less than {nodes} (try \
+                "{reason}, so it needs at least one client thread for each: {threads} is less than {nodes} (try \
                  --concurrency {hint}n)"
             )),
         }

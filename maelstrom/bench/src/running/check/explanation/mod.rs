@@ -89,13 +89,16 @@ impl Evidence {
         };
         Some(match self {
             Evidence::Records => return None,
-            Evidence::ReplayPasses(it) => {
-                format!("Confirmed by replay: {}, the run passes.", change(it))
+            Evidence::ReplayPasses(intervention) => {
+                format!(
+                    "Confirmed by replay: {}, the run passes.",
+                    change(intervention)
+                )
             }
-            Evidence::ReplayCures(it) => {
+            Evidence::ReplayCures(intervention) => {
                 format!(
                     "Confirmed by replay: {}, this anomaly disappears, and without any fault the run passes.",
-                    change(it)
+                    change(intervention)
                 )
             }
             Evidence::NeedsFaults => {

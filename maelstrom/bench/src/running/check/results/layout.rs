@@ -58,8 +58,8 @@ const ORDERS: &[&str] = &[
 /// Writes the results map, starting each entry on a new line.
 pub(super) fn write_results(entries: &[(&str, Value)], out: &mut Formatter<'_>) -> fmt::Result {
     out.write_char('{')?;
-    for (place, (key, value)) in entries.iter().enumerate() {
-        if place > 0 {
+    for (index, (key, value)) in entries.iter().enumerate() {
+        if index > 0 {
             out.write_str(",\n ")?;
         }
         write!(out, ":{key} ")?;
@@ -76,8 +76,8 @@ fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt
     match value {
         Value::Map(map) => {
             out.write_char('{')?;
-            for (place, (key, value)) in in_order(map).into_iter().enumerate() {
-                if place > 0 {
+            for (index, (key, value)) in sorted_entries(map).into_iter().enumerate() {
+                if index > 0 {
                     out.write_char(',')?;
                     separate(indented(1), out)?;
                 }
@@ -105,8 +105,8 @@ fn write_items<'a>(
     out: &mut dyn Write,
 ) -> fmt::Result {
     out.write_str(open)?;
-    for (place, item) in items.enumerate() {
-        if place > 0 {
+    for (index, item) in items.enumerate() {
+        if index > 0 {
             separate(column, out)?;
         }
         write_value(item, column, out)?;
@@ -123,33 +123,35 @@ fn separate(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
 
 /// Returns whether a value fits on the rest of its line. It stops measuring as soon as the line is full.
 fn fits(value: &Value, column: usize) -> bool {
-    struct Room(usize);
+    struct RemainingWidth(usize);
 
-    impl Write for Room {
+    impl Write for RemainingWidth {
         fn write_str(&mut self, text: &str) -> fmt::Result {
             self.0 = self.0.checked_sub(text.len()).ok_or(fmt::Error)?;
             Ok(())
         }
     }
 
-    write!(Room(WIDTH.saturating_sub(column)), "{value}").is_ok()
+    write!(RemainingWidth(WIDTH.saturating_sub(column)), "{value}").is_ok()
 }
 
 /// Sorts a map's entries by the known order that contains the most of its keys. Other keys come last, and numeric keys
 /// such as quantiles are in ascending order.
-fn in_order(map: &Map) -> Vec<(&Value, &Value)> {
-    let place_in = |order: &str, key: &Value| {
+fn sorted_entries(map: &Map) -> Vec<(&Value, &Value)> {
+    let position_in = |order: &str, key: &Value| {
         let name = key.as_keyword()?;
         order.split(' ').position(|known| known == name)
     };
-    let shared = |order: &str| map.keys().filter_map(|key| place_in(order, key)).count();
-    let best = ORDERS.iter().min_by_key(|order| Reverse(shared(order)));
+    let shared_key_count =
+        |order: &str| map.keys().filter_map(|key| position_in(order, key)).count();
+    let best = ORDERS
+        .iter()
+        .min_by_key(|order| Reverse(shared_key_count(order)));
     let order = best.copied().unwrap_or_default();
-    let place = |key: &Value| place_in(order, key).unwrap_or(usize::MAX);
+    let rank = |key: &Value| position_in(order, key).unwrap_or(usize::MAX);
     let number = |key: &Value| key.as_number().unwrap_or(f64::INFINITY);
     let mut entries: Vec<_> = map.iter().collect();
-    entries
-        .sort_by(|(a, _), (b, _)| (place(a).cmp(&place(b))).then(number(a).total_cmp(&number(b))));
+    entries.sort_by(|(a, _), (b, _)| (rank(a).cmp(&rank(b))).then(number(a).total_cmp(&number(b))));
     entries
 }
 

@@ -34,7 +34,7 @@ fn results_include_every_checker() {
 }
 
 #[test]
-fn the_worst_verdict_is_the_verdict() {
+fn overall_verdict_is_the_worst_of_all_checkers() {
     let unknown = check("0 invoke add 1\n0 ok add 1", GSet);
     assert_eq!(unknown.verdict(), Verdict::Unknown);
     // Without any `ok`, the invalid statistics take precedence over the workload's unknown verdict.
@@ -56,9 +56,9 @@ fn the_worst_verdict_is_the_verdict() {
 
 #[test]
 fn history_that_is_not_well_formed_gets_no_verdict() {
-    let twin = "0 invoke add 1\n1 invoke add 2\n0 fail add 1\n1 fail add 2";
-    assert_eq!(check(twin, GSet).verdict(), Verdict::Invalid);
-    let results = check(&twin.replace('1', "0"), GSet);
+    let well_formed = "0 invoke add 1\n1 invoke add 2\n0 fail add 1\n1 fail add 2";
+    assert_eq!(check(well_formed, GSet).verdict(), Verdict::Invalid);
+    let results = check(&well_formed.replace('1', "0"), GSet);
     assert_eq!(results.verdict(), Verdict::Unknown);
     assert_eq!(results.findings()[0].operations, [1]);
     let text = results.explanation().unwrap();
@@ -69,7 +69,7 @@ fn history_that_is_not_well_formed_gets_no_verdict() {
 }
 
 #[test]
-fn failed_statistics_are_distinguished_from_the_model() {
+fn failure_of_only_the_statistics_reports_the_workload_as_valid() {
     let results = check("0 invoke cas [0 [1 2]]\n0 fail cas [0 [1 2]]", LinKv);
     assert_eq!(results.verdict(), Verdict::Invalid);
     let text = results.explanation().unwrap();

@@ -45,10 +45,10 @@ impl Consensus {
         }
         let state: Json = state.parse().unwrap_or_default();
         let term = state["term"].as_u64();
-        let leads = state["role"]
+        let is_leader = state["role"]
             .as_str()
             .is_some_and(|role| LEADING.contains(&role));
-        if let Some(term) = term.filter(|_| leads) {
+        if let Some(term) = term.filter(|_| is_leader) {
             let leaders = self.leaders.entry(term).or_default();
             if leaders.iter().all(|(leader, _)| *leader != node) {
                 leaders.push((node, at));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use super::{Ended, Finding, Link, WarningKind, quoted, seconds};
+use super::{CompletedRun, Finding, Link, WarningKind, quoted, seconds};
 use crate::check::silence::is_answered;
 use crate::check::stats::NEVER_OK;
 use crate::history::Process;
@@ -64,7 +64,7 @@ impl Waits {
     }
 
     /// Returns the shortest cycle of nodes in which each waits for the next.
-    pub fn finding(&self, run: &Ended<'_>) -> Option<Finding> {
+    pub fn finding(&self, run: &CompletedRun<'_>) -> Option<Finding> {
         let oldest = self
             .requests
             .iter()
@@ -105,8 +105,8 @@ impl Waits {
 }
 
 /// Returns the nodes that stopped answering one kind of client request after the last fault had ended.
-fn stuck_nodes(run: &Ended<'_>) -> BTreeSet<usize> {
-    let calm_from = run
+fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
+    let faults_ended = run
         .faults
         .iter()
         .map(|fault| fault.to)
@@ -123,7 +123,7 @@ fn stuck_nodes(run: &Ended<'_>) -> BTreeSet<usize> {
         };
         if is_answered(completion) {
             unanswered.remove(&(node, &*invocation.f));
-        } else if invocation.time >= calm_from && !NEVER_OK.contains(&&*invocation.f) {
+        } else if invocation.time >= faults_ended && !NEVER_OK.contains(&&*invocation.f) {
             let span = unanswered.entry((node, &*invocation.f));
             span.or_insert((invocation.time, completion.time)).1 = completion.time;
         }

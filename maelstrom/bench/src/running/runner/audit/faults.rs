@@ -1,8 +1,8 @@
 //! Detects faults that never dropped a message, and that the run therefore did not test.
 
-use super::{Ended, Finding, WarningKind, seconds};
+use super::{CompletedRun, Finding, WarningKind, seconds};
 
-pub(super) fn findings(run: &Ended<'_>) -> Vec<Finding> {
+pub(super) fn findings(run: &CompletedRun<'_>) -> Vec<Finding> {
     let counts = run.fault_counts;
     let kinds = [("partition", counts.dropped), ("loss", counts.lost)];
     let harmless = kinds.into_iter().filter(|(_, dropped)| *dropped == 0);

@@ -30,7 +30,7 @@ use crate::workload::Settings;
 
 /// Returns the warnings that can be derived from the history alone, for a run that Eddy did not observe.
 pub fn audit_history(workload: &str, history: &History, settings: &Settings) -> Vec<Warning> {
-    let run = Ended::new(history, settings, FaultCounts::default(), history.end());
+    let run = CompletedRun::new(history, settings, FaultCounts::default(), history.end());
     let mut warnings = Warnings::default();
     warnings.add_findings(reads::findings(workload, history, settings));
     warnings.add_findings(writes::findings(&run));
@@ -76,7 +76,7 @@ impl Route {
 }
 
 /// The data of a completed run.
-pub(super) struct Ended<'a> {
+pub(super) struct CompletedRun<'a> {
     history: &'a History,
     settings: &'a Settings,
     faults: Vec<FaultInterval>,
@@ -84,7 +84,7 @@ pub(super) struct Ended<'a> {
     at: Duration,
 }
 
-impl<'a> Ended<'a> {
+impl<'a> CompletedRun<'a> {
     pub fn new(
         history: &'a History,
         settings: &'a Settings,
@@ -92,7 +92,7 @@ impl<'a> Ended<'a> {
         at: Duration,
     ) -> Self {
         let faults = fault_intervals(history);
-        Ended {
+        CompletedRun {
             history,
             settings,
             faults,
@@ -213,12 +213,12 @@ impl Audit {
     }
 
     /// Returns the messages that the nodes were still retrying at the end.
-    pub fn endless_retries(&self, run: &Ended<'_>) -> Vec<Finding> {
+    pub fn endless_retries(&self, run: &CompletedRun<'_>) -> Vec<Finding> {
         self.retries.findings(run)
     }
 
     /// Returns the findings about events that never happened, which only a complete run can show.
-    pub fn omissions(&self, run: &Ended<'_>) -> Vec<Finding> {
+    pub fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Finding> {
         let mut findings = writes::findings(run);
         match self.waits.finding(run) {
             // Deadlocked nodes also retry endlessly, which does not need a second warning.

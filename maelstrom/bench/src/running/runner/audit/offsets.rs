@@ -176,7 +176,7 @@ impl Offsets {
     /// Stops checking a killed node's commits, because no challenge requires committed offsets to be durable.
     pub fn forget(&mut self, node: usize) {
         for commit in self.commits.values_mut().flatten() {
-            commit.node = commit.node.filter(|asked| *asked != node);
+            commit.node = commit.node.filter(|receiver| *receiver != node);
         }
     }
 
@@ -188,8 +188,8 @@ impl Offsets {
         faults: &[FaultInterval],
     ) -> impl Iterator<Item = Finding> {
         let is_excused = move |Regression { commit, at, .. }: &Regression| {
-            let is_disturbed = |fault: &FaultInterval| fault.is_between(commit.requested, *at);
-            nodes.len() > 1 && faults.iter().any(is_disturbed)
+            let overlaps = |fault: &FaultInterval| fault.is_between(commit.requested, *at);
+            nodes.len() > 1 && faults.iter().any(overlaps)
         };
         let regressions = self.regressions.iter();
         regressions.filter(move |(_, (_, first))| !is_excused(first)).map(|(&node, (count, regression))| {

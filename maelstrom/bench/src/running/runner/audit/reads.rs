@@ -137,7 +137,12 @@ impl<'a> Reads<'a> {
 
     /// Counts a wrong read. `describe` returns a description of the operation, and is called only for the first read of
     /// each kind.
-    fn report(&mut self, kind: WarningKind, operation: &Operation, what: impl FnOnce() -> String) {
+    fn report(
+        &mut self,
+        kind: WarningKind,
+        operation: &Operation,
+        describe: impl FnOnce() -> String,
+    ) {
         let node = self.node(operation);
         let first = || Finding {
             kind,
@@ -148,7 +153,7 @@ impl<'a> Reads<'a> {
                 operation.index,
                 node.map_or_else(String::new, |node| format!(" on {node}")),
                 seconds(operation.time),
-                what()
+                describe()
             ),
         };
         self.found.entry(kind).or_insert_with(first).count += 1;

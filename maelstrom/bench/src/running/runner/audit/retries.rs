@@ -11,7 +11,7 @@ use std::time::Duration;
 use foldhash::fast::FixedState;
 use serde_json::Value as Json;
 
-use super::{Ended, Finding, Id, Link, MSG_ID, WarningKind, has_field, quoted, seconds};
+use super::{CompletedRun, Finding, Id, Link, MSG_ID, WarningKind, has_field, quoted, seconds};
 use crate::net::Body;
 use crate::trace::scalars;
 
@@ -27,16 +27,16 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 
 /// The minimum number of distinct messages on one link that counts as a pile-up. Heartbeats for a handful of shards
 /// stay below it.
-const PILE_MIN: usize = 16;
+const PILE_UP_MIN: usize = 16;
 
 /// The table of deliveries is pruned only when it has more entries than this.
-const PRUNE_FROM: usize = 1024;
+const PRUNE_THRESHOLD: usize = 1024;
 
 /// The placeholder link under which the requests of all clients are counted.
 const FROM_CLIENTS: Link = [usize::MAX; 2];
 
 /// A link, and the hash of a body without its `msg_id`.
-type Content = (Link, u64);
+type MessageKey = (Link, u64);
 
 /// The deliveries of one message.
 struct Deliveries {
@@ -51,13 +51,13 @@ struct Deliveries {
 
 #[derive(Default)]
 pub(super) struct Retries {
-    seen: foldhash::HashMap<Content, Deliveries>,
+    seen: foldhash::HashMap<MessageKey, Deliveries>,
     /// The repeated requests that may still get a reply, by link and `msg_id`.
-    open: foldhash::HashMap<(Link, u64), Content>,
+    open: foldhash::HashMap<(Link, u64), MessageKey>,
     size_after_pruning: usize,
     /// The nodes that put a `msg_id` even in their replies. A `msg_id` from such a node does not imply that it expects
     /// a reply.
-    numbering_everything: BTreeSet<usize>,
+    nodes_with_ids_in_replies: BTreeSet<usize>,
 }
 
 impl Retries {
@@ -93,7 +93,7 @@ impl Retries {
                 self.open.insert((link, id.value), content);
             }
         }
-        if self.seen.len() > PRUNE_FROM.max(2 * self.size_after_pruning) {
+        if self.seen.len() > PRUNE_THRESHOLD.max(2 * self.size_after_pruning) {
             self.seen
                 .retain(|_, deliveries| at.saturating_sub(deliveries.last) <= PAUSE_MAX);
             self.open
@@ -113,11 +113,11 @@ impl Retries {
 
     pub fn replied_to_client(&mut self, node: usize, body: &Body) {
         if has_field(body, &MSG_ID) {
-            self.numbering_everything.insert(node);
+            self.nodes_with_ids_in_replies.insert(node);
         }
     }
 
-    pub fn findings(&self, run: &Ended<'_>) -> Vec<Finding> {
+    pub fn findings(&self, run: &CompletedRun<'_>) -> Vec<Finding> {
         let nodes = &run.settings.nodes;
         let mut by_link: BTreeMap<Link, Vec<&Deliveries>> = BTreeMap::new();
         let (requests, messages): (Vec<_>, Vec<_>) = self
@@ -138,8 +138,8 @@ impl Retries {
             }
         }
         let findings = by_link.into_iter().filter_map(|([from, to], mut repeated)| {
-            if repeated.len() < PILE_MIN {
-                let expects_replies = !self.numbering_everything.contains(&from);
+            if repeated.len() < PILE_UP_MIN {
+                let expects_replies = !self.nodes_with_ids_in_replies.contains(&from);
                 repeated.retain(|message| expects_replies && message.has_id && !message.is_answered);
             }
             let oldest = repeated.iter().min_by_key(|message| (message.first, &message.body))?;

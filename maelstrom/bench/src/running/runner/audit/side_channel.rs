@@ -97,8 +97,8 @@ impl SideChannels {
         if value.as_int() == Some(0) {
             return;
         }
-        let of_key = self.writers.entry(key.clone()).or_default();
-        let writers = of_key.entry(value.clone()).or_default();
+        let writers_by_value = self.writers.entry(key.clone()).or_default();
+        let writers = writers_by_value.entry(value.clone()).or_default();
         // Keep only the first write to each node, because a causal past that includes a later write also includes the
         // first.
         if writers.iter().all(|first| first.entry() != request.entry()) {
@@ -112,22 +112,22 @@ impl SideChannels {
             return;
         };
         let found = match (model, &*op.f) {
-            (Model::Set, "read") => self.unknown_value(
+            (Model::Set, "read") => self.leaked_value(
                 &Value::Nil,
                 op.value.as_seq().unwrap_or_default().iter(),
                 past,
             ),
-            (Model::Counter, "read") if op.is_final() => self.unknown_sum(node, op, past, history),
+            (Model::Counter, "read") if op.is_final() => self.leaked_sum(node, op, past, history),
             (Model::Register, "read") => {
-                pair(&op.value).and_then(|(key, value)| self.unknown_value(key, [value], past))
+                pair(&op.value).and_then(|(key, value)| self.leaked_value(key, [value], past))
             }
             (Model::Log, "poll") => polled(op).find_map(|(key, records)| {
                 let messages = records.iter().filter_map(|record| Some(pair(record)?.1));
-                self.unknown_value(key, messages, past)
+                self.leaked_value(key, messages, past)
             }),
             (Model::Transactions, _) => steps(op)
                 .filter(|step| step.is_read)
-                .find_map(|read| self.unknown_value(read.key, returned(read.value), past)),
+                .find_map(|read| self.leaked_value(read.key, returned(read.value), past)),
             _ => None,
         };
         if let Some((returned, write)) = found {
@@ -143,27 +143,27 @@ impl SideChannels {
 
     /// Returns the first of `values` whose writes are all outside `past`, together with one of those writes. Values
     /// that nobody wrote are skipped, because they are a different bug.
-    fn unknown_value<'a>(
+    fn leaked_value<'a>(
         &self,
         key: &Value,
         values: impl IntoIterator<Item = &'a Value>,
         past: &CausalPast,
     ) -> Option<(String, Request)> {
-        let of_key = self.writers.get(key)?;
+        let writers_by_value = self.writers.get(key)?;
         let (value, writers) = values
             .into_iter()
-            .filter_map(|value| Some((value, of_key.get(value)?)))
+            .filter_map(|value| Some((value, writers_by_value.get(value)?)))
             .find(|(_, writers)| !writers.iter().any(|&writer| past.includes(writer)))?;
-        let mut words = format!("value {}", quoted(&value.words()));
+        let mut description = format!("value {}", quoted(&value.words()));
         if !key.is_nil() {
-            words += &format!(" of key {}", quoted(&key.words()));
+            description += &format!(" of key {}", quoted(&key.words()));
         }
-        Some((words, writers[0]))
+        Some((description, writers[0]))
     }
 
     /// Checks whether a final counter read is correct even though the additions in `past` cannot produce its sum. If
     /// so, returns the sum's description and an addition outside `past`. Incorrect reads are left to the checker.
-    fn unknown_sum(
+    fn leaked_sum(
         &mut self,
         node: usize,
         read: &Operation,
@@ -177,7 +177,7 @@ impl SideChannels {
         if !self.checked.insert(reader.entry()) {
             return None;
         }
-        let (mut correct, mut knowable) = (0..=0, 0..=0);
+        let (mut correct, mut explainable) = (0..=0, 0..=0);
         let mut unknown = None;
         for &addition in &self.additions {
             let invocation = history.get(addition.operation)?;
@@ -192,7 +192,7 @@ impl SideChannels {
                 // An addition on another node is uncertain, because the messages from that node may not have carried
                 // it.
                 add(
-                    &mut knowable,
+                    &mut explainable,
                     delta,
                     is_acknowledged && addition.node == node,
                 );
@@ -201,7 +201,7 @@ impl SideChannels {
             }
         }
         let sum = i128::from(read.value.as_int()?);
-        let write = unknown.filter(|_| correct.contains(&sum) && !knowable.contains(&sum))?;
+        let write = unknown.filter(|_| correct.contains(&sum) && !explainable.contains(&sum))?;
         Some((format!("the correct sum {sum}"), write))
     }
 

@@ -31,7 +31,7 @@ fn omissions(audit: &Audit, text: &str, step: Duration, end: Duration) -> Vec<St
         entry.time = step * entry.index as u32;
         entry
     }));
-    texts(audit.omissions(&Ended::new(
+    texts(audit.omissions(&CompletedRun::new(
         &history,
         &settings(2),
         FaultCounts::default(),
@@ -39,7 +39,7 @@ fn omissions(audit: &Audit, text: &str, step: Duration, end: Duration) -> Vec<St
     )))
 }
 
-fn of_states(states: &[(usize, &str)]) -> Vec<String> {
+fn state_warnings(states: &[(usize, &str)]) -> Vec<String> {
     let mut audit = Audit::new(&settings(2));
     for (second, (node, state)) in (0..).zip(states) {
         audit.state(secs(second), *node, state);
@@ -51,11 +51,11 @@ fn of_states(states: &[(usize, &str)]) -> Vec<String> {
 fn two_leaders_are_reported_only_within_one_term() {
     let first = (0, r#"{"role":"leader","term":2}"#);
     assert_eq!(
-        of_states(&[first, (1, first.1)]),
+        state_warnings(&[first, (1, first.1)]),
         ["two-leaders: n0 (at 0.000 s) and n1 (at 1.000 s) both reported that they lead term 2"]
     );
     assert_eq!(
-        of_states(&[first, first, (1, r#"{"role":"leader","term":3}"#)]),
+        state_warnings(&[first, first, (1, r#"{"role":"leader","term":3}"#)]),
         [""; 0]
     );
 }
@@ -67,7 +67,7 @@ fn replaced_entry_is_reported_only_if_it_was_committed() {
         r#"{"term":1,"log":[{"term":1},{"term":1}],"committed":2}"#,
     );
     assert_eq!(
-        of_states(&[
+        state_warnings(&[
             first,
             (
                 1,
@@ -79,7 +79,7 @@ fn replaced_entry_is_reported_only_if_it_was_committed() {
         ]
     );
     assert_eq!(
-        of_states(&[
+        state_warnings(&[
             first,
             (
                 1,
@@ -96,10 +96,10 @@ fn sliding_window_without_before_is_not_a_changed_entry() {
         (0, r#"{"log":["a","b"],"committed":2}"#),
         (0, r#"{"log":["b","c"],"committed":3}"#),
     ];
-    assert_eq!(of_states(&states), [""; 0]);
+    assert_eq!(state_warnings(&states), [""; 0]);
 }
 
-fn listed_after(commits: &[i64], listed: &str) -> Vec<String> {
+fn offset_warnings(commits: &[i64], listed: &str) -> Vec<String> {
     texts(commit_and_list(commits, listed).violations("kafka", &History::default(), &settings(1)))
 }
 
@@ -140,9 +140,13 @@ fn fault_excuses_a_stale_committed_offset_only_in_a_cluster() {
     }));
     let audit = commit_and_list(&[3], "{}");
     let count = |history, nodes| audit.violations("kafka", history, &settings(nodes)).len();
-    let calm = History::default();
+    let fault_free = History::default();
     assert_eq!(
-        [count(&calm, 2), count(&partition, 1), count(&partition, 2)],
+        [
+            count(&fault_free, 2),
+            count(&partition, 1),
+            count(&partition, 2)
+        ],
         [1, 1, 0]
     );
 }
@@ -150,18 +154,18 @@ fn fault_excuses_a_stale_committed_offset_only_in_a_cluster() {
 #[test]
 fn committed_offset_must_be_the_highest_or_the_last() {
     assert_eq!(
-        listed_after(&[3], "{}"),
+        offset_warnings(&[3], "{}"),
         [
             "committed-offset-lost: n0 acknowledged the commit of offset 3 for key k at 1.000 s, but listed no offset at 9.000 s"
         ]
     );
-    assert_eq!(listed_after(&[3, 5], r#"{"k":3}"#).len(), 1);
-    assert_eq!(listed_after(&[5, 3], r#"{"k":3}"#), [""; 0]);
-    assert_eq!(listed_after(&[5, 3], r#"{"k":5}"#), [""; 0]);
+    assert_eq!(offset_warnings(&[3, 5], r#"{"k":3}"#).len(), 1);
+    assert_eq!(offset_warnings(&[5, 3], r#"{"k":3}"#), [""; 0]);
+    assert_eq!(offset_warnings(&[5, 3], r#"{"k":5}"#), [""; 0]);
 }
 
 /// Delivers a message from n0 to n1 every second for 10 s.
-fn repeated(body: impl Fn(u64) -> String, is_answered: bool, end: u64) -> Vec<String> {
+fn repetition_warnings(body: impl Fn(u64) -> String, is_answered: bool, end: u64) -> Vec<String> {
     let mut audit = Audit::new(&settings(2));
     for id in 0..10 {
         audit.delivered(secs(id), Route::Peers { from: 0, to: 1 }, &body(id).into());
@@ -180,15 +184,15 @@ fn repeated(body: impl Fn(u64) -> String, is_answered: bool, end: u64) -> Vec<St
 fn unanswered_request_is_an_endless_retry_but_a_heartbeat_is_not() {
     let request = |id| format!(r#"{{"value": 7, "msg_id": {id}}}"#);
     assert_eq!(
-        repeated(request, false, 10),
+        repetition_warnings(request, false, 10),
         [
             r#"endless-retry: n0 delivered {"value": 7, "msg_id": 1} to n1 10 times from 0.000 s until the end of the run, and n1 never replied"#
         ]
     );
-    assert_eq!(repeated(request, true, 10), [""; 0]);
-    assert_eq!(repeated(request, false, 20), [""; 0]);
+    assert_eq!(repetition_warnings(request, true, 10), [""; 0]);
+    assert_eq!(repetition_warnings(request, false, 20), [""; 0]);
     assert_eq!(
-        repeated(|_| r#"{"type":"heartbeat"}"#.to_owned(), false, 10),
+        repetition_warnings(|_| r#"{"type":"heartbeat"}"#.to_owned(), false, 10),
         [""; 0]
     );
 }
@@ -256,11 +260,11 @@ fn writes_must_become_readable_on_their_node_and_on_others() {
 
 #[test]
 fn write_must_be_readable_during_a_partition_if_it_had_time_to_spread_before() {
-    let is_reported = |calm_entries: usize, blocked: &str| {
+    let is_reported = |fault_free_entries: usize, blocked: &str| {
         let text = format!(
             "0 invoke txn [[:w 1 7]]\n0 ok txn [[:w 1 7]]\n{}\
              nemesis info start-partition :one\nnemesis info start-partition [:isolated {{\"n1\" #{{{blocked}}}}}]\n{}",
-            "0 invoke txn []\n0 ok txn []\n".repeat(calm_entries / 2),
+            "0 invoke txn []\n0 ok txn []\n".repeat(fault_free_entries / 2),
             "1 invoke txn [[:r 1 nil]]\n1 ok txn [[:r 1 nil]]\n".repeat(20)
         );
         let found = omissions(&Audit::new(&settings(2)), &text, ms(200), secs(20));

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::txn::{returned, steps};
-use super::{Ended, Finding, WarningKind, seconds};
+use super::{CompletedRun, Finding, WarningKind, seconds};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
 use crate::trace::FaultInterval;
@@ -66,7 +66,7 @@ struct Reader {
     overdue: Misses,
 }
 
-pub(super) fn findings(run: &Ended<'_>) -> Vec<Finding> {
+pub(super) fn findings(run: &CompletedRun<'_>) -> Vec<Finding> {
     let readers = readers(run);
     let nodes = run.settings.nodes.iter().enumerate();
     let findings = nodes.filter_map(|(node, name)| {
@@ -99,9 +99,9 @@ pub(super) fn findings(run: &Ended<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
+fn readers<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, Reader> {
     let mut readers: BTreeMap<&str, Reader> = BTreeMap::new();
-    let calm = &calm_intervals(run);
+    let fault_free = &fault_free_intervals(run);
     // `origins` maps the key and value of each requested write to its node. `first_writes` holds each node's first
     // acknowledged write to each key.
     let mut origins: BTreeMap<(&Value, &Value), &str> = BTreeMap::new();
@@ -141,7 +141,7 @@ fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
             let older_than = |age: Duration| {
                 earlier
                     .clone()
-                    .filter(move |write| has_settled(run, calm, write.at, at, age))
+                    .filter(move |write| has_settled(run, fault_free, write.at, at, age))
             };
             if let Some(write) = older_than(Duration::ZERO).find(|write| write.node == node) {
                 reader.local.add(read.key, *write, node, at);
@@ -154,9 +154,9 @@ fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
             }
         }
         for step in writes {
-            let known = first_writes.entry(step.key).or_default();
-            if known.iter().all(|write| write.node != node) {
-                known.push(Write {
+            let key_writes = first_writes.entry(step.key).or_default();
+            if key_writes.iter().all(|write| write.node != node) {
+                key_writes.push(Write {
                     node,
                     value: step.value,
                     at: transaction.time,
@@ -169,7 +169,7 @@ fn readers<'a>(run: &Ended<'a>) -> BTreeMap<&'a str, Reader> {
 
 /// Returns the intervals in which no fault keeps a write from spreading, in order. Partitions that cut no link are
 /// ignored.
-fn calm_intervals(run: &Ended<'_>) -> Vec<Range<Duration>> {
+fn fault_free_intervals(run: &CompletedRun<'_>) -> Vec<Range<Duration>> {
     let mut obstacles: Vec<&FaultInterval> = run
         .faults
         .iter()
@@ -192,8 +192,8 @@ fn calm_intervals(run: &Ended<'_>) -> Vec<Range<Duration>> {
 /// Returns whether a write had `age` plus two round trips to spread, within one fault-free interval before the read.
 /// Returns false if a kill may have erased the write.
 fn has_settled(
-    run: &Ended<'_>,
-    calm: &[Range<Duration>],
+    run: &CompletedRun<'_>,
+    fault_free: &[Range<Duration>],
     written: Duration,
     read: Duration,
     age: Duration,
@@ -209,7 +209,7 @@ fn has_settled(
     // Only a kill keeps a node from reading its own writes, which need no time to spread.
     suffices(written, read)
         && (age.is_zero()
-            || calm
+            || fault_free
                 .iter()
                 .any(|interval| suffices(interval.start, interval.end)))
         && !was_killed()

@@ -106,24 +106,24 @@ impl Ledger {
 
     /// Returns the key, the offset in a log, and the value of each write of an operation.
     fn written_by(&self, operation: &Operation) -> Vec<(i64, Option<i64>, i64)> {
-        let plain = |key: Option<i64>, value: &Value| Some((key?, None, value.as_int()?));
+        let without_offset = |key: Option<i64>, value: &Value| Some((key?, None, value.as_int()?));
         match (self.store, &*operation.f, operation.value.as_seq()) {
             (Store::Set(_), "add" | "broadcast", _) => {
-                Vec::from_iter(plain(Some(0), &operation.value))
+                Vec::from_iter(without_offset(Some(0), &operation.value))
             }
             (Store::Keys, "write", Some([key, value])) => {
-                Vec::from_iter(plain(key.as_int(), value))
+                Vec::from_iter(without_offset(key.as_int(), value))
             }
             (Store::Lists | Store::Registers, "txn", _) => steps(operation)
                 .filter(|step| !step.is_read)
-                .filter_map(|step| plain(step.key.as_int(), step.value))
+                .filter_map(|step| without_offset(step.key.as_int(), step.value))
                 .collect(),
             (Store::Logs, "send", _) => steps(operation)
                 .filter_map(|step| {
                     let key = step.key.as_str()?.parse().ok()?;
                     match step.value.as_seq() {
                         Some([offset, message]) => Some((key, offset.as_int(), message.as_int()?)),
-                        _ => plain(Some(key), step.value),
+                        _ => without_offset(Some(key), step.value),
                     }
                 })
                 .collect(),

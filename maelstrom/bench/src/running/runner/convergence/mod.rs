@@ -40,7 +40,7 @@ use ledger::Ledger;
 use query::Query;
 use refusals::is_served;
 use store::Store;
-use wait::Ending;
+use wait::WaitOutcome;
 
 pub use outage::Outage;
 pub use recovery::{Failover, Recovery, RecoveryStatus};
@@ -98,15 +98,15 @@ impl Phase {
 
 /// The error with which the check ends early if it cannot add anything to the run's result.
 #[derive(Debug)]
-struct Redundant(&'static str);
+struct NothingToAdd(&'static str);
 
-impl fmt::Display for Redundant {
+impl fmt::Display for NothingToAdd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.0)
     }
 }
 
-impl std::error::Error for Redundant {}
+impl std::error::Error for NothingToAdd {}
 
 impl Run<'_> {
     /// Checks whether the cluster recovers, and adds the result and its warnings to the outcome.
@@ -120,7 +120,7 @@ impl Run<'_> {
         };
         let result = check.perform(outcome).await;
         if let Err(error) = &result
-            && !(error.is::<Redundant>()
+            && !(error.is::<NothingToAdd>()
                 || error.is::<Interrupted>()
                 || error.is::<TooManyMessages>())
         {
@@ -158,14 +158,14 @@ impl<'h, 'a> Check<'h, 'a> {
         let is_real_time = run.host.is_real_time();
         // Register writes that the run never read back may just be late.
         let can_refute = store == Store::Registers && !is_real_time;
-        let is_open = |kind: WarningKind| match kind {
+        let allows_check = |kind: WarningKind| match kind {
             WarningKind::UnreadableWrites => can_refute,
             // Nodes that share their state can still stop serving.
             WarningKind::SideChannel => true,
             _ => !kind.proves_bug(),
         };
         ensure!(
-            outcome.warnings.iter().all(|it| is_open(it.kind)),
+            outcome.warnings.iter().all(|it| allows_check(it.kind)),
             "a warning already proves a bug"
         );
         ensure!(
@@ -280,22 +280,24 @@ impl<'h, 'a> Check<'h, 'a> {
         if final_wait.is_some() {
             self.observe_final_reads(&mut queries);
             if self.lacks_values(&queries) {
-                let redundant = Redundant("the final reads lack values, which the verdict shows");
+                let redundant =
+                    NothingToAdd("the final reads lack values, which the verdict shows");
                 let may_wait = !self.run.host.is_real_time() || self.run.plan.awaits_late_values;
                 ensure!(may_wait, redundant);
                 if !self.has_stale_reads(outcome) {
                     return self.await_late_values(&phase, queries).await;
                 }
-                let ending @ Ending::Failed(..) = self.await_values(queries).await? else {
+                let wait_outcome @ WaitOutcome::Failed(..) = self.await_values(queries).await?
+                else {
                     bail!(redundant);
                 };
-                self.conclude(&phase, ending);
+                self.conclude(&phase, wait_outcome);
                 return Ok(());
             }
         } else if has_warning(outcome, WarningKind::UnreadableWrites) {
             ensure!(
                 !queries.is_empty(),
-                Redundant("a warning already proves a bug")
+                NothingToAdd("a warning already proves a bug")
             );
             return self.await_late_values(&phase, queries).await;
         }
@@ -345,10 +347,10 @@ impl<'h, 'a> Check<'h, 'a> {
         phase: &Phase,
         queries: Vec<Box<dyn Query>>,
     ) -> Result<()> {
-        let ending = self.await_values(queries).await?;
-        let text = match ending {
-            Ending::Done(done) => {
-                let time = done.at + done.took - phase.began;
+        let wait_outcome = self.await_values(queries).await?;
+        let text = match wait_outcome {
+            WaitOutcome::Done(done) => {
+                let time = done.at + done.duration - phase.began;
                 self.recovery.time = self.recovery.time.max(time);
                 format!(
                     "the run's reads missed values, but every acknowledged value was readable on every node {:.1} s {}",
@@ -356,7 +358,7 @@ impl<'h, 'a> Check<'h, 'a> {
                     phase.when
                 )
             }
-            Ending::Unfinished => {
+            WaitOutcome::Unfinished => {
                 self.is_unfinished = true;
                 let time = self.run.now() - phase.began;
                 self.recovery.time = self.recovery.time.max(time);
@@ -366,8 +368,8 @@ impl<'h, 'a> Check<'h, 'a> {
                     phase.when
                 )
             }
-            Ending::Failed(..) => {
-                self.conclude(phase, ending);
+            WaitOutcome::Failed(..) => {
+                self.conclude(phase, wait_outcome);
                 return Ok(());
             }
         };
@@ -383,16 +385,16 @@ impl<'h, 'a> Check<'h, 'a> {
     async fn recover(&mut self, phase: &Phase, queries: Vec<Box<dyn Query>>) -> Result<()> {
         // Ignore the time of a success on the first attempt, unless the fault has just ended. The cluster may have
         // recovered much earlier.
-        let counts = |ending: &Ending| !matches!(ending, Ending::Done(done) if done.is_first_round && done.at > phase.began);
+        let is_informative = |wait_outcome: &WaitOutcome| !matches!(wait_outcome, WaitOutcome::Done(done) if done.is_first_round && done.at > phase.began);
         let reads = self.await_values(queries).await?;
-        if counts(&reads) && !self.conclude(phase, reads) {
+        if is_informative(&reads) && !self.conclude(phase, reads) {
             return Ok(());
         }
         let first_key = self.ledger.next_key();
         let writes = self
             .await_service(&self.nodes.clone(), self.patience)
             .await?;
-        if counts(&writes) && !self.conclude(phase, writes) {
+        if is_informative(&writes) && !self.conclude(phase, writes) {
             return Ok(());
         }
 
@@ -411,7 +413,7 @@ impl<'h, 'a> Check<'h, 'a> {
         }
         // Report only a failure here. The time that a new write takes to spread is latency, not recovery time.
         let spread = self.await_values(queries).await?;
-        if !matches!(spread, Ending::Done(_)) {
+        if !matches!(spread, WaitOutcome::Done(_)) {
             let when = format!("after new writes, made {}", phase.when);
             self.conclude(&Phase::new(phase.began, when), spread);
         }
@@ -419,10 +421,10 @@ impl<'h, 'a> Check<'h, 'a> {
     }
 
     /// Records how a wait ended, and returns whether it succeeded.
-    fn conclude(&mut self, phase: &Phase, ending: Ending) -> bool {
-        match ending {
-            Ending::Done(done) => {
-                let time = (done.at + done.took).saturating_sub(phase.began);
+    fn conclude(&mut self, phase: &Phase, wait_outcome: WaitOutcome) -> bool {
+        match wait_outcome {
+            WaitOutcome::Done(done) => {
+                let time = (done.at + done.duration).saturating_sub(phase.began);
                 self.recovery.time = self.recovery.time.max(time);
                 if time > RECOVERY {
                     let text = format!(
@@ -435,7 +437,7 @@ impl<'h, 'a> Check<'h, 'a> {
                 }
                 true
             }
-            Ending::Unfinished => {
+            WaitOutcome::Unfinished => {
                 self.is_unfinished = true;
                 let time = self.run.now() - phase.began;
                 self.recovery.time = self.recovery.time.max(time);
@@ -447,7 +449,7 @@ impl<'h, 'a> Check<'h, 'a> {
                 self.report(WarningKind::SlowRecovery, 1, &text);
                 false
             }
-            Ending::Failed(waited, failure) => {
+            WaitOutcome::Failed(waited, failure) => {
                 let gap = failure.describe(waited, &phase.when, self.names());
                 self.report(gap.kind, gap.count, &gap.text);
                 false

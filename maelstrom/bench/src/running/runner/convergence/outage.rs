@@ -10,12 +10,12 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::store::Store;
-use super::wait::Ending;
+use super::wait::WaitOutcome;
 use super::{Check, Failover, PATIENCE, Phase};
 use crate::nemesis::Action;
 use crate::net::{Blocked, Cut, EndpointId};
 use crate::runner::WarningKind;
-use crate::runner::audit::Ended;
+use crate::runner::audit::CompletedRun;
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::text::list;
 
@@ -213,9 +213,9 @@ impl Check<'_, '_> {
         }
         let minority = self.names_of(minority);
         let time = match self.await_service(&majority, FAILOVER_PATIENCE).await? {
-            Ending::Done(done) => Some(done.at + done.took - began),
-            Ending::Unfinished => None,
-            Ending::Failed(waited, failure) => {
+            WaitOutcome::Done(done) => Some(done.at + done.duration - began),
+            WaitOutcome::Unfinished => None,
+            WaitOutcome::Failed(waited, failure) => {
                 let when = format!("while {}", outage.describe(&minority));
                 let gap = failure.describe(waited, &when, self.names());
                 self.report(WarningKind::UnavailableMajority, 1, &gap.text);
@@ -244,15 +244,15 @@ impl Check<'_, '_> {
         self.run.idle_until(self.run.now() + LAG_SILENCE).await?;
         self.run.net.set_lag(Duration::ZERO);
 
-        let (now, what) = (self.run.now(), Outage::Lag.describe(&[]));
+        let (now, description) = (self.run.now(), Outage::Lag.describe(&[]));
         let fault_counts = self.run.net.faults().borrow().counts();
-        let ended = Ended::new(self.history, &self.run.plan.settings, fault_counts, now);
+        let ended = CompletedRun::new(self.history, &self.run.plan.settings, fault_counts, now);
         let retries = self.run.audit.endless_retries(&ended);
         if let Some(first) = retries.first().filter(|_| !self.had_endless_retries) {
-            let text = format!("while {what} after the run, {}", first.text);
+            let text = format!("while {description} after the run, {}", first.text);
             self.report(WarningKind::EndlessRetry, first.count, &text);
         }
-        let when = format!("after {} s in which {what}", (now - began).as_secs());
+        let when = format!("after {} s in which {description}", (now - began).as_secs());
         self.recover(&Phase::new(now, when), self.ledger.queries(first_key))
             .await
     }

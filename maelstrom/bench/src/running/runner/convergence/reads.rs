@@ -6,14 +6,14 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 
 use super::query::{Gap, Query};
-use super::wait::{Done, Ending, Exchange, Failure, Wait};
-use super::{Check, Redundant};
+use super::wait::{Done, Exchange, Failure, Wait, WaitOutcome};
+use super::{Check, NothingToAdd};
 
 /// A query, and how the nodes have answered it.
 struct QueryState {
     query: Box<dyn Query>,
     /// The lowest deficit of each node.
-    best: BTreeMap<usize, u64>,
+    lowest_deficit: BTreeMap<usize, u64>,
     /// For each node, the last request that the node failed to answer.
     failed: BTreeMap<usize, Exchange>,
 }
@@ -60,9 +60,12 @@ impl QueryState {
             .query
             .deficit(node)
             .context("an answer has a deficit")?;
-        let is_progress = self.best.get(&node).is_none_or(|best| deficit < *best);
+        let is_progress = self
+            .lowest_deficit
+            .get(&node)
+            .is_none_or(|lowest| deficit < *lowest);
         if is_progress {
-            self.best.insert(node, deficit);
+            self.lowest_deficit.insert(node, deficit);
         }
         Ok(is_progress)
     }
@@ -70,12 +73,15 @@ impl QueryState {
 
 impl Check<'_, '_> {
     /// Repeats the queries until every node's answers are complete. It writes nothing.
-    pub(super) async fn await_values(&mut self, queries: Vec<Box<dyn Query>>) -> Result<Ending> {
+    pub(super) async fn await_values(
+        &mut self,
+        queries: Vec<Box<dyn Query>>,
+    ) -> Result<WaitOutcome> {
         let mut states: Vec<QueryState> = queries
             .into_iter()
             .map(|query| QueryState {
                 query,
-                best: BTreeMap::new(),
+                lowest_deficit: BTreeMap::new(),
                 failed: BTreeMap::new(),
             })
             .collect();
@@ -84,12 +90,12 @@ impl Check<'_, '_> {
         loop {
             let mut done = Done {
                 at: self.run.now(),
-                took: Duration::ZERO,
+                duration: Duration::ZERO,
                 is_first_round,
             };
             for state in &mut states {
-                let took = self.read(state, &mut wait).await?;
-                done.took = done.took.max(took);
+                let duration = self.read(state, &mut wait).await?;
+                done.duration = done.duration.max(duration);
                 let now = self.run.now();
                 if wait.stalled_for(now).is_some() || wait.is_at_limit(now) {
                     break;
@@ -98,13 +104,13 @@ impl Check<'_, '_> {
             states.retain(|state| !self.pending(state).is_empty());
             let now = self.run.now();
             if states.is_empty() {
-                return Ok(Ending::Done(done));
+                return Ok(WaitOutcome::Done(done));
             }
             if let Some(stalled) = wait.stalled_for(now) {
-                return Ok(Ending::Failed(stalled, self.failure_of(states)?));
+                return Ok(WaitOutcome::Failed(stalled, self.failure_of(states)?));
             }
             if wait.is_at_limit(now) {
-                return Ok(Ending::Unfinished);
+                return Ok(WaitOutcome::Unfinished);
             }
             is_first_round = false;
             self.pause(&wait).await?;
@@ -123,13 +129,13 @@ impl Check<'_, '_> {
             .collect();
         let is_sequential = self.store.has_conflicting_reads();
         let exchanges = self.ask(wait, requests, is_sequential).await?;
-        let took = exchanges.iter().map(|exchange| exchange.took).max();
+        let duration = exchanges.iter().map(|exchange| exchange.duration).max();
         for exchange in exchanges {
             if state.observe(exchange)? {
                 wait.note_progress(self.run.now());
             }
         }
-        Ok(took.unwrap_or_default())
+        Ok(duration.unwrap_or_default())
     }
 
     /// Explains why the remaining queries never completed. Unresponsive nodes are reported before missing values,
@@ -138,10 +144,10 @@ impl Check<'_, '_> {
         let mut gaps: Vec<Gap> = Vec::new();
         for state in &mut states {
             let pending = self.pending(state);
-            let behind = pending.iter().find(|node| {
+            let lagging_node = pending.iter().find(|node| {
                 !state.failed.contains_key(node) && state.query.deficit(**node).is_some()
             });
-            let is_explained = self.store.allows_redirects() && behind.is_some();
+            let is_explained = self.store.allows_redirects() && lagging_node.is_some();
             let unserved: Vec<Exchange> = pending
                 .iter()
                 .filter_map(|node| state.failed.remove(node))
@@ -150,11 +156,11 @@ impl Check<'_, '_> {
             if !unserved.is_empty() {
                 return Ok(Failure::Unserved("read", unserved));
             }
-            gaps.extend(behind.and_then(|node| state.query.gap(*node, self.names())));
+            gaps.extend(lagging_node.and_then(|node| state.query.gap(*node, self.names())));
         }
         let count = gaps.iter().map(|gap| gap.count).sum();
         let first = gaps.into_iter().next();
-        let first = first.ok_or(Redundant("the nodes agree on a wrong value"))?;
+        let first = first.ok_or(NothingToAdd("the nodes agree on a wrong value"))?;
         Ok(Failure::Behind(Gap { count, ..first }))
     }
 }

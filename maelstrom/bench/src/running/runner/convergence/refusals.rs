@@ -34,7 +34,7 @@ const SAMPLES: usize = 16;
 const ACCEPTED_MIN: usize = 3;
 
 /// The errors with which a node reports the result of an operation that it has executed.
-const RESULTS: [&str; 5] = [
+const RESULT_ERRORS: [&str; 5] = [
     "key-does-not-exist",
     "key-already-exists",
     "precondition-failed",
@@ -46,16 +46,16 @@ const RESULTS: [&str; 5] = [
 pub(super) fn is_served(completion: &Operation) -> bool {
     let error = completion.error.as_deref().and_then(Value::as_seq);
     let name = error.and_then(|error| error.first()?.as_keyword());
-    completion.kind == Kind::Ok || name.is_some_and(|name| RESULTS.contains(&name))
+    completion.kind == Kind::Ok || name.is_some_and(|name| RESULT_ERRORS.contains(&name))
 }
 
 #[derive(Clone, Copy, Default)]
-struct Share {
+struct RequestCounts {
     failed: u64,
     total: u64,
 }
 
-impl Share {
+impl RequestCounts {
     /// Returns the fraction that was served, which is 0 without requests.
     fn served(self) -> f64 {
         (self.total - self.failed) as f64 / self.total.max(1) as f64
@@ -64,42 +64,47 @@ impl Share {
 
 /// Counts of failed and total requests, by node and function.
 #[derive(Default)]
-struct Tally(BTreeMap<(usize, String), Share>);
+struct Tally(BTreeMap<(usize, String), RequestCounts>);
 
 impl Tally {
     fn add(&mut self, node: usize, function: &str, is_served: bool) {
-        let share = self.0.entry((node, function.to_owned())).or_default();
-        share.failed += u64::from(!is_served);
-        share.total += 1;
+        let request_counts = self.0.entry((node, function.to_owned())).or_default();
+        request_counts.failed += u64::from(!is_served);
+        request_counts.total += 1;
     }
 
     /// Describes the failures if they are too many.
     fn excess(&self, store: Store, names: &[String]) -> Option<String> {
         if !store.allows_redirects() {
-            let is_most =
-                |share: &Share| share.total >= REQUESTS_MIN && 2 * share.failed > share.total;
-            let ((node, function), share) = self.0.iter().find(|(_, share)| is_most(share))?;
+            let mostly_failed = |request_counts: &RequestCounts| {
+                request_counts.total >= REQUESTS_MIN
+                    && 2 * request_counts.failed > request_counts.total
+            };
+            let ((node, function), request_counts) = self
+                .0
+                .iter()
+                .find(|(_, request_counts)| mostly_failed(request_counts))?;
             return Some(format!(
                 "{} refused or ignored {} of {} {function} requests",
-                names[*node], share.failed, share.total
+                names[*node], request_counts.failed, request_counts.total
             ));
         }
         // Clients do not follow redirects. With one leader, or one owner for each key, the nodes' success rates
         // add up to 1. The overall success rate is unsuitable, because lin-kv can send most requests to one node.
         let served: f64 = (0..names.len())
-            .map(|node| self.share_of(|it| it == node).served())
+            .map(|node| self.counts_for(|it| it == node).served())
             .sum();
-        let Share { failed, total } = self.share_of(|_| true);
+        let RequestCounts { failed, total } = self.counts_for(|_| true);
         (total >= REQUESTS_MIN * names.len() as u64 && served < 0.5)
             .then(|| format!("the cluster refused or ignored {failed} of {total} requests"))
     }
 
     /// Adds up the requests to the nodes that `includes` selects.
-    fn share_of(&self, includes: impl Fn(usize) -> bool) -> Share {
-        let mut sum = Share::default();
-        for (_, share) in self.0.iter().filter(|((node, _), _)| includes(*node)) {
-            sum.failed += share.failed;
-            sum.total += share.total;
+    fn counts_for(&self, includes: impl Fn(usize) -> bool) -> RequestCounts {
+        let mut sum = RequestCounts::default();
+        for (_, request_counts) in self.0.iter().filter(|((node, _), _)| includes(*node)) {
+            sum.failed += request_counts.failed;
+            sum.total += request_counts.total;
         }
         sum
     }
@@ -132,10 +137,10 @@ impl<'h> Check<'h, '_> {
     }
 
     /// Counts the requests in the history that began at or after `from` and whose completions satisfy `is_counted`.
-    fn tally_from(&self, from: Duration, counts: impl Fn(&Operation) -> bool) -> Tally {
+    fn tally_from(&self, from: Duration, is_counted: impl Fn(&Operation) -> bool) -> Tally {
         let mut tally = Tally::default();
         for (node, invocation, completion) in self.requests() {
-            if invocation.time >= from && counts(completion) {
+            if invocation.time >= from && is_counted(completion) {
                 tally.add(node, &invocation.f, is_served(completion));
             }
         }
@@ -150,7 +155,7 @@ impl<'h> Check<'h, '_> {
             return None;
         }
         let tally = self.tally_from(RECOVERY, |it| !has_late_replies || is_answered(it));
-        let has_few = |node: &usize| tally.share_of(|it| it == *node).total < REQUESTS_FOR_PROOF;
+        let has_few = |node: &usize| tally.counts_for(|it| it == *node).total < REQUESTS_FOR_PROOF;
         if self.store.allows_redirects() && self.nodes.iter().any(has_few) {
             return None;
         }

@@ -29,7 +29,7 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
 /// The maximum length of a wait as a multiple of `patience`, even if the cluster keeps making progress.
-const PATIENCES_MAX: u32 = 5;
+const WAIT_LIMIT_FACTOR: u32 = 5;
 
 /// After this long without progress, or after half of `patience` if that is shorter, the network latency drops to
 /// [`LOW_LATENCY`]. A program whose timeouts are too short for the run's latency then counts as slow, not stuck.
@@ -45,7 +45,7 @@ pub(super) struct Exchange {
     /// The reply, which may be an error; `None` after a timeout.
     pub reply: Option<Json>,
     /// The time until this request and the rest of its batch had completed.
-    pub took: Duration,
+    pub duration: Duration,
 }
 
 impl Exchange {
@@ -64,7 +64,7 @@ impl Exchange {
 }
 
 /// How a wait ended.
-pub(super) enum Ending {
+pub(super) enum WaitOutcome {
     /// The awaited condition was met.
     Done(Done),
     /// The cluster was still making progress when the wait reached its limit.
@@ -79,7 +79,7 @@ pub(super) struct Done {
     /// The start of the round of requests that succeeded.
     pub at: Duration,
     /// The latency of the slowest request in that round.
-    pub took: Duration,
+    pub duration: Duration,
     pub is_first_round: bool,
 }
 
@@ -155,7 +155,7 @@ impl Wait {
     }
 
     pub fn is_at_limit(&self, now: Duration) -> bool {
-        now - self.began >= self.patience * PATIENCES_MAX
+        now - self.began >= self.patience * WAIT_LIMIT_FACTOR
     }
 }
 
@@ -192,7 +192,7 @@ impl Check<'_, '_> {
             let mut responses = Vec::new();
             for (node, request) in batch {
                 let (sender, response) = channel();
-                let purpose = Purpose::Question(Some(sender));
+                let purpose = Purpose::ManualRequest(Some(sender));
                 self.run.call_once(*node, request.clone(), purpose);
                 responses.push((*node, response));
             }
@@ -203,7 +203,7 @@ impl Check<'_, '_> {
                     Ok(Response::Reply(body)) => Some(body),
                     _ => None,
                 },
-                took: self.run.now() - began,
+                duration: self.run.now() - began,
             }));
         }
         // A node that answers late is slow, or is working through a backlog.

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::Check;
 use super::query::{AckedWrite, Query, Shape, Values};
-use super::wait::{Done, Ending, Exchange, Failure, Wait};
+use super::wait::{Done, Exchange, Failure, Wait, WaitOutcome};
 use crate::history::{Kind, Operation, Process};
 use crate::runner::entry;
 use crate::workload::Step;
@@ -26,7 +26,7 @@ pub(super) struct Round {
     pub served: Vec<usize>,
     pub failed: Vec<Exchange>,
     /// The time that the slowest write took.
-    took: Duration,
+    duration: Duration,
 }
 
 impl Check<'_, '_> {
@@ -35,46 +35,46 @@ impl Check<'_, '_> {
         &mut self,
         nodes: &[usize],
         patience: Duration,
-    ) -> Result<Ending> {
+    ) -> Result<WaitOutcome> {
         let mut wait = self.begin_wait(patience);
-        let mut has_served = BTreeSet::new();
+        let mut served_nodes = BTreeSet::new();
         let mut first_redirected: Option<Done> = None;
         let mut is_first_round = true;
         loop {
             let at = self.run.now();
             // A redirect can be recognized only if the serving node is asked again.
-            let mut asked = nodes.to_vec();
-            asked.retain(|node| self.store.allows_redirects() || !has_served.contains(node));
-            let mut round = self.write_on(&asked, &mut wait).await?;
+            let mut targets = nodes.to_vec();
+            targets.retain(|node| self.store.allows_redirects() || !served_nodes.contains(node));
+            let mut round = self.write_on(&targets, &mut wait).await?;
             let now = self.run.now();
             for node in &round.served {
-                if has_served.insert(*node) {
+                if served_nodes.insert(*node) {
                     wait.note_progress(now);
                 }
             }
             let done = Done {
                 at,
-                took: round.took,
+                duration: round.duration,
                 is_first_round,
             };
             self.serves_everywhere |= round.served.len() == self.nodes.len();
-            round.failed.retain(|it| !has_served.contains(&it.node));
+            round.failed.retain(|it| !served_nodes.contains(&it.node));
             if round.failed.is_empty() {
-                return Ok(Ending::Done(done));
+                return Ok(WaitOutcome::Done(done));
             }
             // Require two rounds of redirects in a row, because an election may have ended while the nodes were being
             // asked in turn.
             if !self.is_redirected(&round) {
                 first_redirected = None;
             } else if let Some(first) = first_redirected.replace(done) {
-                return Ok(Ending::Done(first));
+                return Ok(WaitOutcome::Done(first));
             }
             if let Some(stalled) = wait.stalled_for(now).filter(|_| first_redirected.is_none()) {
                 let failure = Failure::Unserved("write", round.failed);
-                return Ok(Ending::Failed(stalled, failure));
+                return Ok(WaitOutcome::Failed(stalled, failure));
             }
             if wait.is_at_limit(now) {
-                return Ok(Ending::Unfinished);
+                return Ok(WaitOutcome::Unfinished);
             }
             is_first_round = false;
             self.pause(&wait).await?;
@@ -120,7 +120,11 @@ impl Check<'_, '_> {
         let mut round = Round {
             served: Vec::new(),
             failed: Vec::new(),
-            took: exchanges.iter().map(|it| it.took).max().unwrap_or_default(),
+            duration: exchanges
+                .iter()
+                .map(|it| it.duration)
+                .max()
+                .unwrap_or_default(),
         };
         for (exchange, (mut client, invocation)) in exchanges.into_iter().zip(operations) {
             let reply = exchange.reply.as_ref().filter(|_| !exchange.is_error());

@@ -13,7 +13,7 @@ const MESSAGE_CHARS_MAX: usize = 300;
 const OUTPUT_LINES: usize = 5;
 
 /// The checkers that only produce plots. Their failure cannot be a node's fault.
-const PICTURES: [&str; 2] = ["perf", "timeline"];
+const PLOT_CHECKERS: [&str; 2] = ["perf", "timeline"];
 
 /// The reason why a Maelstrom run has no verdict. The first line of the text names the cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,11 +71,11 @@ impl MaelstromFailure {
         let is_environment = |exception: &&String| {
             missing_program(exception).is_some() || exception.contains("OutOfMemoryError")
         };
-        let only_pictures = failed.iter().all(|(name, _)| PICTURES.contains(name));
+        let only_plots_failed = failed.iter().all(|(name, _)| PLOT_CHECKERS.contains(name));
         let exception = exceptions
             .iter()
             .find(is_environment)
-            .or(exceptions.first().filter(|_| only_pictures))?;
+            .or(exceptions.first().filter(|_| only_plots_failed))?;
         Some(MaelstromFailure::of_exception(exception))
     }
 
@@ -183,10 +183,10 @@ pub fn exceptions(section: &Value) -> Vec<String> {
     };
     // In older versions of Jepsen, the error is the text of a stack trace.
     if let Some(trace) = error.as_str() {
-        let heads = trace
+        let messages = trace
             .lines()
             .filter(|line| !line.trim_start().starts_with("at "));
-        return heads.map(str::to_owned).collect();
+        return messages.map(str::to_owned).collect();
     }
     let chain = error
         .get("via")

@@ -41,8 +41,8 @@ impl Topology {
                     let column = k % side;
                     let left = (column > 0).then(|| k - 1);
                     let right = (column + 1 < side).then_some(k + 1);
-                    let around = [Some(k + side), k.checked_sub(side), right, left];
-                    around.into_iter().flatten().collect()
+                    let adjacent = [Some(k + side), k.checked_sub(side), right, left];
+                    adjacent.into_iter().flatten().collect()
                 }
                 Topology::Tree(b) => {
                     let parent = (k > 0).then(|| (k - 1) / b);
@@ -51,7 +51,7 @@ impl Topology {
                 Topology::Total => (0..count).filter(|&other| other != k).collect(),
             }
         };
-        let named = |k: usize| -> Vec<String> {
+        let neighbour_names = |k: usize| -> Vec<String> {
             neighbours(k)
                 .into_iter()
                 .filter_map(|other| nodes.get(other).cloned())
@@ -60,7 +60,7 @@ impl Topology {
         nodes
             .iter()
             .enumerate()
-            .map(|(k, node)| (node.clone(), named(k)))
+            .map(|(k, node)| (node.clone(), neighbour_names(k)))
             .collect()
     }
 }
@@ -97,7 +97,7 @@ impl fmt::Display for Topology {
 mod tests {
     use super::*;
 
-    fn of(topology: Topology, count: usize, node: usize) -> Vec<String> {
+    fn neighbors_of(topology: Topology, count: usize, node: usize) -> Vec<String> {
         let nodes: Vec<String> = (0..count).map(|k| format!("n{k}")).collect();
         topology
             .neighbours(&nodes)
@@ -107,11 +107,14 @@ mod tests {
 
     #[test]
     fn neighbors_are_in_maelstroms_order() {
-        assert_eq!(of(Topology::Grid, 9, 4), ["n7", "n1", "n5", "n3"]);
-        assert_eq!(of(Topology::Grid, 5, 1), ["n4", "n2", "n0"]);
-        assert_eq!(of(Topology::Line, 3, 1), ["n0", "n2"]);
-        assert_eq!(of(Topology::Tree(3), 7, 1), ["n0", "n4", "n5", "n6"]);
-        assert_eq!(of(Topology::Total, 3, 1), ["n0", "n2"]);
-        assert!(of(Topology::Line, 1, 0).is_empty());
+        assert_eq!(neighbors_of(Topology::Grid, 9, 4), ["n7", "n1", "n5", "n3"]);
+        assert_eq!(neighbors_of(Topology::Grid, 5, 1), ["n4", "n2", "n0"]);
+        assert_eq!(neighbors_of(Topology::Line, 3, 1), ["n0", "n2"]);
+        assert_eq!(
+            neighbors_of(Topology::Tree(3), 7, 1),
+            ["n0", "n4", "n5", "n6"]
+        );
+        assert_eq!(neighbors_of(Topology::Total, 3, 1), ["n0", "n2"]);
+        assert!(neighbors_of(Topology::Line, 1, 0).is_empty());
     }
 }

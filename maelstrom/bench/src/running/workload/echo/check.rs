@@ -8,7 +8,7 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
 /// The maximum number of mismatches in an explanation.
-const EXPLAINED: usize = 8;
+const EXPLAINED_MAX: usize = 8;
 
 /// An echo whose reply differs from its request.
 #[derive(Clone, Debug)]
@@ -77,21 +77,21 @@ impl Analysis for EchoAnalysis {
             return Vec::new();
         }
         let mut lines = vec![format!("echoes that differ from their request: {count}")];
-        lines.extend(self.mismatches.iter().take(EXPLAINED).map(|mismatch| {
+        lines.extend(self.mismatches.iter().take(EXPLAINED_MAX).map(|mismatch| {
             let Mismatch {
                 sent,
                 received,
                 completion,
             } = mismatch;
-            let what = match (&completion.kind, &completion.error) {
+            let outcome = match (&completion.kind, &completion.error) {
                 (Kind::Fail, Some(error)) => format!("was refused with {}", error.words()),
                 (Kind::Fail, None) => "was refused".to_owned(),
                 _ => format!("came back as {received}"),
             };
-            format!("  {sent} {what}: {}", cite(completion))
+            format!("  {sent} {outcome}: {}", cite(completion))
         }));
-        if count > EXPLAINED {
-            lines.push(format!("  … and {} more", count - EXPLAINED));
+        if count > EXPLAINED_MAX {
+            lines.push(format!("  … and {} more", count - EXPLAINED_MAX));
         }
         let wrong = self.mismatches.iter();
         vec![Finding {
@@ -108,7 +108,7 @@ mod tests {
     use eddy_judge::notation::{history, value};
 
     #[test]
-    fn wrong_echo_is_explained_with_its_place() {
+    fn wrong_echo_is_explained_with_its_position_in_the_history() {
         let answer = "0 invoke echo \"a\"\n0 ok echo {:type \"echo_ok\", :echo \"A\"}";
         let text = check(&history(answer)).explanation().unwrap();
         assert!(

@@ -152,11 +152,11 @@ fn sample_units(rng: &mut ChaCha8Rng) -> u64 {
 /// Returns the mean of [`sample_units`], computed as the sum of P(size > n) over n = 0, 1, 2, ….
 fn mean_units() -> f64 {
     let tail = UNITS_MAX.powf(-TAIL_EXPONENT);
-    let more_than = |units: u64| match units {
+    let probability_above = |units: u64| match units {
         0 => 1.0,
         _ => ((units as f64).powf(-TAIL_EXPONENT) - tail) / (1.0 - tail),
     };
-    (0..UNITS_MAX as u64).map(more_than).sum()
+    (0..UNITS_MAX as u64).map(probability_above).sum()
 }
 
 impl Generator for Arrivals {

@@ -28,12 +28,12 @@ impl Client for KafkaClient {
             }
             "poll" => Step::Call(json!({ "type": "poll", "offsets": self.positions })),
             "assign" if seeks_to_beginning(invocation) => {
-                let keys = assigned(invocation).into_iter();
+                let keys = assigned_keys(invocation).into_iter();
                 self.positions = keys.map(|key| (key.to_owned(), 0)).collect();
                 Step::Ok(invocation.value.clone())
             }
             "assign" => {
-                let keys = assigned(invocation);
+                let keys = assigned_keys(invocation);
                 Step::Call(json!({ "type": "list_committed_offsets", "keys": keys }))
             }
             _ => Step::Crash,
@@ -60,7 +60,7 @@ impl Client for KafkaClient {
                 let committed = fields.take_object("offsets")?;
                 fields.end()?;
                 committed.values().try_for_each(|at| offset(at).map(drop))?;
-                self.assign(&assigned(invocation));
+                self.assign(&assigned_keys(invocation));
                 Ok(Step::Ok(invocation.value.clone()))
             }
         }
@@ -154,7 +154,7 @@ fn sent(invocation: &Invocation) -> (&str, &Value) {
 }
 
 /// Returns the keys of an assign.
-fn assigned(invocation: &Invocation) -> Vec<&str> {
+fn assigned_keys(invocation: &Invocation) -> Vec<&str> {
     let keys = invocation.value.as_seq().unwrap_or_default().iter();
     keys.filter_map(Value::as_str).collect()
 }

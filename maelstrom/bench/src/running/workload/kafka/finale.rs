@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use super::offsets::{Key, Offsets, reached};
+use super::offsets::{Key, Offsets, highest_offsets};
 use super::{assign, crash, poll};
 use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Operation, Process};
@@ -20,7 +20,7 @@ const POLL_GAP_MAX: Duration = Duration::from_millis(400);
 ///
 /// If a poll times out, the thread continues with a new client that has no assigned keys, and keeps polling until the
 /// phase's time limit. Maelstrom behaves the same way.
-pub(super) struct Finale {
+pub(super) struct FinalReads {
     offsets: Rc<RefCell<Offsets>>,
     /// One reader per thread. Empty until the phase starts.
     readers: Vec<Reader>,
@@ -42,10 +42,10 @@ enum Stage {
     Poll,
 }
 
-impl Finale {
+impl FinalReads {
     /// Creates a final phase that reads up to the `offsets` that are known when it starts.
-    pub fn new(offsets: Rc<RefCell<Offsets>>) -> Finale {
-        Finale {
+    pub fn new(offsets: Rc<RefCell<Offsets>>) -> FinalReads {
+        FinalReads {
             offsets,
             readers: Vec::new(),
         }
@@ -81,7 +81,7 @@ impl Finale {
     }
 }
 
-impl Generator for Finale {
+impl Generator for FinalReads {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
         if self.readers.is_empty() {
             self.begin(turn.threads.len());
@@ -113,7 +113,7 @@ impl Generator for Finale {
         }
         let thread = process as usize % self.readers.len();
         let missing = &mut self.readers[thread].missing;
-        for (key, polled) in reached(operation, "poll") {
+        for (key, polled) in highest_offsets(operation, "poll") {
             if missing.get(&key).is_some_and(|&end| end <= polled) {
                 missing.remove(&key);
             }

@@ -24,12 +24,12 @@ use crate::generator::{Access, Invocation, Stagger};
 use crate::history::History;
 use crate::limits::{KEYS, WRITES_PER_KEY};
 use client::KafkaClient;
-use finale::Finale;
+use finale::FinalReads;
 use offsets::{Key, Offsets};
 use traffic::Traffic;
 
 /// The final phase is cut off after this time, whether or not every client has read everything.
-const FINALE_LIMIT: Duration = Duration::from_secs(10);
+const FINAL_PHASE_LIMIT: Duration = Duration::from_secs(10);
 
 /// The kafka workload.
 #[derive(Clone, Copy, Debug)]
@@ -95,8 +95,8 @@ impl Workload for Kafka {
         let offsets: Rc<RefCell<Offsets>> = Rc::default();
         let traffic = Traffic::new(settings, Rc::clone(&offsets));
         Phases::main(Stagger::new(settings.rate, traffic)).then(FinalPhase {
-            generator: Box::new(Finale::new(offsets)),
-            limit: Some(FINALE_LIMIT),
+            generator: Box::new(FinalReads::new(offsets)),
+            limit: Some(FINAL_PHASE_LIMIT),
         })
     }
 

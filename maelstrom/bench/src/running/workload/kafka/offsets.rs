@@ -29,10 +29,10 @@ pub(super) struct Unseen {
 impl Offsets {
     /// Updates the offsets from a history entry.
     pub fn observe(&mut self, operation: &Operation) {
-        for (key, sent) in reached(operation, "send") {
+        for (key, sent) in highest_offsets(operation, "send") {
             self.note(key, Unseen { sent, polled: -1 });
         }
-        for (key, polled) in reached(operation, "poll") {
+        for (key, polled) in highest_offsets(operation, "poll") {
             self.note(key, Unseen { sent: -1, polled });
         }
     }
@@ -55,18 +55,18 @@ impl Offsets {
 }
 
 /// Returns the highest offset of each key in `operation`, if it is a successful `f`.
-pub(super) fn reached(operation: &Operation, f: &str) -> Vec<(Key, i64)> {
+pub(super) fn highest_offsets(operation: &Operation, f: &str) -> Vec<(Key, i64)> {
     if operation.kind != Kind::Ok || operation.f != f {
         return Vec::new();
     }
     let steps = operation.value.as_seq().unwrap_or_default().iter();
     let steps = steps.filter_map(Value::as_seq);
-    steps.flat_map(reached_in_step).collect()
+    steps.flat_map(highest_offsets_in_step).collect()
 }
 
 /// Returns the keys and highest offsets of a micro-operation. Both `[:send "7" [5 9]]` and `[:poll {"7" [[5 9]]}]`
 /// yield key 7 and offset 5.
-fn reached_in_step(step: &[Value]) -> Vec<(Key, i64)> {
+fn highest_offsets_in_step(step: &[Value]) -> Vec<(Key, i64)> {
     let offset = |pair: &Value| pair.as_seq()?.first()?.as_int();
     match step {
         [_, key, pair] => key_of(key).zip(offset(pair)).into_iter().collect(),

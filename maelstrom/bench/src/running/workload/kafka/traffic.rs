@@ -25,7 +25,7 @@ const CRASH_PERIOD: Duration = Duration::from_secs(30);
 pub(super) struct Traffic {
     keys: KeyPool,
     /// The operation that an assign postponed.
-    displaced: Option<Access>,
+    postponed: Option<Access>,
     next_crash: Option<Duration>,
     crash_gap_max: Duration,
     offsets: Rc<RefCell<Offsets>>,
@@ -40,7 +40,7 @@ impl Traffic {
                 settings.options.get("key-count"),
                 settings.options.get("max-writes-per-key"),
             ),
-            displaced: None,
+            postponed: None,
             next_crash: None,
             crash_gap_max: CRASH_PERIOD.mul_f64(2.0 / clients),
             offsets,
@@ -61,10 +61,10 @@ impl Traffic {
 
     /// Returns a send or a poll. Occasionally returns an assign instead, and postpones the sampled operation.
     fn draw(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        let access = self.displaced.take();
+        let access = self.postponed.take();
         let access = access.unwrap_or_else(|| self.keys.draw(rng));
         if rng.random_ratio(1, OPERATIONS_PER_ASSIGN) {
-            self.displaced = Some(access);
+            self.postponed = Some(access);
             return self.sample_assign(access.key(), rng);
         }
         match access {
@@ -81,16 +81,16 @@ impl Traffic {
         if unseen.is_empty() || !rng.random_ratio(1, ASSIGNS_PER_CATCH_UP) {
             return assign([key]);
         }
-        let own = (!unseen.contains_key(key)).then_some(key);
-        let all = assign(unseen.keys().chain(own));
+        let extra_key = (!unseen.contains_key(key)).then_some(key);
+        let invocation = assign(unseen.keys().chain(extra_key));
         let unseen = unseen.iter().map(|(key, unseen)| {
-            let reached = [
+            let progress = [
                 ("polled", unseen.polled.into()),
                 ("sent", unseen.sent.into()),
             ];
-            (key.clone(), Value::map(reached))
+            (key.clone(), Value::map(progress))
         });
-        all.with("unseen", Value::Map(unseen.collect()))
+        invocation.with("unseen", Value::Map(unseen.collect()))
     }
 }
 

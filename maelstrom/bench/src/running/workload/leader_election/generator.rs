@@ -1,6 +1,6 @@
 //! Chooses which node to query next.
 
-use super::ask;
+use super::leader_query;
 use crate::generator::{Generator, Next, Turn};
 
 /// Queries the nodes in round-robin order. Skips a node whose client threads are all busy, so that an unresponsive node
@@ -23,7 +23,7 @@ impl Generator for EveryNode {
             let mut threads = (node..turn.threads.len()).step_by(count);
             if let Some(thread) = threads.find(|&thread| turn.threads.is_free(thread)) {
                 self.next = node + 1;
-                return Next::invoke(thread, turn.now, ask(&self.nodes[node]));
+                return Next::invoke(thread, turn.now, leader_query(&self.nodes[node]));
             }
         }
         Next::Wait(None)

@@ -62,11 +62,11 @@ impl Workload for LeaderElection {
     }
 
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
-        (request["type"] == "leader").then(|| ask(node))
+        (request["type"] == "leader").then(|| leader_query(node))
     }
 
     fn probe(&self, _: Access, node: &str, _: &Settings) -> Vec<Invocation> {
-        vec![ask(node)]
+        vec![leader_query(node)]
     }
 
     /// Only a node that names itself proves that there is a leader.
@@ -82,7 +82,7 @@ impl Workload for LeaderElection {
         let main = EveryNode::new(settings.nodes.clone());
         Phases::main(Stagger::new(settings.rate, main)).then(FinalPhase {
             generator: Box::new(EachNode::new(&settings.nodes, 1, |node| {
-                ask(node).with("final?", true)
+                leader_query(node).with("final?", true)
             })),
             limit: None,
         })
@@ -109,7 +109,7 @@ impl Workload for LeaderElection {
 }
 
 /// Returns an operation that asks `node` for the leader.
-fn ask(node: &str) -> Invocation {
+fn leader_query(node: &str) -> Invocation {
     Invocation::new("leader", node)
 }
 

@@ -154,17 +154,17 @@ impl Generator for Registers {
             (true, true) => turn.rng.random_bool(0.5),
             (readers_free, _) => readers_free,
         };
-        let admitted = if reads { readers } else { writers };
+        let candidates = if reads { readers } else { writers };
         let thread = turn
             .threads
-            .next_free_among(|thread| admitted.contains(&thread));
+            .next_free_among(|thread| candidates.contains(&thread));
         let thread = thread.expect("a free thread was seen in this range");
 
         let key = group.key(turn.threads, self.processes_max, &mut self.next_key);
         let invocation = if reads {
             read(key)
         } else {
-            change(key, turn.rng)
+            write_or_cas(key, turn.rng)
         };
         Next::invoke(thread, turn.now, invocation)
     }
@@ -188,8 +188,8 @@ impl Group {
 
     /// Splits the group's threads into readers and writers.
     fn split(&self, readers: &Range<usize>) -> (Range<usize>, Range<usize>) {
-        let border = readers.end.clamp(self.threads.start, self.threads.end);
-        (self.threads.start..border, border..self.threads.end)
+        let boundary = readers.end.clamp(self.threads.start, self.threads.end);
+        (self.threads.start..boundary, boundary..self.threads.end)
     }
 }
 
@@ -198,7 +198,7 @@ fn read(key: u64) -> Invocation {
 }
 
 /// Returns a write with probability 1/3, and otherwise a compare-and-set.
-fn change(key: u64, rng: &mut ChaCha8Rng) -> Invocation {
+fn write_or_cas(key: u64, rng: &mut ChaCha8Rng) -> Invocation {
     let mut value = || Value::from(rng.random_range(0..5));
     let (a, b) = (value(), value());
     match rng.random_range(0..3) {

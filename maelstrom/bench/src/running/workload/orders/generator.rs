@@ -16,11 +16,11 @@ use crate::seed::ChaCha8Rng;
 use crate::workload::Settings;
 
 /// On average, one in this many operations is a retry of an earlier operation.
-const OPERATIONS_PER_REPEAT: u32 = 10;
+const OPERATIONS_PER_RETRY: u32 = 10;
 /// The fraction of retries that pick an operation with an unknown outcome, if there is one.
-const UNKNOWN_REPEATS: f64 = 0.75;
+const UNKNOWN_RETRY_FRACTION: f64 = 0.75;
 /// On average, one in this many payments is sent before its order.
-const PAYMENTS_PER_EARLY_ONE: u32 = 3;
+const PAYMENTS_PER_EARLY_PAYMENT: u32 = 3;
 /// The exponent of Zipf's law for the popularity of products.
 const ZIPF_EXPONENT: f64 = 1.0;
 /// The maximum quantity of an order line.
@@ -28,10 +28,10 @@ const QUANTITY_MAX: u64 = 5;
 /// The number of recent orders that are remembered for payment.
 const UNPAID_MAX: usize = 1000;
 /// The number of recent operations that are remembered for retries.
-const REPEATABLE_MAX: usize = 200;
+const RETRYABLE_MAX: usize = 200;
 
 /// The ids of all orders that were sent, for the final phase.
-pub(super) type Shared = Rc<RefCell<Vec<String>>>;
+pub(super) type OrderIds = Rc<RefCell<Vec<String>>>;
 
 /// Generates the operations of the main phase, each on the next free thread.
 pub(super) struct Traffic {
@@ -44,7 +44,7 @@ pub(super) struct Traffic {
     /// The products that have been restocked at least once.
     stocked: BTreeSet<String>,
     /// Queued operations: the initial restocks of an order's products, and then the order.
-    due: VecDeque<Invocation>,
+    queued: VecDeque<Invocation>,
     /// Orders that were sent, and perhaps not yet paid.
     unpaid: VecDeque<String>,
     /// Orders whose payment was sent first.
@@ -53,11 +53,11 @@ pub(super) struct Traffic {
     /// outcome.
     answered: VecDeque<Invocation>,
     unanswered: VecDeque<Invocation>,
-    orders: Shared,
+    orders: OrderIds,
 }
 
 impl Traffic {
-    pub fn new(settings: &Settings, orders: Shared) -> Traffic {
+    pub fn new(settings: &Settings, orders: OrderIds) -> Traffic {
         let products: u64 = settings.options.get("products");
         Traffic {
             nodes: settings.nodes.clone(),
@@ -67,7 +67,7 @@ impl Traffic {
             next_order: 0,
             next_payment: 0,
             stocked: BTreeSet::new(),
-            due: VecDeque::new(),
+            queued: VecDeque::new(),
             unpaid: VecDeque::new(),
             paid_early: VecDeque::new(),
             answered: VecDeque::new(),
@@ -81,13 +81,13 @@ impl Traffic {
     }
 
     fn sample(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        if let Some(due) = self.due.pop_front() {
-            return due;
+        if let Some(queued) = self.queued.pop_front() {
+            return queued;
         }
-        if rng.random_ratio(1, OPERATIONS_PER_REPEAT)
-            && let Some(again) = self.repeat(rng)
+        if rng.random_ratio(1, OPERATIONS_PER_RETRY)
+            && let Some(retry) = self.sample_retry(rng)
         {
-            return again;
+            return retry;
         }
         match rng.random_range(0..100) {
             0..55 => self.order(rng),
@@ -100,15 +100,15 @@ impl Traffic {
         }
     }
 
-    fn repeat(&self, rng: &mut ChaCha8Rng) -> Option<Invocation> {
-        let unknown = rng.random_bool(UNKNOWN_REPEATS) && !self.unanswered.is_empty();
-        let from = if unknown {
+    fn sample_retry(&self, rng: &mut ChaCha8Rng) -> Option<Invocation> {
+        let unknown = rng.random_bool(UNKNOWN_RETRY_FRACTION) && !self.unanswered.is_empty();
+        let candidates = if unknown {
             &self.unanswered
         } else {
             &self.answered
         };
-        let index = (!from.is_empty()).then(|| rng.random_range(0..from.len()))?;
-        Some(from[index].clone())
+        let index = (!candidates.is_empty()).then(|| rng.random_range(0..candidates.len()))?;
+        Some(candidates[index].clone())
     }
 
     /// Queues an order and returns the next queued operation. Products that were never restocked get a restock first,
@@ -132,38 +132,38 @@ impl Traffic {
         for (product, _) in &lines {
             if !self.stocked.contains(product) {
                 let restock = self.restock(product.clone(), rng);
-                self.due.push_back(restock);
+                self.queued.push_back(restock);
             }
         }
         let lines = lines
             .into_iter()
             .map(|(product, quantity)| Value::Vector([product.into(), quantity.into()].into()));
         let fields = [("order", id.into()), ("lines", Value::vector(lines))];
-        self.due.push_back(request("order", fields));
-        self.due.pop_front().expect("the order was just added")
+        self.queued.push_back(request("order", fields));
+        self.queued.pop_front().expect("the order was just added")
     }
 
     fn fresh_order(&mut self) -> String {
-        let id = fresh("o", &mut self.next_order);
+        let id = next_id("o", &mut self.next_order);
         self.orders.borrow_mut().push(id.clone());
         id
     }
 
     /// Records an order from the adversary or the user, so that the final phase also reads it.
-    fn note_foreign_order(&mut self, order: &Value) {
+    fn record_external_order(&mut self, order: &Value) {
         let Some(id) = order.get("order").and_then(Value::as_str) else {
             return;
         };
         // Search backward, because the generator's own orders were added recently.
         let mut orders = self.orders.borrow_mut();
-        if !orders.iter().rev().any(|known| known == id) {
+        if !orders.iter().rev().any(|other| other == id) {
             orders.push(id.to_owned());
         }
     }
 
     /// Returns a payment for an order that has been sent or will be sent later.
     fn pay(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        let early = rng.random_ratio(1, PAYMENTS_PER_EARLY_ONE) || self.unpaid.is_empty();
+        let early = rng.random_ratio(1, PAYMENTS_PER_EARLY_PAYMENT) || self.unpaid.is_empty();
         let order = if early {
             let id = self.fresh_order();
             self.paid_early.push_back(id.clone());
@@ -175,7 +175,7 @@ impl Traffic {
         };
         let fields = [
             ("order", order.into()),
-            ("payment", fresh("y", &mut self.next_payment).into()),
+            ("payment", next_id("y", &mut self.next_payment).into()),
             ("amount", rng.random_range(1..=100u64).into()),
         ];
         request("pay", fields)
@@ -186,7 +186,7 @@ impl Traffic {
     fn restock(&mut self, product: String, rng: &mut ChaCha8Rng) -> Invocation {
         self.stocked.insert(product.clone());
         let fields = [
-            ("restock", fresh("r", &mut self.next_restock).into()),
+            ("restock", next_id("r", &mut self.next_restock).into()),
             ("product", product.into()),
             ("quantity", rng.random_range(30..=60u64).into()),
         ];
@@ -215,21 +215,21 @@ impl Generator for Traffic {
 
     fn observe(&mut self, operation: &Operation) {
         if operation.kind == Kind::Invoke && operation.f == "order" {
-            self.note_foreign_order(&operation.value);
+            self.record_external_order(&operation.value);
         }
         if operation.kind == Kind::Invoke || !matches!(&*operation.f, "order" | "pay" | "restock") {
             return;
         }
-        let again = Invocation::new(operation.f.clone(), request_of(operation));
+        let retry = Invocation::new(operation.f.clone(), request_of(operation));
         match operation.kind {
-            Kind::Info => remember(&mut self.unanswered, again, REPEATABLE_MAX),
-            _ => remember(&mut self.answered, again, REPEATABLE_MAX),
+            Kind::Info => remember(&mut self.unanswered, retry, RETRYABLE_MAX),
+            _ => remember(&mut self.answered, retry, RETRYABLE_MAX),
         }
     }
 }
 
 /// Returns the next ID with the prefix `kind`.
-fn fresh(kind: &str, next: &mut u64) -> String {
+fn next_id(kind: &str, next: &mut u64) -> String {
     *next += 1;
     format!("{kind}{}", *next - 1)
 }

@@ -23,13 +23,13 @@ use crate::edn::Value;
 use crate::generator::{Access, Invocation, Stagger};
 use crate::history::History;
 use crate::limits::{PRODUCTS, STEPS};
-use finale::Finale;
-use generator::{Shared, Traffic};
+use finale::FinalReads;
+use generator::{OrderIds, Traffic};
 
 pub use check::OrdersAnalysis;
 
 /// The time limit of the final phase, within which every node must answer all of its final reads.
-const FINALE_LIMIT: Duration = Duration::from_secs(60);
+const FINAL_PHASE_LIMIT: Duration = Duration::from_secs(60);
 
 /// The functions that only read.
 const READS: [&str; 3] = ["status", "stock", "statistics"];
@@ -77,7 +77,7 @@ impl Workload for Orders {
 
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
         let f = request["type"].as_str()?;
-        let f = self.functions().iter().find(|known| **known == f)?;
+        let f = self.functions().iter().find(|function| **function == f)?;
         let fields = request.as_object()?.iter();
         let fields = fields.filter(|(name, _)| *name != "type");
         let fields = fields.map(|(name, value)| (name.as_str(), Value::from_json(value)));
@@ -95,11 +95,11 @@ impl Workload for Orders {
 
     fn phases(&self, settings: &Settings) -> Phases {
         // The final phase reads the orders that the main phase created.
-        let shared = Shared::default();
-        let traffic = Traffic::new(settings, shared.clone());
+        let order_ids = OrderIds::default();
+        let traffic = Traffic::new(settings, order_ids.clone());
         Phases::main(Stagger::new(settings.rate, traffic)).then(FinalPhase {
-            generator: Box::new(Finale::new(settings, shared)),
-            limit: Some(FINALE_LIMIT),
+            generator: Box::new(FinalReads::new(settings, order_ids)),
+            limit: Some(FINAL_PHASE_LIMIT),
         })
     }
 

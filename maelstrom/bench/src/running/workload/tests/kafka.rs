@@ -81,7 +81,7 @@ fn split(history: &History, seconds: u64) -> (Vec<&Operation>, Vec<&Operation>) 
     invocations(history).partition(|op| op.time < end)
 }
 
-fn perfect(settings: Settings, seconds: u64) -> (History, Logs) {
+fn run_with_correct_node(settings: Settings, seconds: u64) -> (History, Logs) {
     let mut logs = Logs::default();
     let history = run(&Kafka, settings, seconds, |_, request| {
         Some(logs.answer(request))
@@ -95,7 +95,7 @@ fn count(ops: &[&Operation], f: &str) -> usize {
 
 #[test]
 fn one_in_64_operations_is_an_assign_and_the_rest_are_sends_and_polls() {
-    let (history, _) = perfect(settings(1, 8, 1000.0), 40);
+    let (history, _) = run_with_correct_node(settings(1, 8, 1000.0), 40);
     let (main, _) = split(&history, 40);
     let (sends, polls, assigns) = (
         count(&main, "send"),
@@ -109,7 +109,7 @@ fn one_in_64_operations_is_an_assign_and_the_rest_are_sends_and_polls() {
 
 #[test]
 fn one_in_three_assigns_includes_the_unpolled_keys() {
-    let (history, _) = perfect(settings(1, 4, 500.0), 100);
+    let (history, _) = run_with_correct_node(settings(1, 4, 500.0), 100);
     let (main, _) = split(&history, 100);
     let assigns: Vec<_> = main.iter().filter(|op| op.f == "assign").collect();
     let mut catching_up = 0;
@@ -138,8 +138,8 @@ fn one_in_three_assigns_includes_the_unpolled_keys() {
 }
 
 #[test]
-fn a_displaced_operation_is_not_lost() {
-    let (history, _) = perfect(settings(1, 4, 500.0), 60);
+fn operation_postponed_by_an_assign_is_not_lost() {
+    let (history, _) = run_with_correct_node(settings(1, 4, 500.0), 60);
     let (main, _) = split(&history, 60);
     let mut last = BTreeMap::<String, i64>::new();
     for op in main.iter().filter(|op| op.f == "send") {
@@ -157,7 +157,7 @@ fn a_displaced_operation_is_not_lost() {
 
 #[test]
 fn each_client_crashes_every_30_seconds_on_average() {
-    let (history, _) = perfect(settings(1, 20, 100.0), 300);
+    let (history, _) = run_with_correct_node(settings(1, 20, 100.0), 300);
     let (main, _) = split(&history, 300);
     let crashes: Vec<_> = main.iter().filter(|op| op.f == "crash").collect();
     // Gaps are uniform in [0, 3 s).
@@ -177,7 +177,7 @@ fn each_client_crashes_every_30_seconds_on_average() {
 
 #[test]
 fn total_rate_matches_the_setting() {
-    let (history, _) = perfect(settings(1, 20, 100.0), 100);
+    let (history, _) = run_with_correct_node(settings(1, 20, 100.0), 100);
     let (main, _) = split(&history, 100);
     assert!(
         (9_500..10_500).contains(&main.len()),
@@ -188,13 +188,16 @@ fn total_rate_matches_the_setting() {
 
 #[test]
 fn in_the_final_phase_every_thread_crashes_and_reads_all_keys_from_the_beginning() {
-    let (history, logs) = perfect(settings(1, 4, 200.0), 10);
-    let (_, finale) = split(&history, 10);
+    let (history, logs) = run_with_correct_node(settings(1, 4, 200.0), 10);
+    let (_, final_phase) = split(&history, 10);
     for thread in 0..4 {
-        let own = finale.iter().filter(|op| thread_of(op, 4) == thread);
-        let own: Vec<_> = own.collect();
+        let thread_ops = final_phase.iter().filter(|op| thread_of(op, 4) == thread);
+        let thread_ops: Vec<_> = thread_ops.collect();
         assert_eq!(
-            own.iter().map(|op| op.f.as_ref()).collect::<Vec<_>>(),
+            thread_ops
+                .iter()
+                .map(|op| op.f.as_ref())
+                .collect::<Vec<_>>(),
             ["crash", "assign", "poll"]
         );
         let mut expected: Vec<u64> = logs
@@ -203,17 +206,17 @@ fn in_the_final_phase_every_thread_crashes_and_reads_all_keys_from_the_beginning
             .map(|key| key.parse().expect("a number"))
             .collect();
         expected.sort_unstable();
-        let assigned: Vec<u64> = keys(own[1])
+        let assigned: Vec<u64> = keys(thread_ops[1])
             .iter()
             .map(|key| key.parse().expect("a number"))
             .collect();
         assert_eq!(assigned, expected);
         assert_eq!(
-            extra(own[1], "seek-to-beginning?"),
+            extra(thread_ops[1], "seek-to-beginning?"),
             Some(&Value::Bool(true))
         );
-        assert_eq!(extra(own[2], "poll-ms"), Some(&1000.into()));
-        let polled = history.completion(own[2]).expect("polls end");
+        assert_eq!(extra(thread_ops[2], "poll-ms"), Some(&1000.into()));
+        let polled = history.completion(thread_ops[2]).expect("polls end");
         let polled = polled
             .value
             .as_seq()
@@ -235,14 +238,17 @@ fn client_that_cannot_catch_up_polls_every_200_ms_until_the_time_limit() {
     };
     let answer = |_: usize, request: &Json| Some(logs.answer(request));
     let history = run(&Kafka, settings(1, 4, 200.0), 10, answer);
-    let (_, finale) = split(&history, 10);
-    assert_eq!((count(&finale, "crash"), count(&finale, "assign")), (4, 4));
-    let polls = count(&finale, "poll");
+    let (_, final_phase) = split(&history, 10);
+    assert_eq!(
+        (count(&final_phase, "crash"), count(&final_phase, "assign")),
+        (4, 4)
+    );
+    let polls = count(&final_phase, "poll");
     assert!(
         (150..250).contains(&polls),
         "{polls} polls of 4 threads in 10 s"
     );
-    let last = finale.last().expect("polls").time;
+    let last = final_phase.last().expect("polls").time;
     assert!(
         last < Duration::from_secs(31) && last > Duration::from_secs(29),
         "{last:?}"
@@ -258,7 +264,7 @@ fn there_is_no_final_phase_where_no_offsets_are_known() {
 
 #[test]
 fn only_a_poll_with_data_is_followed_by_a_commit() {
-    let (history, logs) = perfect(settings(1, 2, 100.0), 20);
+    let (history, logs) = run_with_correct_node(settings(1, 2, 100.0), 20);
     let with_data = history.iter().filter(|op| {
         op.f == "poll" && op.kind == Kind::Ok && op.value.to_string() != "[[:poll {}]]"
     });

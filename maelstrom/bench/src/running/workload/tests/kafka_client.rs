@@ -18,7 +18,7 @@ impl TestClient {
     }
 
     /// Replies to a poll, and returns the commit request that follows, if any.
-    fn polled(&mut self, msgs: Json) -> Option<Json> {
+    fn reply_to_poll(&mut self, msgs: Json) -> Option<Json> {
         match self
             .0
             .reply(&poll(), &json!({ "type": "poll_ok", "msgs": msgs }))
@@ -52,7 +52,7 @@ fn a_poll_with_messages_commits_the_highest_offsets_and_one_without_does_not() {
     let mut client = TestClient::new();
     client.assign(&["1", "2", "3"], json!({}));
     client.poll();
-    let commit = client.polled(json!({ "1": [[4, 9], [7, 8]], "2": [], "3": [[0, 1]] }));
+    let commit = client.reply_to_poll(json!({ "1": [[4, 9], [7, 8]], "2": [], "3": [[0, 1]] }));
     assert_eq!(
         commit,
         Some(json!({ "type": "commit_offsets", "offsets": { "1": 7, "3": 0 } }))
@@ -60,13 +60,13 @@ fn a_poll_with_messages_commits_the_highest_offsets_and_one_without_does_not() {
     let end = client
         .0
         .reply(&poll(), &json!({ "type": "commit_offsets_ok" }));
-    let shown = "[[:poll {\"1\" [[4 9] [7 8]], \"2\" [], \"3\" [[0 1]]}]]";
-    assert!(matches!(end, Ok(Step::Ok(value)) if value.to_string() == shown));
+    let expected = "[[:poll {\"1\" [[4 9] [7 8]], \"2\" [], \"3\" [[0 1]]}]]";
+    assert!(matches!(end, Ok(Step::Ok(value)) if value.to_string() == expected));
     assert_eq!(client.poll(), json!({ "1": 8, "2": 0, "3": 1 }));
-    assert_eq!(client.polled(json!({ "2": [] })), None);
+    assert_eq!(client.reply_to_poll(json!({ "2": [] })), None);
     // Positions never move back.
     client.poll();
-    client.polled(json!({ "1": [[2, 7]] }));
+    client.reply_to_poll(json!({ "1": [[2, 7]] }));
     assert_eq!(client.poll()["1"], 8);
 }
 
@@ -75,10 +75,10 @@ fn positions_stay_advanced_when_the_commit_fails() {
     let mut client = TestClient::new();
     client.assign(&["1"], json!({}));
     client.poll();
-    assert!(client.polled(json!({ "1": [[0, 5]] })).is_some());
+    assert!(client.reply_to_poll(json!({ "1": [[0, 5]] })).is_some());
     // The commit fails. The next poll still starts from the advanced position.
     assert_eq!(client.poll(), json!({ "1": 1 }));
-    assert_eq!(client.polled(json!({})), None);
+    assert_eq!(client.reply_to_poll(json!({})), None);
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn an_assign_keeps_known_positions_drops_other_keys_and_begins_new_ones_at_zero(
     let mut client = TestClient::new();
     client.assign(&["1", "2"], json!({ "1": 40 }));
     client.poll();
-    client.polled(json!({ "1": [[0, 5]], "2": [[0, 5], [1, 6]] }));
+    client.reply_to_poll(json!({ "1": [[0, 5]], "2": [[0, 5], [1, 6]] }));
     client.assign(&["2", "3"], json!({ "3": 40 }));
     assert_eq!(client.poll(), json!({ "2": 2, "3": 0 }));
 }
@@ -96,7 +96,7 @@ fn seeking_to_the_beginning_needs_no_call() {
     let mut client = TestClient::new();
     client.assign(&["1"], json!({}));
     client.poll();
-    client.polled(json!({ "1": [[0, 5]] }));
+    client.reply_to_poll(json!({ "1": [[0, 5]] }));
     let assign = Invocation::new("assign", Value::vector(["1"])).with("seek-to-beginning?", true);
     assert!(matches!(client.0.invoke(&assign), Step::Ok(_)));
     assert_eq!(client.poll(), json!({ "1": 0 }));

@@ -12,7 +12,7 @@ fn key(op: &Operation) -> i64 {
 
 #[test]
 fn concurrency_must_be_a_multiple_of_twice_the_number_of_nodes() {
-    for (nodes, concurrency, fits) in [
+    for (nodes, concurrency, is_valid) in [
         (3, 6, true),
         (3, 12, true),
         (3, 3, false),
@@ -21,9 +21,9 @@ fn concurrency_must_be_a_multiple_of_twice_the_number_of_nodes() {
         (1, 2, true),
     ] {
         match LinKv.validate(&settings(nodes, concurrency, 1.0)) {
-            Ok(_) => assert!(fits, "{concurrency} threads on {nodes} nodes"),
+            Ok(_) => assert!(is_valid, "{concurrency} threads on {nodes} nodes"),
             Err(text) => {
-                assert!(!fits, "{concurrency} threads on {nodes} nodes");
+                assert!(!is_valid, "{concurrency} threads on {nodes} nodes");
                 assert!(text.contains("multiple"), "{text}");
             }
         }
@@ -45,20 +45,20 @@ fn the_first_group_reads_half_of_the_time_and_the_others_only_write() {
     }
     let total = invocations(&history).count();
     for group in 0..3 {
-        let of = |f| counts.get(&(group, f)).copied().unwrap_or(0);
-        let group_total = of("read") + of("write") + of("cas");
+        let count_of = |f| counts.get(&(group, f)).copied().unwrap_or(0);
+        let group_total = count_of("read") + count_of("write") + count_of("cas");
         assert_fraction(group_total, total, 1.0 / 3.0);
         let reads = if group == 0 { 0.5 } else { 0.0 };
-        assert_fraction(of("read"), group_total, reads);
-        assert_fraction(of("write"), group_total, (1.0 - reads) / 3.0);
-        assert_fraction(of("cas"), group_total, (1.0 - reads) * 2.0 / 3.0);
+        assert_fraction(count_of("read"), group_total, reads);
+        assert_fraction(count_of("write"), group_total, (1.0 - reads) / 3.0);
+        assert_fraction(count_of("cas"), group_total, (1.0 - reads) * 2.0 / 3.0);
     }
 }
 
 #[test]
 fn values_are_0_to_4_and_paired_with_their_key() {
     let history = run(&LinKv, settings(1, 2, 500.0), 20, reply_ok);
-    let shown: BTreeSet<_> = invocations(&history)
+    let values: BTreeSet<_> = invocations(&history)
         .map(|op| op.value.to_string())
         .collect();
     let mut expected = BTreeSet::from(["[0 nil]".to_owned()]);
@@ -66,7 +66,7 @@ fn values_are_0_to_4_and_paired_with_their_key() {
         expected.insert(format!("[0 {from}]"));
         expected.extend((0..5).map(|to| format!("[0 [{from} {to}]]")));
     }
-    assert_eq!(shown, expected);
+    assert_eq!(values, expected);
 }
 
 #[test]
@@ -80,15 +80,15 @@ fn without_timeouts_each_group_keeps_its_key() {
 }
 
 #[test]
-fn a_key_is_given_up_before_a_21st_process_uses_it() {
+fn key_is_replaced_before_a_21st_process_uses_it() {
     let mut calls = 0;
-    let silent_now_and_then = move |thread, request: &Json| {
+    let drop_every_tenth = move |thread, request: &Json| {
         calls += 1;
         (calls % 10 != 0)
             .then(|| reply_ok(thread, request))
             .flatten()
     };
-    let history = run(&LinKv, settings(3, 12, 200.0), 60, silent_now_and_then);
+    let history = run(&LinKv, settings(3, 12, 200.0), 60, drop_every_tenth);
     let mut processes = BTreeMap::<i64, BTreeSet<Process>>::new();
     for op in invocations(&history) {
         processes.entry(key(op)).or_default().insert(op.process);

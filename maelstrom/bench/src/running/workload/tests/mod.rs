@@ -19,7 +19,7 @@ use crate::history::{History, Kind, Operation, Process};
 use crate::seed::{ChaCha8Rng, Seed};
 
 /// The latency of every call.
-const CALL: Duration = Duration::from_millis(1);
+const CALL_LATENCY: Duration = Duration::from_millis(1);
 
 /// A harness without a network. Calls go directly to `node`, which takes the calling thread and the request body, and
 /// returns `None` to simulate a timeout.
@@ -147,23 +147,23 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
         invocation: &Invocation,
     ) -> (Duration, Kind, Option<Value>) {
         let rules = self.workload.rules(&self.settings);
-        let uncertain = match rules.idempotent.contains(&invocation.f) {
+        let indefinite_kind = match rules.idempotent.contains(&invocation.f) {
             true => Kind::Fail,
             false => Kind::Info,
         };
-        let fresh = || self.workload.client(&self.settings);
-        let client = self.clients[thread].get_or_insert_with(fresh);
+        let new_client = || self.workload.client(&self.settings);
+        let client = self.clients[thread].get_or_insert_with(new_client);
         let mut step = client.invoke(invocation);
-        let mut duration = CALL;
+        let mut duration = CALL_LATENCY;
         loop {
             let request = match step {
                 Step::Call(request) => request,
                 Step::Ok(value) => return (duration, Kind::Ok, Some(value)),
                 Step::Crash => return (duration, Kind::Info, None),
             };
-            duration += CALL;
+            duration += CALL_LATENCY;
             match (self.node)(thread, &request) {
-                None => return (duration + rules.timeout, uncertain, None),
+                None => return (duration + rules.timeout, indefinite_kind, None),
                 Some(body) if body["type"] == "error" => return (duration, Kind::Fail, None),
                 Some(body) => match client.reply(invocation, &body) {
                     Ok(next) => step = next,
@@ -230,9 +230,9 @@ fn functions(history: &History) -> BTreeMap<String, usize> {
 fn assert_fraction(count: usize, total: usize, probability: f64) {
     let (count, total) = (count as f64, total as f64);
     let deviation = (total * probability * (1.0 - probability)).sqrt();
-    let off = (count - total * probability).abs();
+    let distance = (count - total * probability).abs();
     assert!(
-        off <= 4.0 * deviation,
+        distance <= 4.0 * deviation,
         "{count} of {total} at probability {probability}"
     );
 }

@@ -65,12 +65,12 @@ fn every_page_shows_the_requests_that_clients_send_and_replies_that_they_accept(
             .clients()
             .find(|op| op.kind == Kind::Info && op.f != "crash");
         assert!(refused.is_none(), "{name}: {refused:?}");
-        let shown: BTreeSet<String> = examples
+        let documented: BTreeSet<String> = examples
             .iter()
             .map(|(request, _)| request["type"].to_string())
             .collect();
         assert_eq!(
-            shown, sent,
+            documented, sent,
             "{name}: the page's requests differ from those that clients send"
         );
     }
@@ -104,11 +104,11 @@ fn request_specs_match_the_page_and_describe_every_field() {
         };
         let set_up = workload.set_up(&settings, "n0");
         for spec in requests {
-            let explained = spec.fields.iter().map(|field| &field.name);
-            let explained: BTreeSet<&String> = explained.collect();
+            let described = spec.fields.iter().map(|field| &field.name);
+            let described: BTreeSet<&String> = described.collect();
             let mut fields = fields(&spec.request);
             fields.retain(|field| *field != "type");
-            assert_eq!(explained, fields, "{name}: {}", spec.request);
+            assert_eq!(described, fields, "{name}: {}", spec.request);
             let is_set_up = set_up
                 .as_ref()
                 .is_some_and(|set_up| set_up.request["type"] == spec.request["type"]);
@@ -122,7 +122,7 @@ fn request_specs_match_the_page_and_describe_every_field() {
 fn manual_request_becomes_the_operation_that_sends_it() {
     // These requests have no operation. Polls and offset requests depend on the client's earlier reads, and `executed`
     // depends on the jobs that ran.
-    let others = [
+    let excluded_types = [
         "poll",
         "commit_offsets",
         "list_committed_offsets",
@@ -133,9 +133,9 @@ fn manual_request_becomes_the_operation_that_sends_it() {
         let by_clients = workload.requests().into_iter();
         for spec in by_clients.filter(|spec| spec.from == Source::Client) {
             let request = spec.request;
-            let is_other = others.iter().any(|other| request["type"] == *other);
+            let is_excluded = excluded_types.iter().any(|other| request["type"] == *other);
             let operation = workload.operation("n1", &request);
-            assert_eq!(operation.is_none(), is_other, "{request}");
+            assert_eq!(operation.is_none(), is_excluded, "{request}");
             let Some(operation) = operation else { continue };
             assert!(workload.functions().contains(&&*operation.f), "{request}");
             match workload.client(&settings).invoke(&operation) {

@@ -24,7 +24,7 @@ fn operation(f: &'static str, value: &str) -> Invocation {
 /// Returns cases of a workload, an operation, a valid reply, and the recorded value.
 fn valid_replies() -> Vec<(&'static str, Invocation, Json, &'static str)> {
     let txn = json!([["r", 1, [5]], ["append", 1, 6]]);
-    let txn_shown = "[[:r 1 [5]] [:append 1 6]]";
+    let recorded_txn = "[[:r 1 [5]] [:append 1 6]]";
     let registers = json!([["r", 1, 5], ["w", 1, 6]]);
     let offsets = json!({ "9": 3 });
     vec![
@@ -98,7 +98,7 @@ fn valid_replies() -> Vec<(&'static str, Invocation, Json, &'static str)> {
             "txn-list-append",
             operation("txn", "[[:r 1 nil]]"),
             json!({ "type": "txn_ok", "txn": txn }),
-            txn_shown,
+            recorded_txn,
         ),
         (
             "txn-rw-register",
@@ -130,8 +130,8 @@ fn valid_replies() -> Vec<(&'static str, Invocation, Json, &'static str)> {
 #[test]
 fn a_good_reply_is_recorded_whether_or_not_it_has_a_msg_id() {
     for (workload, operation, mut reply, expected) in valid_replies() {
-        let shown = parse_reply(workload, &operation, reply.clone());
-        assert_eq!(shown.as_deref(), Some(expected), "{workload}");
+        let recorded = parse_reply(workload, &operation, reply.clone());
+        assert_eq!(recorded.as_deref(), Some(expected), "{workload}");
         // Skip echo, because it records the whole reply, including `msg_id`.
         if workload != "echo" {
             reply["msg_id"] = json!(17);
@@ -206,29 +206,29 @@ fn a_list_may_be_null_but_an_object_and_a_number_may_not() {
 
     let txn = operation("txn", "[[:r 1 nil]]");
     let reply = |value: Json| json!({ "type": "txn_ok", "txn": [["r", 1, value]] });
-    let shown = |workload, value| parse_reply(workload, &txn, reply(value));
+    let recorded_value = |workload, value| parse_reply(workload, &txn, reply(value));
     assert_eq!(
-        shown("txn-list-append", json!(null)).as_deref(),
+        recorded_value("txn-list-append", json!(null)).as_deref(),
         Some("[[:r 1 nil]]")
     );
     assert_eq!(
-        shown("txn-list-append", json!([])).as_deref(),
+        recorded_value("txn-list-append", json!([])).as_deref(),
         Some("[[:r 1 []]]")
     );
-    assert_eq!(shown("txn-list-append", json!(5)), None);
+    assert_eq!(recorded_value("txn-list-append", json!(5)), None);
     assert_eq!(
-        shown("txn-rw-register", json!([])).as_deref(),
+        recorded_value("txn-rw-register", json!([])).as_deref(),
         Some("[[:r 1 []]]")
     );
 
     let poll = operation("poll", "[[:poll]]");
-    let shown =
+    let recorded_value =
         |msgs: Json| parse_reply("kafka", &poll, json!({ "type": "poll_ok", "msgs": msgs }));
     assert_eq!(
-        shown(json!({ "9": null })).as_deref(),
+        recorded_value(json!({ "9": null })).as_deref(),
         Some("[[:poll {\"9\" []}]]")
     );
-    assert_eq!(shown(json!(null)), None);
+    assert_eq!(recorded_value(json!(null)), None);
 }
 
 #[test]

@@ -244,7 +244,7 @@ impl Txn {
 
     /// Validates a micro-operation of a reply, and converts it to the history's format.
     fn micro_op(self, micro_op: &Json) -> Result<Value, Malformed> {
-        let malformed = |what: &str| Malformed(format!("{what}: {micro_op}"));
+        let malformed = |problem: &str| Malformed(format!("{problem}: {micro_op}"));
         let Some([f, key, value]) = micro_op.as_array().map(Vec::as_slice) else {
             return Err(malformed("a micro-operation must be [f, key, value]"));
         };

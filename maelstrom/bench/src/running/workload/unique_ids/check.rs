@@ -13,10 +13,10 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
 /// The maximum number of duplicate IDs in the results.
-const LISTED: usize = 48;
+const LISTED_MAX: usize = 48;
 
 /// The maximum number of duplicate IDs in an explanation.
-const EXPLAINED: usize = 8;
+const EXPLAINED_MAX: usize = 8;
 
 /// The result of the unique-ids checker.
 #[derive(Clone, Debug)]
@@ -109,7 +109,7 @@ fn explain(unordered: Option<&Unordered>, repeated: &[&[&Operation]]) -> Option<
         format!("{id}, {times} times: to {}{more}", cited.join(", "))
     });
     if let count @ 1.. = repeated.len() {
-        let examples = indented(examples, EXPLAINED);
+        let examples = indented(examples, EXPLAINED_MAX);
         lines.push(format!("ids handed out more than once: {count}{examples}"));
     }
     if let Some(unordered) = unordered {
@@ -164,7 +164,7 @@ impl Analysis for UniqueIdsAnalysis {
             Ok(Some(range)) => range.clone(),
             Ok(None) => (Value::Nil, Value::Nil),
         };
-        let listed = self.duplicated.iter().take(LISTED);
+        let listed = self.duplicated.iter().take(LISTED_MAX);
         let duplicated = listed.map(|(id, count)| (id.clone(), (*count).into()));
         Value::map([
             ("valid?", self.verdict().to_edn()),
@@ -182,7 +182,11 @@ impl Analysis for UniqueIdsAnalysis {
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {
-        let repeated = self.duplicated.iter().zip(&self.receivers).take(EXPLAINED);
+        let repeated = self
+            .duplicated
+            .iter()
+            .zip(&self.receivers)
+            .take(EXPLAINED_MAX);
         let repeated = repeated.map(|((id, count), receivers)| {
             let text = format!("{} was handed out {count} times", id.words());
             let found = Contradiction::new("duplicate-id", text, receivers.clone());
@@ -202,7 +206,7 @@ mod tests {
     use eddy_judge::notation::{history, value};
 
     /// Checks a history in which one process receives these IDs in order.
-    fn given(ids: &[&str]) -> UniqueIdsAnalysis {
+    fn check_ids(ids: &[&str]) -> UniqueIdsAnalysis {
         let lines = ids
             .iter()
             .map(|id| format!("0 invoke generate nil\n0 ok generate {id}\n"));
@@ -211,11 +215,11 @@ mod tests {
 
     #[test]
     fn duplicate_id_is_invalid_and_distinct_ids_are_valid() {
-        let valid = given(&["7", "8", "9"]);
+        let valid = check_ids(&["7", "8", "9"]);
         assert_eq!(valid.verdict(), Verdict::Valid);
         assert_eq!(valid.explanation(), None);
 
-        let invalid = given(&["7", "8", "7"]);
+        let invalid = check_ids(&["7", "8", "7"]);
         let text = invalid.explanation().unwrap();
         assert!(
             text.contains("process 0 at 0.010 s (operation 1), process 0 at 0.050 s"),
@@ -231,17 +235,19 @@ mod tests {
             &["[1 \"a\"]", "[1 2]"],
             &["true", "1"],
         ] {
-            let analysis = given(ids);
+            let analysis = check_ids(ids);
             assert_eq!(analysis.verdict(), Verdict::Unknown, "{ids:?}");
             assert!(analysis.to_edn().get("error").is_some());
             assert_eq!(analysis.to_edn().get(VALID_IN_EDDY), Some(&true.into()));
         }
         assert_eq!(
-            given(&["{\"n\" 1}", "{\"n\" 2}"]).explanation().unwrap(),
+            check_ids(&["{\"n\" 1}", "{\"n\" 2}"])
+                .explanation()
+                .unwrap(),
             "the IDs are unique, but Maelstrom's checker sorts the IDs, and crashes because it cannot compare JSON \
              objects such as {\"n\":1}. Use only strings or only integers"
         );
-        let repeated = given(&["\"a\"", "\"a\"", "1"]);
+        let repeated = check_ids(&["\"a\"", "\"a\"", "1"]);
         assert_eq!(repeated.verdict(), Verdict::Unknown);
         assert_eq!(repeated.to_edn().get(VALID_IN_EDDY), Some(&false.into()));
         assert!(
@@ -254,14 +260,14 @@ mod tests {
 
     #[test]
     fn vectors_are_ordered_by_length_first_and_nil_comes_before_everything() {
-        let analysis = given(&["[9]", "[1 1]", "nil", "[1 0]"]);
+        let analysis = check_ids(&["[9]", "[1 1]", "nil", "[1 0]"]);
         let expected = (Value::Nil, value("[1 1]"));
         assert_eq!(analysis.range, Ok(Some(expected)));
     }
 
     #[test]
     fn no_id_at_all_is_valid() {
-        let analysis = given(&[]);
+        let analysis = check_ids(&[]);
         assert_eq!(analysis.verdict(), Verdict::Valid);
         assert_eq!(analysis.to_edn().get("range"), Some(&value("[nil nil]")));
     }

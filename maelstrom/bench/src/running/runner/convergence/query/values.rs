@@ -57,8 +57,8 @@ impl Values {
             .collect()
     }
 
-    fn missing_from_set(&self, shown: &BTreeSet<i64>) -> Vec<usize> {
-        self.positions(|acked| !shown.contains(&acked.value))
+    fn missing_from_set(&self, returned: &BTreeSet<i64>) -> Vec<usize> {
+        self.positions(|acked| !returned.contains(&acked.value))
     }
 
     fn missing_from(&self, reply: &Json) -> Option<Vec<usize>> {
@@ -69,17 +69,17 @@ impl Values {
         }
         match self.shape {
             Shape::Set(field) => {
-                let shown = items(reply.get(field)?)?.iter().filter_map(integer);
-                Some(self.missing_from_set(&shown.collect()))
+                let returned = items(reply.get(field)?)?.iter().filter_map(integer);
+                Some(self.missing_from_set(&returned.collect()))
             }
             Shape::Key => Some(Vec::new()),
             Shape::Lists => {
-                let mut shown = BTreeSet::new();
+                let mut returned = BTreeSet::new();
                 for key in self.keys() {
                     let values = items(value_of(reply, key)?)?.iter().filter_map(integer);
-                    shown.extend(values.map(|value| (key, value)));
+                    returned.extend(values.map(|value| (key, value)));
                 }
-                Some(self.positions(|acked| !shown.contains(&(acked.key, acked.value))))
+                Some(self.positions(|acked| !returned.contains(&(acked.key, acked.value))))
             }
             Shape::Offsets => {
                 let offsets = reply.get("offsets")?;
@@ -117,9 +117,9 @@ impl Query for Values {
         // read.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             let values = read.value.as_seq().unwrap_or_default().iter();
-            let shown = values.filter_map(|value| Some(value.as_number()? as i64));
+            let returned = values.filter_map(|value| Some(value.as_number()? as i64));
             self.missing
-                .insert(node, self.missing_from_set(&shown.collect()));
+                .insert(node, self.missing_from_set(&returned.collect()));
         }
     }
 
@@ -134,8 +134,8 @@ impl Query for Values {
             let found = answers.find(|(_, missing)| missing.binary_search(position).is_err());
             found.map(|(holder, _)| &names[*holder])
         };
-        let gone = missing.iter().find(|position| holder(position).is_none());
-        let position = gone.or(missing.first())?;
+        let lost = missing.iter().find(|position| holder(position).is_none());
+        let position = lost.or(missing.first())?;
         let (mut kind, holder_clause) = holder_clause(holder(position));
         let AckedWrite { key, value, writer } = self.acked_writes[*position];
         let (name, writer) = (&names[node], &names[writer]);

@@ -95,7 +95,7 @@ fn simulate(jobs: &[Job], mut pool: Pool, rule: Rule) -> Vec<f64> {
             let Some((job, is_long)) = waiting.first(may_be_long) else {
                 break;
             };
-            let Some((slot, end)) = place(job, now, &running, &pool) else {
+            let Some((slot, end)) = choose_slot(job, now, &running, &pool) else {
                 break;
             };
             waiting.list(is_long).pop();
@@ -108,7 +108,7 @@ fn simulate(jobs: &[Job], mut pool: Pool, rule: Rule) -> Vec<f64> {
 
 /// Returns the free slot on which the job finishes first, and the finish time. Returns `None` if no slot is free or the
 /// job would finish sooner on a busy slot.
-fn place(job: Job, now: f64, running: &[Running], pool: &Pool) -> Option<(usize, f64)> {
+fn choose_slot(job: Job, now: f64, running: &[Running], pool: &Pool) -> Option<(usize, f64)> {
     let mut free_at = vec![now; pool.slots.len()];
     for run in running {
         free_at[run.slot] = run.end;
@@ -141,8 +141,8 @@ impl Waiting {
 
     fn insert(&mut self, key: f64, job: Job) {
         let list = self.list(job.units > LONG_UNITS);
-        let place = list.partition_point(|(other, _)| *other > key);
-        list.insert(place, (key, job));
+        let index = list.partition_point(|(other, _)| *other > key);
+        list.insert(index, (key, job));
     }
 
     /// Returns the job to start next, and whether it is long.

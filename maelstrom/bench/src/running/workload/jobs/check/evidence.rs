@@ -74,8 +74,11 @@ impl<'a> Record<'a> {
 
     /// Returns whether the worker named in the reply also lists the job in its final report.
     pub fn confirms(&self, job: &Job<'_>) -> bool {
-        let by = self.executed.get(job.id);
-        by.is_some_and(|by| job.worker().is_some_and(|worker| by.contains_key(worker)))
+        let executors = self.executed.get(job.id);
+        executors.is_some_and(|executors| {
+            job.worker()
+                .is_some_and(|worker| executors.contains_key(worker))
+        })
     }
 
     fn add_final_report(&mut self, node: &'a str, answer: &'a Operation) {
@@ -163,30 +166,30 @@ fn slowness(fault: &FaultInterval) -> impl Iterator<Item = (&str, f64)> {
 
 /// Reports acknowledged jobs that no worker ran, or that ran on a different worker than the reply names.
 pub(super) fn lost(found: &mut Findings, record: &Record<'_>, faults: &Faults) {
-    let (mut lost, mut elsewhere) = (Vec::new(), Vec::new());
+    let (mut lost, mut wrong_worker) = (Vec::new(), Vec::new());
     for job in record.jobs.values() {
         let (Some(worker), Some(done)) = (job.worker(), job.completion) else {
             continue;
         };
         let is_verifiable = record.final_reports.contains_key(worker)
             && !faults.killed_since(worker, job.invocation.time);
-        let by = record.executed.get(job.id);
-        if !is_verifiable || by.is_some_and(|by| by.contains_key(worker)) {
+        let executors = record.executed.get(job.id);
+        if !is_verifiable || executors.is_some_and(|executors| executors.contains_key(worker)) {
             continue;
         }
         let (id, units, place) = (job.id, job.units, place(done));
         let acknowledged = format!("acknowledged as run by {worker} ({place})");
-        let (list, text) = match by {
+        let (list, text) = match executors {
             None => (
                 &mut lost,
                 format!("job {id} of {units} units was {acknowledged}, which did not run it"),
             ),
-            Some(by) => {
-                let by: Vec<&str> = by.keys().copied().collect();
-                let by = by.join(", ");
+            Some(executors) => {
+                let executors: Vec<&str> = executors.keys().copied().collect();
+                let executors = executors.join(", ");
                 (
-                    &mut elsewhere,
-                    format!("job {id} was {acknowledged}, but was run by {by}"),
+                    &mut wrong_worker,
+                    format!("job {id} was {acknowledged}, but was run by {executors}"),
                 )
             }
         };
@@ -194,21 +197,21 @@ pub(super) fn lost(found: &mut Findings, record: &Record<'_>, faults: &Faults) {
         list.push(Example::new(text, operations));
     }
     MEANINGS.add(found, "lost", lost);
-    MEANINGS.add(found, "wrong-worker", elsewhere);
+    MEANINGS.add(found, "wrong-worker", wrong_worker);
 }
 
 /// Reports jobs that ran more than once although no fault affected their workers.
 pub(super) fn repeated(found: &mut Findings, record: &Record<'_>, faults: &Faults) {
     let mut examples = Vec::new();
-    for (id, by) in &record.executed {
-        let count: u64 = by.values().sum();
+    for (id, executors) in &record.executed {
+        let count: u64 = executors.values().sum();
         let Some(job) = record.jobs.get(id).filter(|_| count > 1) else {
             continue;
         };
         let end = job.completion.map_or(Duration::MAX, |done| done.time);
-        let mut workers = by.keys();
+        let mut workers = executors.keys();
         if !workers.any(|worker| faults.hit(worker, job.invocation.time, end)) {
-            let runs = by.iter();
+            let runs = executors.iter();
             let runs = runs.map(|(worker, count)| match count {
                 1 => format!("by {worker}"),
                 _ => format!("{count} times by {worker}"),
@@ -238,11 +241,11 @@ pub(super) fn refused(found: &mut Findings, record: &Record<'_>) {
 
 /// Reports nodes that never sent a final report.
 pub(super) fn unanswered(found: &mut Findings, history: &History) {
-    let asked = history.pairs().filter(|(op, _)| op.f == "executed");
-    let examples = findings::unanswered(asked).map(|question| {
-        let node = text(&question.value, "node");
+    let report_requests = history.pairs().filter(|(op, _)| op.f == "executed");
+    let examples = findings::unanswered(report_requests).map(|request| {
+        let node = text(&request.value, "node");
         let text = format!("{node} did not report which jobs it ran");
-        example_at(question, &text)
+        example_at(request, &text)
     });
     MEANINGS.add(found, "no-final-answer", examples.collect());
 }

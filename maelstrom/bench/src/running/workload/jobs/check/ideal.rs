@@ -17,7 +17,7 @@ const NO_WORK: f64 = 1e-9;
 struct Active {
     job: usize,
     /// The remaining work.
-    left: f64,
+    remaining: f64,
 }
 
 /// Returns the sorted slowdowns of `jobs`, which must be in arrival order.
@@ -41,19 +41,19 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
             began_at_slowness[run.job].get_or_insert(slot.slowness);
         }
         let running = active.iter().zip(&pool.slots);
-        let end = running.map(|(run, slot)| Some(now + run.left * slot.slowness));
+        let end = running.map(|(run, slot)| Some(now + run.remaining * slot.slowness));
         let arrival = jobs.get(next).map(|job| job.arrival);
         let Some(event) = first(end.chain([arrival])) else {
             return slowdowns;
         };
         let event = first([Some(event), pool.next_change()]).expect("there is an event");
         for (run, slot) in active.iter_mut().zip(&pool.slots) {
-            run.left -= (event - now) / slot.slowness;
+            run.remaining -= (event - now) / slot.slowness;
         }
         now = event;
         pool.advance_to(now);
         active.retain(|run| {
-            let has_ended = run.left <= NO_WORK.max(now * f64::EPSILON);
+            let has_ended = run.remaining <= NO_WORK.max(now * f64::EPSILON);
             if has_ended {
                 let Job { arrival, work, .. } = jobs[run.job];
                 let slowness = began_at_slowness[run.job].unwrap_or(1.0);
@@ -63,11 +63,17 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
             !has_ended
         });
         // Slots of different speeds can reorder the running jobs.
-        active.sort_by(|a, b| a.left.total_cmp(&b.left));
+        active.sort_by(|a, b| a.remaining.total_cmp(&b.remaining));
         while let Some(job) = jobs.get(next).filter(|job| job.arrival <= now) {
-            let shorter = active.partition_point(|other| other.left <= job.work);
-            let left = job.work;
-            active.insert(shorter, Active { job: next, left });
+            let shorter = active.partition_point(|other| other.remaining <= job.work);
+            let remaining = job.work;
+            active.insert(
+                shorter,
+                Active {
+                    job: next,
+                    remaining,
+                },
+            );
             next += 1;
         }
     }

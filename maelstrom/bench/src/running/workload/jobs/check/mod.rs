@@ -102,7 +102,7 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     };
     let used = analysis.used.iter();
     let used = used.map(|(node, used)| (Value::from(node.as_str()), Value::from(*used)));
-    analysis.report.further = vec![(Value::keyword("used"), Value::Map(used.collect()))];
+    analysis.report.extra_entries = vec![(Value::keyword("used"), Value::Map(used.collect()))];
     let repeated = record
         .executed
         .values()
@@ -145,8 +145,8 @@ fn slowdown(
     let (service, answer) = match job.worker() {
         Some(worker) => {
             let full_speed = capacities.get(worker)?.service_time(job.units);
-            let slower = faults.slowness(worker, full_speed, arrival, job.end());
-            (full_speed.mul_f64(slower), job.end())
+            let slowness_factor = faults.slowness(worker, full_speed, arrival, job.end());
+            (full_speed.mul_f64(slowness_factor), job.end())
         }
         None => (capacities.values().next()?.service_time(job.units), end),
     };
@@ -209,7 +209,7 @@ fn charts(runs: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
     ]
 }
 
-analysis_by_report!(JobsAnalysis, needs_the_end: "no-final-answer");
+analysis_by_report!(JobsAnalysis, requires_complete_run: "no-final-answer");
 
 impl JobsAnalysis {
     /// Returns the quantile `share` of the slowdowns of all jobs.

@@ -24,14 +24,14 @@ pub(super) fn too_fast(found: &mut Findings, runs: &[Execution<'_>]) {
     let mut examples = Vec::new();
     for run in runs {
         let (job, worker, service) = (run.job, run.worker, run.service);
-        let took = run.to.saturating_sub(run.from);
-        if took + TOLERANCE < service {
+        let latency = run.to.saturating_sub(run.from);
+        if latency + TOLERANCE < service {
             let text = format!(
                 "job {} of {} units takes {} ms on {worker}, and was answered after {} ms ({})",
                 job.id,
                 job.units,
                 service.as_millis(),
-                took.as_millis(),
+                latency.as_millis(),
                 place(job.completion.unwrap_or(job.invocation))
             );
             examples.push(Example::new(text, [job.invocation.index]));
@@ -73,10 +73,10 @@ impl<'a> Execution<'a> {
     }
 
     /// Returns the interval in which the job must have been running: from its latest start to its earliest end.
-    fn certain(&self) -> Option<(Duration, Duration)> {
-        let begun = self.to.saturating_sub(self.service) + TOLERANCE;
-        let ended = (self.from + self.service).saturating_sub(TOLERANCE);
-        (begun < ended).then_some((begun, ended))
+    fn certain_interval(&self) -> Option<(Duration, Duration)> {
+        let latest_start = self.to.saturating_sub(self.service) + TOLERANCE;
+        let earliest_end = (self.from + self.service).saturating_sub(TOLERANCE);
+        (latest_start < earliest_end).then_some((latest_start, earliest_end))
     }
 }
 
@@ -84,9 +84,9 @@ impl<'a> Execution<'a> {
 fn too_many_concurrent_jobs(worker: &str, runs: &[&Execution<'_>], slots: u64) -> Option<Example> {
     let mut changes: Vec<(Duration, bool, usize)> = Vec::new();
     for (i, run) in runs.iter().enumerate() {
-        if let Some((begun, ended)) = run.certain() {
-            changes.push((begun, true, i));
-            changes.push((ended, false, i));
+        if let Some((latest_start, earliest_end)) = run.certain_interval() {
+            changes.push((latest_start, true, i));
+            changes.push((earliest_end, false, i));
         }
     }
     changes.sort();

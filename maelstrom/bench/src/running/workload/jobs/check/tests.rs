@@ -50,14 +50,14 @@ fn acknowledged_job_must_have_been_executed() {
         ["lost"]
     );
     // A job does not count as lost if its worker sent no final report.
-    let elsewhere = job(1, "j2", 2, "n2", 20, 32);
-    let silent = run.clone() + &elsewhere + &final_report("n2", "[\"j2\" 1]");
+    let other_job = job(1, "j2", 2, "n2", 20, 32);
+    let silent = run.clone() + &other_job + &final_report("n2", "[\"j2\" 1]");
     assert_valid(&silent);
     // A killed worker forgets which jobs it ran.
     let kill = "nemesis info kill :one :time 20000000\n\
                 nemesis info kill {\"n1\" :killed} :time 20000000\n";
     assert_valid(
-        &(run + kill + &elsewhere + &final_report("n1", "") + &final_report("n2", "[\"j2\" 1]")),
+        &(run + kill + &other_job + &final_report("n1", "") + &final_report("n2", "[\"j2\" 1]")),
     );
 }
 
@@ -90,15 +90,15 @@ fn job_faster_than_its_service_time_is_too_fast() {
 
 #[test]
 fn worker_with_one_slot_runs_one_job_at_a_time() {
-    let both = |first_end, second_end| {
+    let two_jobs = |first_end, second_end| {
         let [a, b] = [
             job(0, "j1", 20, "n1", 0, first_end),
             job(1, "j2", 20, "n1", 0, second_end),
         ];
         a + &b + &final_report("n1", "[\"j1\" 1] [\"j2\" 1]")
     };
-    assert_valid(&both(100, 200));
-    assert_eq!(anomalies(&both(110, 120)), ["too-fast"]);
+    assert_valid(&two_jobs(100, 200));
+    assert_eq!(anomalies(&two_jobs(110, 120)), ["too-fast"]);
 }
 
 #[test]

@@ -27,10 +27,13 @@ pub(super) fn times(
     faults.sort_by_key(|fault| fault.index);
     let mut failovers: BTreeMap<usize, Duration> = BTreeMap::new();
     for fault in &faults {
-        let hit = nodes_hit(fault, settings.nodes.len());
+        let affected_nodes = nodes_hit(fault, settings.nodes.len());
         let (earlier, later) =
             claims.split_at(claims.partition_point(|claim| claim.completion.index < fault.index));
-        let Some(leader) = earlier.last().filter(|claim| hit.contains(&claim.leader)) else {
+        let Some(leader) = earlier
+            .last()
+            .filter(|claim| affected_nodes.contains(&claim.leader))
+        else {
             continue;
         };
         let is_same =
@@ -58,7 +61,7 @@ fn nodes_hit(fault: &FaultInterval, count: usize) -> Vec<&str> {
     let cut_off = fault
         .blocked
         .iter()
-        .filter(|(_, deaf_to)| 2 * deaf_to.len() >= count);
+        .filter(|(_, blocked_senders)| 2 * blocked_senders.len() >= count);
     let cut_off = cut_off.map(|(node, _)| node.as_str());
     match &*fault.name {
         "kill" | "pause" => fault.nodes.iter().map(String::as_str).collect(),

@@ -16,14 +16,14 @@ pub(super) fn two_leaders_in_a_term(findings: &mut Findings, replies: &[Reply<'_
     }
     let examples = leaders.iter().filter(|(_, leaders)| leaders.len() > 1);
     let examples = examples.map(|(term, leaders)| {
-        let named = leaders.iter().map(|(leader, reply)| {
+        let descriptions = leaders.iter().map(|(leader, reply)| {
             let place = place(reply.completion);
             format!("{leader} according to {} ({place})", reply.node)
         });
-        let named: Vec<String> = named.collect();
+        let descriptions: Vec<String> = descriptions.collect();
         let operations = leaders.values().map(|reply| reply.completion.index);
         Example::new(
-            format!("in term {term}: {}", named.join(", and ")),
+            format!("in term {term}: {}", descriptions.join(", and ")),
             operations.collect::<Vec<_>>(),
         )
     });
@@ -65,12 +65,12 @@ pub(super) fn terms_that_went_back(findings: &mut Findings, replies: &[Reply<'_>
     }
     let mut examples = Vec::new();
     for (node, mut completed) in by_node {
-        let begun = completed.clone();
+        let by_invocation = completed.clone();
         completed.sort_by_key(|reply| reply.completion.index);
         let mut completed = completed.into_iter().peekable();
         let mut highest: Option<&Reply<'_>> = None;
         // The replies are in invocation order, so `highest` covers every reply that completed earlier.
-        for reply in begun {
+        for reply in by_invocation {
             while let Some(earlier) =
                 completed.next_if(|done| done.completion.index < reply.invocation.index)
             {
@@ -96,11 +96,11 @@ pub(super) fn terms_that_went_back(findings: &mut Findings, replies: &[Reply<'_>
 
 /// Checks the final queries: every node must name the same leader, including the leader itself.
 pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: &[Reply<'_>]) {
-    let asked: Vec<&Operation> = history
+    let final_queries: Vec<&Operation> = history
         .clients()
         .filter(|op| op.kind == Kind::Invoke && op.is_final())
         .collect();
-    if asked.is_empty() {
+    if final_queries.is_empty() {
         return;
     }
     let mut answers: BTreeMap<&str, &Reply<'_>> = BTreeMap::new();
@@ -108,7 +108,7 @@ pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: 
         answers.insert(reply.node, reply);
     }
     let mut examples = Vec::new();
-    for op in &asked {
+    for op in &final_queries {
         let node = op.value.as_str().unwrap_or_default();
         if !answers.contains_key(node) {
             let end = history.completion(op);
@@ -120,12 +120,12 @@ pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: 
             ));
         }
     }
-    let mut named: BTreeMap<&str, Vec<&Reply<'_>>> = BTreeMap::new();
+    let mut by_leader: BTreeMap<&str, Vec<&Reply<'_>>> = BTreeMap::new();
     for reply in answers.values() {
-        named.entry(reply.leader).or_default().push(reply);
+        by_leader.entry(reply.leader).or_default().push(reply);
     }
-    if named.len() > 1 {
-        let votes = named.iter().map(|(leader, replies)| {
+    if by_leader.len() > 1 {
+        let votes = by_leader.iter().map(|(leader, replies)| {
             let nodes: Vec<&str> = replies.iter().map(|reply| reply.node).collect();
             format!("{} named {leader}", nodes.join(", "))
         });
@@ -133,9 +133,9 @@ pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: 
         let text = votes.collect::<Vec<_>>().join("; ");
         examples.push(Example::new(text, operations.collect::<Vec<_>>()));
     }
-    for (leader, replies) in &named {
-        let denied = answers.get(leader).filter(|reply| !reply.is_claim());
-        if let Some(reply) = denied.filter(|_| named.len() == 1) {
+    for (leader, replies) in &by_leader {
+        let denial = answers.get(leader).filter(|reply| !reply.is_claim());
+        if let Some(reply) = denial.filter(|_| by_leader.len() == 1) {
             let text = format!(
                 "{} named {leader}, but {leader} named {} ({})",
                 replies[0].node,

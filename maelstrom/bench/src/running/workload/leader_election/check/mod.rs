@@ -106,7 +106,7 @@ fn reply<'a>(
     })
 }
 
-analysis_by_report!(LeaderElectionAnalysis, needs_the_end: "no-agreement");
+analysis_by_report!(LeaderElectionAnalysis, requires_complete_run: "no-agreement");
 
 impl LeaderElectionAnalysis {
     /// Returns the tenures in the order of their first claims.

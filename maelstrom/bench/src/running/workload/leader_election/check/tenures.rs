@@ -29,22 +29,22 @@ pub struct Tenure {
 pub(super) fn of(replies: &[Reply<'_>]) -> Vec<Tenure> {
     let mut tenures: BTreeMap<(&str, &Value), Tenure> = BTreeMap::new();
     for claim in replies.iter().filter(|reply| reply.is_claim()) {
-        let (begun, completed) = (claim.invocation, claim.completion);
+        let (invocation, completion) = (claim.invocation, claim.completion);
         let tenure = tenures
             .entry((claim.leader, claim.term))
             .or_insert_with(|| Tenure {
                 leader: claim.leader.to_owned(),
                 term: claim.term.clone(),
-                from: completed.time,
-                to: begun.time,
-                first_claim: completed.index,
-                last_claim: completed.index,
+                from: completion.time,
+                to: invocation.time,
+                first_claim: completion.index,
+                last_claim: completion.index,
             });
-        if completed.index < tenure.first_claim {
-            (tenure.from, tenure.first_claim) = (completed.time, completed.index);
+        if completion.index < tenure.first_claim {
+            (tenure.from, tenure.first_claim) = (completion.time, completion.index);
         }
-        if begun.time > tenure.to {
-            (tenure.to, tenure.last_claim) = (begun.time, completed.index);
+        if invocation.time > tenure.to {
+            (tenure.to, tenure.last_claim) = (invocation.time, completion.index);
         }
     }
     let mut tenures: Vec<Tenure> = tenures.into_values().collect();
@@ -60,11 +60,11 @@ pub(super) fn overlap(a: &Tenure, b: &Tenure) -> Option<(Duration, Duration)> {
 
 /// Returns the total time during which at least two nodes must have been the leader.
 pub(super) fn time_with_two_leaders(tenures: &[Tenure]) -> Duration {
-    let mut both = Vec::new();
+    let mut overlaps = Vec::new();
     for (i, a) in tenures.iter().enumerate() {
-        both.extend(tenures[i + 1..].iter().filter_map(|b| overlap(a, b)));
+        overlaps.extend(tenures[i + 1..].iter().filter_map(|b| overlap(a, b)));
     }
-    length(both)
+    union_length(overlaps)
 }
 
 /// Returns the total time without a proven leader, between the first and the last query of the main phase.
@@ -77,14 +77,14 @@ pub(super) fn time_without_leader(tenures: &[Tenure], history: &History) -> Dura
         return Duration::ZERO;
     };
     let end = queries.next_back().unwrap_or(begin);
-    let led = tenures
+    let leader_intervals = tenures
         .iter()
         .map(|tenure| (tenure.from.clamp(begin, end), tenure.to.clamp(begin, end)));
-    (end - begin).saturating_sub(length(led.collect()))
+    (end - begin).saturating_sub(union_length(leader_intervals.collect()))
 }
 
 /// Returns the length of the union of the intervals.
-fn length(mut intervals: Vec<(Duration, Duration)>) -> Duration {
+fn union_length(mut intervals: Vec<(Duration, Duration)>) -> Duration {
     intervals.sort();
     let (mut total, mut covered) = (Duration::ZERO, Duration::ZERO);
     for (from, to) in intervals {

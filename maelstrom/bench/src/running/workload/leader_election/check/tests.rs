@@ -90,8 +90,8 @@ fn one_term_has_one_leader() {
 
 #[test]
 fn term_of_a_node_never_decreases() {
-    let back = queries(&["n0 n1 2", "n0 n0 1"]);
-    assert_eq!(anomalies(&check(&back)), ["term-went-back"]);
+    let decreasing = queries(&["n0 n1 2", "n0 n0 1"]);
+    assert_eq!(anomalies(&check(&decreasing)), ["term-went-back"]);
     // Another node may still be behind.
     let behind = queries(&["n1 n1 2", "n0 n1 2", "n2 n0 1"]);
     assert_eq!(check(&behind).verdict(), Verdict::Valid);
@@ -161,9 +161,9 @@ fn history_without_answers_is_undecided() {
 
 #[test]
 fn history_in_which_no_node_claims_to_lead_is_undecided() {
-    let hearsay = queries(&["n0 n1 1", "n2 n1 1"]);
-    assert_eq!(check(&hearsay).verdict(), Verdict::Unknown);
-    let claimed = hearsay + &queries(&["n1 n1 1"]);
+    let without_claim = queries(&["n0 n1 1", "n2 n1 1"]);
+    assert_eq!(check(&without_claim).verdict(), Verdict::Unknown);
+    let claimed = without_claim + &queries(&["n1 n1 1"]);
     assert_eq!(check(&claimed).verdict(), Verdict::Valid);
 }
 

@@ -10,7 +10,7 @@ use crate::workload::findings::{self, example_at, text};
 pub(super) fn check(found: &mut Findings, history: &History, ledger: &Ledger<'_>) {
     let mut examples = Vec::new();
     // An operation that may still take effect explains a difference of up to its quantity.
-    for (readings, field, what) in [
+    for (readings, field, subject) in [
         (&ledger.stocks, "stock", "stock"),
         (&ledger.statistics, "sold", "statistics"),
     ] {
@@ -21,15 +21,15 @@ pub(super) fn check(found: &mut Findings, history: &History, ledger: &Ledger<'_>
                 .collect();
             let numbers = || finals.iter().map(|reading| reading.number(field));
             if let (Some(least), Some(most)) = (numbers().min(), numbers().max())
-                && most - least > open_quantity(ledger, product)
+                && most - least > indeterminate_quantity(ledger, product)
             {
-                examples.push(difference(&format!("the {what} of {product}"), &finals));
+                examples.push(difference(&format!("the {subject} of {product}"), &finals));
             }
         }
     }
     for (id, order) in &ledger.orders {
         let requests = &order.requests;
-        if requests.are_unknown() || unknown_payment(ledger, &order.payments) {
+        if requests.are_unknown() || has_indeterminate_payment(ledger, &order.payments) {
             continue;
         }
         let finals = order.statuses.iter();
@@ -54,8 +54,8 @@ pub(super) fn check(found: &mut Findings, history: &History, ledger: &Ledger<'_>
 
 /// Reports final reads for which no attempt succeeded.
 fn unanswered(found: &mut Findings, history: &History) {
-    let asked = history.pairs().filter(|(op, _)| op.is_final());
-    let examples = findings::unanswered(asked).map(|read| {
+    let final_requests = history.pairs().filter(|(op, _)| op.is_final());
+    let examples = findings::unanswered(final_requests).map(|read| {
         let (f, value) = (&read.f, &read.value);
         let [node, order, product] = ["node", "order", "product"].map(|name| text(value, name));
         // Exactly one of `order` and `product` is nonempty.
@@ -66,7 +66,7 @@ fn unanswered(found: &mut Findings, history: &History) {
 }
 
 /// Returns the total quantity of a product in requests with an unknown outcome.
-fn open_quantity(ledger: &Ledger<'_>, product: &str) -> i64 {
+fn indeterminate_quantity(ledger: &Ledger<'_>, product: &str) -> i64 {
     let orders = ledger
         .orders
         .values()
@@ -80,13 +80,13 @@ fn open_quantity(ledger: &Ledger<'_>, product: &str) -> i64 {
         + restocks.map(|restock| restock.quantity).sum::<i64>()
 }
 
-fn unknown_payment(ledger: &Ledger<'_>, payments: &[&str]) -> bool {
+fn has_indeterminate_payment(ledger: &Ledger<'_>, payments: &[&str]) -> bool {
     let mut payments = payments.iter().filter_map(|id| ledger.payments.get(id));
     payments.any(|payment| payment.requests.are_unknown())
 }
 
 /// Returns an example that lists each node's final read.
-fn difference(what: &str, finals: &[&Reading<'_>]) -> Example {
+fn difference(subject: &str, finals: &[&Reading<'_>]) -> Example {
     let answers = finals.iter().map(|reading| {
         let answer = reading.completion.value.to_json();
         let fields = ["stock", "orders", "sold"].into_iter();
@@ -97,7 +97,7 @@ fn difference(what: &str, finals: &[&Reading<'_>]) -> Example {
     let answers: Vec<String> = answers.collect();
     let operations = finals.iter().map(|reading| reading.completion.index);
     Example::new(
-        format!("{what}: {}", answers.join("; ")),
+        format!("{subject}: {}", answers.join("; ")),
         operations.collect::<Vec<_>>(),
     )
 }

@@ -28,14 +28,14 @@ impl Contradictions {
         for (id, order) in &ledger.orders {
             let payments = order.payments.iter();
             let payments = payments.filter_map(|&id| Some((id, ledger.payments.get(id)?)));
-            let about = OrderPayments {
+            let order_payments = OrderPayments {
                 id,
                 order,
                 payments: payments.collect(),
             };
-            found.decision(&about);
-            found.statuses(&about);
-            found.payments(&about);
+            found.decision(&order_payments);
+            found.statuses(&order_payments);
+            found.payments(&order_payments);
         }
         found
     }
@@ -56,16 +56,16 @@ impl Contradictions {
         answers: [&Operation; N],
         explain: impl FnOnce([String; N]) -> String,
     ) {
-        let shown = answers.map(|answer| {
+        let descriptions = answers.map(|answer| {
             let (node, status) = (text(&answer.value, "node"), status(answer));
             format!("{node} reported {status}, {}", place(answer))
         });
-        let example = Example::new(explain(shown), answers.map(|answer| answer.index));
+        let example = Example::new(explain(descriptions), answers.map(|answer| answer.index));
         self.0.entry(anomaly).or_default().push(example);
     }
 
-    fn decision(&mut self, about: &OrderPayments<'_, '_>) {
-        let (id, order) = (about.id, about.order);
+    fn decision(&mut self, order_payments: &OrderPayments<'_, '_>) {
+        let (id, order) = (order_payments.id, order_payments.order);
         let [accepted, rejected] =
             [Decision::Accepted, Decision::Rejected].map(|decision| order.decided(decision));
         if let (Some(accepted), Some(rejected)) = (accepted, rejected) {
@@ -78,7 +78,7 @@ impl Contradictions {
             && order
                 .requests
                 .possible_from()
-                .is_none_or(|begun| begun >= first.completion.index)
+                .is_none_or(|invoked| invoked >= first.completion.index)
         {
             let decision = first.decision.name();
             self.add("phantom", [first.completion], |[a]| {
@@ -89,44 +89,44 @@ impl Contradictions {
         }
     }
 
-    fn statuses(&mut self, about: &OrderPayments<'_, '_>) {
-        let (id, order) = (about.id, about.order);
+    fn statuses(&mut self, order_payments: &OrderPayments<'_, '_>) {
+        let (id, order) = (order_payments.id, order_payments.order);
         for reading in &order.statuses {
-            let (asked, answer) = (reading.invocation.index, reading.completion);
-            let shows = status(answer);
-            let missing = |final_anomaly| match reading.invocation.is_final() {
+            let (invoked_at, answer) = (reading.invocation.index, reading.completion);
+            let reported_status = status(answer);
+            let anomaly_for = |final_anomaly| match reading.invocation.is_final() {
                 true => final_anomaly,
                 false => "stale-status",
             };
             let earlier = order.evidence.first().map(|first| first.completion);
-            let earlier = earlier.filter(|earlier| earlier.index < asked);
-            if let (Some(earlier), "unknown") = (earlier, shows) {
-                self.add(missing("lost-order"), [earlier, answer], |[a, b]| {
+            let earlier = earlier.filter(|earlier| earlier.index < invoked_at);
+            if let (Some(earlier), "unknown") = (earlier, reported_status) {
+                self.add(anomaly_for("lost-order"), [earlier, answer], |[a, b]| {
                     format!("order {id} was decided ({a}), and later unknown ({b})")
                 });
-            } else if shows != "paid"
-                && let Some((payment, taken)) = about.taken_before(asked)
+            } else if reported_status != "paid"
+                && let Some((payment, capture_reply)) = order_payments.captured_before(invoked_at)
             {
-                self.add(missing("lost-payment"), [taken, answer], |[a, b]| {
+                self.add(anomaly_for("lost-payment"), [capture_reply, answer], |[a, b]| {
                     format!(
                         "payment {payment} of order {id} had been taken ({a}), but the order was \
-                         {shows} afterwards ({b})"
+                         {reported_status} afterwards ({b})"
                     )
                 });
             }
         }
     }
 
-    fn payments(&mut self, about: &OrderPayments<'_, '_>) {
-        let id = about.id;
-        let paid = about.shown_as_paid();
+    fn payments(&mut self, order_payments: &OrderPayments<'_, '_>) {
+        let id = order_payments.id;
+        let paid = order_payments.reported_as_paid();
         if let [(first, a), (second, b), ..] = paid[..] {
             self.add("double-payment", [a, b], |[a, b]| {
                 format!("order {id} was paid by {first} ({a}) and by {second} ({b})")
             });
         }
         for (payment, answer) in paid {
-            if !about.may_pay(payment, answer.index) {
+            if !order_payments.may_pay(payment, answer.index) {
                 self.add("phantom", [answer], |[a]| {
                     format!(
                         "order {id} was paid by {payment} ({a}), but no such payment of it could have taken effect by then"
@@ -134,14 +134,19 @@ impl Contradictions {
                 });
             }
         }
-        for (payment, entry) in &about.payments {
-            self.answers(about, payment, entry);
+        for (payment, entry) in &order_payments.payments {
+            self.answers(order_payments, payment, entry);
         }
     }
 
     /// Checks the replies to one payment and its retries.
-    fn answers(&mut self, about: &OrderPayments<'_, '_>, payment: &str, entry: &Payment<'_>) {
-        let (id, order) = (about.id, about.order);
+    fn answers(
+        &mut self,
+        order_payments: &OrderPayments<'_, '_>,
+        payment: &str,
+        entry: &Payment<'_>,
+    ) {
+        let (id, order) = (order_payments.id, order_payments.order);
         let attempts = entry.requests.0.iter();
         let answers = attempts.filter_map(|attempt| Some((attempt.invoked(), attempt.answer()?)));
         let answers: Vec<(Moment, &Operation)> = answers.collect();
@@ -157,13 +162,13 @@ impl Contradictions {
         let settled = answers.iter().map(|(_, answer)| *answer);
         let settled = settled.filter(|answer| status(answer) != "held");
         let settled = settled.min_by_key(|answer| answer.index);
-        for &(asked, answer) in &answers {
+        for &(invoked_at, answer) in &answers {
             match status(answer) {
                 "held" => {
-                    let known = order.evidence.first().map(|first| first.completion);
-                    let earlier = [known, settled].into_iter().flatten();
+                    let decision_reply = order.evidence.first().map(|first| first.completion);
+                    let earlier = [decision_reply, settled].into_iter().flatten();
                     if let Some(earlier) = earlier.min_by_key(|earlier| earlier.index)
-                        && earlier.index < asked
+                        && earlier.index < invoked_at
                     {
                         self.add("stale-status", [earlier, answer], |[a, b]| {
                             format!(
@@ -172,7 +177,7 @@ impl Contradictions {
                         });
                     }
                 }
-                "refunded" if about.has_no_reason_to_refund(payment, answer.index) => {
+                "refunded" if order_payments.has_no_reason_to_refund(payment, answer.index) => {
                     self.add("lost-payment", [answer], |[a]| {
                         format!(
                             "payment {payment} of order {id} was refunded ({a}), although the order \
@@ -196,12 +201,12 @@ struct OrderPayments<'l, 'a> {
 impl<'l, 'a> OrderPayments<'l, 'a> {
     /// Returns a payment that must have been captured before `moment`, and the reply that proves it. Either the payment
     /// was reported as paid, or it was held and the order was accepted.
-    fn taken_before(&self, moment: Moment) -> Option<(&'l str, &'a Operation)> {
+    fn captured_before(&self, moment: Moment) -> Option<(&'l str, &'a Operation)> {
         let accepted = self.order.decided(Decision::Accepted);
         let accepted = accepted.is_some_and(|found| found.completion.index < moment);
         for (payment, entry) in &self.payments {
-            let before = entry.requests.0.iter().filter_map(Attempt::answer);
-            for answer in before.filter(|answer| answer.index < moment) {
+            let replies = entry.requests.0.iter().filter_map(Attempt::answer);
+            for answer in replies.filter(|answer| answer.index < moment) {
                 match status(answer) {
                     "paid" => return Some((payment, answer)),
                     "held" if accepted => return Some((payment, answer)),
@@ -209,13 +214,14 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
                 }
             }
         }
-        let mut shown = self.order.statuses.iter().map(|reading| reading.completion);
-        let shown = shown.find(|answer| answer.index < moment && status(answer) == "paid")?;
-        Some((text(&shown.value, "payment"), shown))
+        let mut status_reply = self.order.statuses.iter().map(|reading| reading.completion);
+        let status_reply =
+            status_reply.find(|answer| answer.index < moment && status(answer) == "paid")?;
+        Some((text(&status_reply.value, "payment"), status_reply))
     }
 
     /// Returns every payment that a reply reports as paid, with the first such reply.
-    fn shown_as_paid(&self) -> Vec<(&'l str, &'a Operation)> {
+    fn reported_as_paid(&self) -> Vec<(&'l str, &'a Operation)> {
         let payments = self.payments.iter().flat_map(|&(payment, entry)| {
             let answers = entry.requests.0.iter().filter_map(Attempt::answer);
             answers.map(move |answer| (payment, answer))
@@ -224,7 +230,7 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
         let statuses = statuses.map(|answer| (text(&answer.value, "payment"), answer));
         let mut paid: Vec<(&str, &Operation)> = Vec::new();
         for (payment, answer) in payments.chain(statuses) {
-            if status(answer) == "paid" && !paid.iter().any(|(known, _)| *known == payment) {
+            if status(answer) == "paid" && !paid.iter().any(|(listed, _)| *listed == payment) {
                 paid.push((payment, answer));
             }
         }
@@ -236,8 +242,8 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
         let mut payments = self.payments.iter();
         let entry = payments.find(|(id, entry)| *id == payment && entry.order == self.id);
         entry.is_some_and(|(_, entry)| {
-            let begun = entry.requests.possible_from();
-            begun.is_some_and(|begun| begun < moment)
+            let invoked = entry.requests.possible_from();
+            invoked.is_some_and(|invoked| invoked < moment)
         })
     }
 

@@ -62,18 +62,18 @@ impl Shop {
 }
 
 /// Tries every ordering of the calls that respects real time.
-fn is_linearizable(shop: &Shop, left: &[Call]) -> bool {
-    let Some(first_return) = left.iter().map(|call| call.returned).min() else {
+fn is_linearizable(shop: &Shop, remaining: &[Call]) -> bool {
+    let Some(first_return) = remaining.iter().map(|call| call.returned).min() else {
         return true;
     };
     let may_be_next = |call: &Call| call.invoked < first_return;
-    (0..left.len())
-        .filter(|i| may_be_next(&left[*i]))
+    (0..remaining.len())
+        .filter(|i| may_be_next(&remaining[*i]))
         .any(|next| {
             let mut shop = shop.clone();
-            let mut left = left.to_vec();
-            let call = left.remove(next);
-            shop.answer(call.request) == call.answer && is_linearizable(&shop, &left)
+            let mut remaining = remaining.to_vec();
+            let call = remaining.remove(next);
+            shop.answer(call.request) == call.answer && is_linearizable(&shop, &remaining)
         })
 }
 
@@ -101,8 +101,8 @@ fn request() -> impl Strategy<Value = Request> {
 fn calls() -> impl Strategy<Value = Vec<Call>> {
     let moments = (0..40_u32, 0..12_u32, 0..12_u32);
     let call = (request(), moments);
-    let wrong = prop::collection::vec((any::<prop::sample::Index>(), 0..6_i64), 0..=2);
-    (prop::collection::vec(call, 1..8), wrong).prop_map(|(sampled, wrong)| {
+    let corruptions = prop::collection::vec((any::<prop::sample::Index>(), 0..6_i64), 0..=2);
+    (prop::collection::vec(call, 1..8), corruptions).prop_map(|(sampled, corruptions)| {
         let mut events: Vec<(u32, usize, u32)> = Vec::new();
         for (call, (_, (at, until_effect, until_return))) in sampled.iter().enumerate() {
             let effect = at + until_effect;
@@ -115,22 +115,22 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
         // Sort by time. Simultaneous events of one call stay in the order invocation, effect, return.
         events.sort();
         let mut shop = Shop::default();
-        let unset = |(request, _): &(Request, _)| Call {
+        let blank_call = |(request, _): &(Request, _)| Call {
             request: *request,
             answer: 0,
             invoked: 0,
             returned: 0,
         };
-        let mut calls: Vec<Call> = sampled.iter().map(unset).collect();
-        for (place, (_, call, event)) in events.into_iter().enumerate() {
+        let mut calls: Vec<Call> = sampled.iter().map(blank_call).collect();
+        for (position, (_, call, event)) in events.into_iter().enumerate() {
             let call = &mut calls[call];
             match event {
-                0 => call.invoked = place,
+                0 => call.invoked = position,
                 1 => call.answer = shop.answer(call.request),
-                _ => call.returned = place,
+                _ => call.returned = position,
             }
         }
-        for (index, answer) in wrong {
+        for (index, answer) in corruptions {
             let call = index.index(calls.len());
             let call = &mut calls[call];
             call.answer = match call.request.f {

@@ -260,7 +260,7 @@ impl<'a> Ledger<'a> {
 impl<'a> Order<'a> {
     /// Records the decision that the attempt's reply shows, if any.
     fn record_evidence(&mut self, attempt: Attempt<'a>) {
-        let shown = attempt.answer().and_then(|completion| {
+        let evidence = attempt.answer().and_then(|completion| {
             let decision = match status(completion) {
                 "accepted" | "paid" => Decision::Accepted,
                 "rejected" => Decision::Rejected,
@@ -271,7 +271,7 @@ impl<'a> Order<'a> {
                 completion,
             })
         });
-        self.evidence.extend(shown);
+        self.evidence.extend(evidence);
     }
 }
 

@@ -40,7 +40,7 @@ impl Model for Stock {
             StockOp::Restock(quantity) => Some(stock + quantity),
             StockOp::Sell(quantity) => Some(stock - quantity).filter(|left| *left >= 0),
             StockOp::Refuse(quantity) => Some(stock).filter(|stock| *stock < quantity),
-            StockOp::Read(seen) => Some(stock).filter(|stock| *stock == seen),
+            StockOp::Read(observed) => Some(stock).filter(|stock| *stock == observed),
         };
         next.into_iter().collect()
     }
@@ -51,18 +51,20 @@ pub(super) fn products(found: &mut Findings, ledger: &Ledger<'_>) {
     let mut examples: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
     for (product, (calls, answers)) in stock_calls(ledger) {
         if let Outcome::Stuck(stuck) = linearize(&Stock, &calls, BUDGET) {
-            let (anomaly, what) = match calls[stuck].op {
+            let (anomaly, description) = match calls[stuck].op {
                 StockOp::Sell(quantity) => ("oversold", format!("an order for {quantity}")),
                 StockOp::Refuse(quantity) => (
                     "unjustified-rejection",
                     format!("the rejection of {quantity}"),
                 ),
-                StockOp::Read(seen) => ("stock-out-of-bounds", format!("a reading of {seen}")),
+                StockOp::Read(observed) => {
+                    ("stock-out-of-bounds", format!("a reading of {observed}"))
+                }
                 StockOp::Restock(quantity) => {
                     ("stock-out-of-bounds", format!("a restock of {quantity}"))
                 }
             };
-            let text = format!("no order of the operations on {product} explains {what}");
+            let text = format!("no order of the operations on {product} explains {description}");
             let example = example_at(answers[stuck], &text);
             examples.entry(anomaly).or_default().push(example);
         }
@@ -85,7 +87,7 @@ type Calls<'a> = (Vec<Call<StockOp>>, Vec<&'a Operation>);
 fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, Calls<'a>> {
     let mut products: BTreeMap<&str, Calls<'a>> = BTreeMap::new();
     let mut excluded = Vec::new();
-    let single = ledger.orders.values().all(|order| order.lines.len() <= 1);
+    let all_single_line = ledger.orders.values().all(|order| order.lines.len() <= 1);
     let mut add = |product, op, invoked, answer: &'a Operation| {
         let (calls, answers) = products.entry(product).or_default();
         let returned = Some(answer.index);
@@ -97,20 +99,20 @@ fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, Calls<'a>> {
         answers.push(answer);
     };
     for restock in ledger.restocks.values() {
-        let Some(begun) = restock.requests.possible_from() else {
+        let Some(first_invoked) = restock.requests.possible_from() else {
             continue;
         };
         let answers = restock.requests.0.iter().filter_map(Attempt::answer);
         match answers.min_by_key(|answer| answer.index) {
             Some(answer) => {
                 let op = StockOp::Restock(restock.quantity);
-                add(restock.product, op, begun, answer);
+                add(restock.product, op, first_invoked, answer);
             }
             None => excluded.push(restock.product),
         }
     }
     for order in ledger.orders.values() {
-        let Some(begun) = order.requests.possible_from() else {
+        let Some(first_invoked) = order.requests.possible_from() else {
             continue;
         };
         for line in &order.lines {
@@ -120,10 +122,10 @@ fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, Calls<'a>> {
             };
             let op = match first.decision {
                 Decision::Accepted => StockOp::Sell(line.quantity),
-                Decision::Rejected if single => StockOp::Refuse(line.quantity),
+                Decision::Rejected if all_single_line => StockOp::Refuse(line.quantity),
                 Decision::Rejected => continue,
             };
-            add(line.product, op, begun, first.completion);
+            add(line.product, op, first_invoked, first.completion);
         }
     }
     for (product, readings) in &ledger.stocks {
@@ -179,13 +181,14 @@ impl<'a> Model for OneOrder<'a> {
                     .collect()
             }
             OrderOp::Pay(payment, answer) => {
-                let (next, true_answer) = state.clone().pay(payment);
-                let fits = answer.is_none_or(|answer| answer == true_answer);
-                fits.then_some(next).into_iter().collect()
+                let (next, correct_answer) = state.clone().pay(payment);
+                let is_consistent = answer.is_none_or(|answer| answer == correct_answer);
+                is_consistent.then_some(next).into_iter().collect()
             }
-            OrderOp::Read(seen, payment) => {
-                let fits = state.status() == seen && state.paid.unwrap_or_default() == payment;
-                fits.then(|| state.clone()).into_iter().collect()
+            OrderOp::Read(observed, payment) => {
+                let is_consistent =
+                    state.status() == observed && state.paid.unwrap_or_default() == payment;
+                is_consistent.then(|| state.clone()).into_iter().collect()
             }
         }
     }
@@ -291,9 +294,13 @@ fn order_calls<'a>(ledger: &Ledger<'a>, order: &Order<'a>) -> OrderCalls<'a> {
         }
     }
     for reading in &order.statuses {
-        let (asked, answer) = (reading.invocation.index, reading.completion);
+        let (invoked_at, answer) = (reading.invocation.index, reading.completion);
         let payment = text(&answer.value, "payment");
-        add(asked, Some(answer), OrderOp::Read(status(answer), payment));
+        add(
+            invoked_at,
+            Some(answer),
+            OrderOp::Read(status(answer), payment),
+        );
     }
     (calls, answers)
 }

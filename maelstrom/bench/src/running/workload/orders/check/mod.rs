@@ -51,14 +51,14 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     found.add_malformed_replies(history);
     let oversold = stock::oversold(&mut found, &ledger, &movements);
     let contradictions = Contradictions::of(&ledger);
-    let orders_fit = contradictions.is_empty();
+    let orders_are_consistent = contradictions.is_empty();
     contradictions.report(&mut found);
     readings::stock(&mut found, &ledger, &movements);
     stock::unjustified_rejections(&mut found, &ledger, &movements);
     agreement::check(&mut found, history, &ledger);
     readings::statistics(&mut found, &ledger, &movements);
     // Skip the linearizability searches if the simpler checks have already found an anomaly.
-    if orders_fit {
+    if orders_are_consistent {
         linear::orders(&mut found, &ledger);
     }
     if found.all().is_empty() {
@@ -89,7 +89,7 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     OrdersAnalysis { report, oversold }
 }
 
-analysis_by_report!(OrdersAnalysis, needs_the_end: "no-final-answer");
+analysis_by_report!(OrdersAnalysis, requires_complete_run: "no-final-answer");
 
 impl OrdersAnalysis {
     /// Returns the first product that was oversold.
@@ -116,15 +116,15 @@ fn charts(history: &History, ledger: &Ledger<'_>) -> Vec<Chart> {
     let mut series = Vec::new();
     for product in ledger.products() {
         let mut changes: Vec<(Duration, i64)> = Vec::new();
-        let answered = |at: usize| history.get(at).map(|op| op.time).unwrap_or_default();
+        let time_of = |at: usize| history.get(at).map(|op| op.time).unwrap_or_default();
         for restock in ledger.restocks.values().filter(|r| r.product == product) {
             let at = restock.requests.answered_at();
-            changes.extend(at.map(|at| (answered(at), restock.quantity)));
+            changes.extend(at.map(|at| (time_of(at), restock.quantity)));
         }
         for order in ledger.orders.values() {
             for line in order.lines.iter().filter(|line| line.product == product) {
                 let at = order.decided_as(Decision::Accepted);
-                changes.extend(at.map(|at| (answered(at), -line.quantity)));
+                changes.extend(at.map(|at| (time_of(at), -line.quantity)));
             }
         }
         changes.sort();

@@ -10,17 +10,17 @@ use super::ledger::{Decision, Ledger, Line, Moment, Reading};
 
 /// A running total, indexed by position in the history.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Total(Vec<(Moment, i64)>);
+pub(super) struct RunningTotal(Vec<(Moment, i64)>);
 
-impl Total {
-    fn of(mut changes: Vec<(Moment, i64)>) -> Total {
+impl RunningTotal {
+    fn of(mut changes: Vec<(Moment, i64)>) -> RunningTotal {
         changes.sort();
         let mut sum = 0;
         for (_, change) in &mut changes {
             sum += *change;
             *change = sum;
         }
-        Total(changes)
+        RunningTotal(changes)
     }
 
     fn before(&self, moment: Moment) -> i64 {
@@ -46,44 +46,44 @@ pub(super) enum Flow {
 
 /// The running total of each [`Flow`] for one product.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Movements([Total; 8]);
+pub(super) struct Movements([RunningTotal; 8]);
 
 impl Movements {
     /// Returns the movements of every product.
     pub fn of<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, Movements> {
         let mut changes: BTreeMap<&str, [Vec<(Moment, i64)>; 8]> = BTreeMap::new();
-        let mut note = |product, flow: Flow, at: Option<Moment>, change| {
+        let mut add_change = |product, flow: Flow, at: Option<Moment>, change| {
             let changes: &mut [Vec<_>; 8] = changes.entry(product).or_default();
             changes[flow as usize].extend(at.map(|at| (at, change)));
         };
         for restock in ledger.restocks.values() {
             let (product, quantity) = (restock.product, restock.quantity);
-            let (begun, answered) = (
+            let (first_invoked, answered) = (
                 restock.requests.possible_from(),
                 restock.requests.answered_at(),
             );
-            note(product, Flow::RestocksPossible, begun, quantity);
-            note(product, Flow::RestocksCertain, answered, quantity);
+            add_change(product, Flow::RestocksPossible, first_invoked, quantity);
+            add_change(product, Flow::RestocksCertain, answered, quantity);
         }
         for order in ledger.orders.values() {
-            let begun = order.requests.possible_from();
-            let possible = begun.filter(|_| order.may_be_accepted());
+            let first_invoked = order.requests.possible_from();
+            let possible = first_invoked.filter(|_| order.may_be_accepted());
             let certain = order.decided_as(Decision::Accepted);
             let rejected = order
                 .decided_as(Decision::Rejected)
-                .filter(|_| begun.is_some());
+                .filter(|_| first_invoked.is_some());
             for &Line { product, quantity } in &order.lines {
-                note(product, Flow::SalesPossible, possible, quantity);
-                note(product, Flow::SalesCertain, certain, quantity);
-                note(product, Flow::OrdersPossible, possible, 1);
-                note(product, Flow::OrdersCertain, certain, 1);
-                note(product, Flow::Demand, begun, quantity);
-                note(product, Flow::DemandRejected, rejected, quantity);
+                add_change(product, Flow::SalesPossible, possible, quantity);
+                add_change(product, Flow::SalesCertain, certain, quantity);
+                add_change(product, Flow::OrdersPossible, possible, 1);
+                add_change(product, Flow::OrdersCertain, certain, 1);
+                add_change(product, Flow::Demand, first_invoked, quantity);
+                add_change(product, Flow::DemandRejected, rejected, quantity);
             }
         }
         let totals = changes.into_iter();
         totals
-            .map(|(product, changes)| (product, Movements(changes.map(Total::of))))
+            .map(|(product, changes)| (product, Movements(changes.map(RunningTotal::of))))
             .collect()
     }
 
@@ -128,7 +128,7 @@ impl Movements {
 
 /// If a read is out of bounds, returns its stock, a description of the bounds, and the bounds. Otherwise returns
 /// `None`.
-pub(super) fn impossible(
+pub(super) fn out_of_bounds(
     movements: &BTreeMap<&str, Movements>,
     product: &str,
     reading: &Reading<'_>,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::MEANINGS;
 use super::ledger::{Decision, Ledger, Order};
-use super::movements::{Movements, impossible};
+use super::movements::{Movements, out_of_bounds};
 use crate::check::findings::{Example, Findings, place};
 
 /// Reports stock reads that are outside the possible bounds. A wrong final read gets a more specific anomaly: units
@@ -17,17 +17,21 @@ pub(super) fn stock(
     let mut by_anomaly: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
     for (product, readings) in &ledger.stocks {
         for reading in readings {
-            let Some((stock, range, bounds)) = impossible(movements, product, reading) else {
+            let Some((stock, range, bounds)) = out_of_bounds(movements, product, reading) else {
                 continue;
             };
             let (node, place) = (reading.node(), place(reading.completion));
-            let said = format!("{node} reported a stock of {stock} for {product}, but {range}");
+            let description =
+                format!("{node} reported a stock of {stock} for {product}, but {range}");
             let (anomaly, text) = match reading.invocation.is_final() {
                 true => {
-                    let (anomaly, guess) = explain(ledger, product, stock, bounds);
-                    (anomaly, format!("at the end {said}: {guess} ({place})"))
+                    let (anomaly, likely_cause) = explain(ledger, product, stock, bounds);
+                    (
+                        anomaly,
+                        format!("at the end {description}: {likely_cause} ({place})"),
+                    )
                 }
-                false => ("stock-out-of-bounds", format!("{said} ({place})")),
+                false => ("stock-out-of-bounds", format!("{description} ({place})")),
             };
             let operations = [reading.invocation.index, reading.completion.index];
             let example = Example::new(text, operations);
@@ -56,9 +60,9 @@ fn explain(
     };
     if stock > most {
         let surplus = stock - most;
-        let twice = restocks()
+        let duplicate = restocks()
             .find(|(_, restock)| restock.requests.are_repeated() && restock.quantity == surplus);
-        return match twice {
+        return match duplicate {
             Some((id, _)) => (
                 "counted-twice",
                 format!("{surplus} too many, which equals the repeated restock {id}"),
@@ -67,17 +71,19 @@ fn explain(
         };
     }
     let deficit = least - stock;
-    let asks = |order: &Order<'_>| {
+    let matches_deficit = |order: &Order<'_>| {
         let mut lines = order.lines.iter();
         lines.any(|line| line.product == product && line.quantity == deficit)
     };
-    let twice = ledger.orders.iter().find(|(_, order)| {
-        order.requests.are_repeated() && order.decided(Decision::Accepted).is_some() && asks(order)
+    let duplicate = ledger.orders.iter().find(|(_, order)| {
+        order.requests.are_repeated()
+            && order.decided(Decision::Accepted).is_some()
+            && matches_deficit(order)
     });
     let lost = restocks().find(|(_, restock)| {
         restock.quantity == deficit && restock.requests.answered_at().is_some()
     });
-    match (lost, twice) {
+    match (lost, duplicate) {
         (Some((id, _)), _) => (
             "lost-restock",
             format!("{deficit} too few, which equals the acknowledged restock {id}"),
@@ -96,10 +102,10 @@ pub(super) fn statistics(
     ledger: &Ledger<'_>,
     movements: &BTreeMap<&str, Movements>,
 ) {
-    let nothing = Movements::default();
+    let no_movements = Movements::default();
     let mut examples = Vec::new();
     for (product, readings) in &ledger.statistics {
-        let moves = movements.get(product).unwrap_or(&nothing);
+        let moves = movements.get(product).unwrap_or(&no_movements);
         let readings = readings.iter();
         for reading in readings.filter(|reading| reading.invocation.is_final()) {
             for (name, least, most) in moves.statistics_bounds(reading) {

@@ -82,18 +82,18 @@ pub(super) fn oversold(
     let mut first: Option<Oversold> = None;
     for (product, id, order, at) in acceptances {
         let moves = &movements[product];
-        let (sold, had) = (
+        let (sold, restocked) = (
             moves.before(at + 1, Flow::SalesCertain),
             moves.before(at, Flow::RestocksPossible),
         );
-        if sold > had && !examples.contains_key(product) {
+        if sold > restocked && !examples.contains_key(product) {
             let mut text = format!(
-                "{product} had been restocked with at most {had} units when {sold} were sold: {}",
-                accepted(id, order, product)
+                "{product} had been restocked with at most {restocked} units when {sold} were sold: {}",
+                describe_acceptance(id, order, product)
             );
             let mut operations = vec![at];
             if let Some((_, id, order)) = previous.filter(|(other, _, _)| *other == product) {
-                text += &format!("; before it, {}", accepted(id, order, product));
+                text += &format!("; before it, {}", describe_acceptance(id, order, product));
                 operations.extend(order.decided_as(Decision::Accepted));
             }
             examples.insert(product, Example::new(text, operations));
@@ -105,7 +105,7 @@ pub(super) fn oversold(
     first
 }
 
-fn accepted(id: &str, order: &Order<'_>, product: &str) -> String {
+fn describe_acceptance(id: &str, order: &Order<'_>, product: &str) -> String {
     let lines = order.lines.iter().filter(|line| line.product == product);
     let quantity: i64 = lines.map(|line| line.quantity).sum();
     match order.decided(Decision::Accepted) {

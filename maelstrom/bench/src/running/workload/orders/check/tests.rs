@@ -190,7 +190,7 @@ fn acknowledged_order_is_visible_to_later_and_final_reads() {
 }
 
 #[test]
-fn taken_payment_is_visible() {
+fn captured_payment_is_visible_to_later_reads() {
     let shop = [
         "0 restock r1 p0 5 => ok",
         "0 order o1 p0:3 => accepted",
@@ -274,7 +274,7 @@ fn order_is_paid_once() {
 }
 
 #[test]
-fn refund_needs_a_reason() {
+fn refund_without_a_reason_is_a_lost_payment() {
     let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
     assert_eq!(
         anomalies(&[shop[0], shop[1], "0 pay o1 y1 => refunded"]),
