@@ -60,8 +60,8 @@ impl<T: Item> Star<T> {
         self.exchange.hubs = replacements;
     }
 
-    /// Returns this node's follower hubs in every group that has a hub other than its first node. The list is empty as
-    /// long as no node fails.
+    /// Returns the hubs that follow this node, but only for groups in which a node other than the first acts as a hub.
+    /// The list is empty as long as no node fails.
     pub(crate) fn failover_hubs(&self) -> Vec<usize> {
         let served = || self.served(Level::Hubs);
         let replacements = served().filter(|&hub| !self.groups.is_first(hub));

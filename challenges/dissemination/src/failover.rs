@@ -47,7 +47,7 @@ impl<T: Item> Star<T> {
         self.schedule_send_to_hub(now);
     }
 
-    /// Follows a better hub that can be reached again, and informs the old one.
+    /// Switches to a preferred hub that has become reachable again, and notifies the previous hub.
     pub(crate) fn change_hub(&mut self, hub_before: usize, now: Instant) {
         self.up.waiting_since = now.checked_sub(self.waited_before_reconnect());
         self.send_news(self.hub(), Wants::Confirmation, now);
@@ -91,9 +91,9 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Returns the time of the next probe. A node probes the nodes that it would serve, and its hub's hub, which other
-    /// nodes can reach. A hub also probes all preceding nodes in its group, and the root probes all preceding nodes in
-    /// every group.
+    /// Returns the time of the next probe. A node probes the suspected nodes that it would serve. It also probes its
+    /// hub's hub, which other nodes can evidently reach. A hub also probes all preceding nodes in its group, and the
+    /// root probes all preceding nodes in every group.
     pub(crate) fn probe_at(&self, peer: usize) -> Option<Instant> {
         let suspicion = self.links[peer].suspicion()?;
         let hub = self.hub();

@@ -63,14 +63,14 @@ pub(crate) struct Head {
     /// The latest timestamp that the sender got from the receiver, and the milliseconds since it arrived.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) echo: Option<(u64, u64)>,
-    /// The milliseconds until the sender's next round departs, if one is announced.
+    /// The milliseconds until the sender's next round is sent, if one is announced.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) next: Option<u64>,
     /// How many milliseconds before a round the sender, as a group's hub, sends the group's items to other hubs. Items
     /// must reach the sender before then.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) lead: u64,
-    /// The sender's follower hubs in every group that has a hub other than its first node.
+    /// The hubs that follow the sender, but only for groups in which a node other than the first acts as a hub.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) hubs: Vec<usize>,
 }

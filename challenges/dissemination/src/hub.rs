@@ -30,12 +30,12 @@ impl<T: Item> Star<T> {
         let was_hub = self.is_hub();
         self.hub = hub;
         if self.is_hub() && !was_hub {
-            // Other hubs get the older items through this node's own hub.
+            // Send only later items directly. Other hubs get the older items through this node's own hub.
             self.exchange.sent = self.logs.version();
         }
         let direct = self.logs.direct(self.origin);
         if hub != self.me && direct > 0 {
-            // The new hub has already been sent this node's items directly, like every other node.
+            // Do not resend this node's items to the new hub: they have already been sent directly to every node.
             self.links[hub]
                 .outgoing
                 .in_transit

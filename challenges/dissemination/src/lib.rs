@@ -50,7 +50,7 @@
 //!   therefore describes what a node holds.
 //! * A node also numbers the changes to its logs as *versions*. A message between two nodes describes what has
 //!   changed since a version that both hold.
-//! * Items travel over a star: up to a *hub*, and down from it in *rounds*. A round departs as soon as there is
+//! * Items travel over a star: up to a *hub*, and down from it in *rounds*. A round is sent as soon as there is
 //!   something to send, but at least [`Windows::round`] after the previous round.
 //! * The hub announces its next round, and nodes time their messages to arrive just before it.
 //! * Every message states which versions it covers, and echoes the receiver's latest timestamp. The echo confirms

@@ -89,7 +89,7 @@ pub(crate) enum State {
     Suspected(Suspicion),
 }
 
-/// A peer that does not answer.
+/// The probing state of a peer that is suspected because it does not answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Suspicion {
     pub(crate) since: Instant,
@@ -121,7 +121,7 @@ impl Suspicion {
     }
 }
 
-/// Messages without a confirmation.
+/// The messages sent to a peer that it has not confirmed yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Unconfirmed {
     /// The timestamps of the first and the last unconfirmed message.

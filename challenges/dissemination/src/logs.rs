@@ -22,7 +22,7 @@ pub(crate) struct Logs<T: Item> {
     by_node: Vec<Option<Position>>,
     /// The position of the most recently changed log. The logs form a linked list, ordered by last change.
     last_changed: Option<Position>,
-    /// The number of the item to which each key belongs.
+    /// For each key, the number of the latest item that has it.
     holders: BTreeMap<(Origin, T::Key), u64>,
     /// The number of keys that still belong to each item that has keys.
     key_counts: BTreeMap<(Origin, u64), usize>,

@@ -1,6 +1,6 @@
 //! Schedules a hub's rounds.
 //!
-//! A round departs as soon as there is something to send, but at least [`Windows::round`] after the previous round. A
+//! A round is sent as soon as there is something to send, but at least [`Windows::round`] after the previous round. A
 //! single item is therefore not delayed at all. Under load, rounds follow at a constant interval, which the hub
 //! announces.
 //!
@@ -10,9 +10,9 @@
 //!
 //! Three rules bound the total time that an item waits at its node and at the hub:
 //!
-//! * An item that missed its round because its message was late departs in an extra round, once it
+//! * An item that missed its round because its message was late is sent in an extra round, once it
 //!   has waited for `Windows::round`. The message states how long it has already waited.
-//! * After a partition, the items of the other side depart within 300 ms.
+//! * After a partition, the items of the other side are sent within 300 ms.
 //! * Until the hub has measured that messages take equally long, rounds are shorter and are not
 //!   announced, so no node holds items back. When a cluster starts, messages may be late by as much
 //!   as they normally take.
@@ -39,7 +39,7 @@ const STARTUP_INTERVAL: Duration = Duration::from_millis(190);
 /// Without this limit, random latency would keep all rounds short.
 const STARTUP_ROUNDS: u32 = 6;
 
-/// An overdue item gets no extra round if the next scheduled round departs within this time.
+/// An overdue item gets no extra round if the next scheduled round is due within this time.
 const OVERDUE_TOLERANCE: Duration = Duration::from_millis(30);
 
 /// The time for which an overdue item waits for others, since late messages often arrive together.
@@ -53,7 +53,7 @@ const MAX_JITTER: Duration = Duration::from_millis(100);
 const RECONNECT_DELAY: Duration = Duration::from_millis(300);
 
 impl<T: Item> Star<T> {
-    /// Returns the earliest time at which the next round may depart.
+    /// Returns the earliest time at which the next round may be sent.
     pub(crate) fn round_possible_at(&self, level: Level) -> Instant {
         let regular = self.regular_round_at(level);
         let overdue = self.rounds(level).overdue_at;
@@ -155,7 +155,7 @@ impl<T: Item> Star<T> {
         self.windows.round.saturating_sub(RECONNECT_DELAY)
     }
 
-    /// Records that a round departs. A round for overdue items does not change the schedule that the
+    /// Records that a round is sent. A round for overdue items does not change the schedule that the
     /// other nodes follow.
     pub(crate) fn note_round(&mut self, level: Level, now: Instant) {
         let is_regular = now >= self.regular_round_at(level);

@@ -93,7 +93,7 @@ impl<T: Item> Star<T> {
         }
         self.read_versions(from, &head, items, current);
         let link = &mut self.links[from];
-        // Stamps restart with each incarnation, so the echo of an earlier one confirms nothing.
+        // Ignore an echo that is meant for an earlier incarnation, because timestamps restart with each incarnation.
         let is_for_this_incarnation = head.peer == Some(self.origin.incarnation);
         if let Some((stamp, held_ms)) = head.echo.filter(|_| is_for_this_incarnation) {
             link.confirm(stamp, now);
@@ -142,7 +142,7 @@ impl<T: Item> Star<T> {
             link.outgoing.acknowledge(seen, &self.logs);
         }
         if current && head.wants == Wants::Answer {
-            // The peer lacks what it does not list, even if it was sent.
+            // Resend every item that the peer does not list, even if it was sent before.
             link.outgoing.rewind_to(seen.unwrap_or(0));
         }
         let is_addressed_to_us = head.peer.is_none_or(|it| it == incarnation);
@@ -202,7 +202,7 @@ impl<T: Item> Star<T> {
     fn act_on_rounds(&mut self, now: Instant) {
         self.send_hello(now);
         self.send_direct(now);
-        // A round to the hubs moves the schedule of the rounds to the group.
+        // Check both levels before sending, because a round to the hubs shifts the schedule of the group's rounds.
         let [group, hubs] = [Level::Group, Level::Hubs].map(|level| {
             let is_due = is_due(self.next_round_at(level), now);
             is_due.then_some(level)

@@ -49,7 +49,7 @@ impl<T: Item> Star<T> {
             return;
         }
         let link = &mut self.links[peer];
-        // Another peer may have sent what was missing.
+        // Check the gaps again, because another peer may have sent the missing items.
         link.incoming.close_gaps(&self.logs);
         let owed = std::mem::take(&mut link.answer_owed);
         let lacking = link.ask_at.take().is_some() && link.incoming.has_gaps();
@@ -161,7 +161,7 @@ impl<T: Item> Star<T> {
         self.hello_at = None;
         let hub = Some(self.hub()).filter(|&hub| hub != self.me);
         let other = || self.peers().next();
-        // While the first node of a group was down, the next was its hub.
+        // Also greet the group's second node, which acted as the hub while the first node was down.
         let successor = self.groups.members(self.me).nth(1);
         let successor = successor.filter(|_| self.is_group_hub());
         for peer in hub.or_else(other).into_iter().chain(successor) {

@@ -36,7 +36,8 @@ impl<T: Item> Star<T> {
     /// Records the hub's announcement, if any, of its next round and of its preceding round to other hubs.
     pub(crate) fn read_timetable(&mut self, next_ms: Option<u64>, lead_ms: u64, now: Instant) {
         let rtt = self.links[self.hub()].rtt.recent();
-        // A hub exchanges few messages with the root, and has to know the common schedule soon.
+        // A group's hub falls back on the samples of all links. It exchanges few messages with the root, but needs the
+        // common schedule early.
         let rtt = rtt.or_else(|| self.rtt.recent().filter(|_| self.is_group_hub()));
         let interval = self.windows.round;
         self.up.timetable = next_ms.zip(rtt).map(|(next_ms, rtt)| Timetable {
@@ -66,7 +67,7 @@ impl<T: Item> Star<T> {
             self.note_round(Level::Hubs, now);
             self.send_group_items_to_hubs();
         }
-        // Another message may have carried the items.
+        // Check again that the hub lacks items, because another message may have carried them by now.
         if hub != self.me && self.has_items_for(hub) && self.links[hub].state == State::Open {
             self.send_news(hub, Wants::Confirmation, now);
         }

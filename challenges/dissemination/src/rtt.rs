@@ -29,7 +29,7 @@ const STEADY_SPREAD: Duration = Duration::from_millis(25);
 pub(crate) struct Rtt {
     /// The mean and the deviation, in milliseconds.
     estimate: Option<(f64, f64)>,
-    /// A ring of samples in milliseconds.
+    /// A ring buffer of samples in milliseconds.
     recent: [f64; RECENT_SAMPLES],
     recent_count: usize,
 }
@@ -42,7 +42,7 @@ pub(crate) struct Range {
 }
 
 impl Range {
-    /// Returns the difference between the two.
+    /// Returns the difference between the longest and the shortest round-trip time.
     pub(crate) fn spread(self) -> Duration {
         self.longest - self.shortest
     }

@@ -129,7 +129,7 @@ impl<T: Item> Star<T> {
         let lead = self.lead().filter(|_| level == Level::Group);
         let link = &mut self.links[peer];
         if wants == Wants::Answer {
-            // This lets the answer omit the items that did arrive from incomplete intervals.
+            // List the items that did arrive from incomplete intervals, so that the answer can omit them.
             for origin in link.incoming.origins_with_gaps() {
                 have.raise(origin, self.logs.upto(origin));
             }

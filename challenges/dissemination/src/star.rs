@@ -21,7 +21,7 @@ use crate::timetable::Timetable;
 use crate::vector::Origin;
 
 /// How long after starting a node sends a hello, if it has not heard from its hub. A hub sends one if it has not heard
-/// from any node. Under load, the first round arrives earlier, since it departs 300 ms after the start.
+/// from any node. Under load, the first round arrives earlier, since it is sent 300 ms after the start.
 const HELLO_AFTER: Duration = Duration::from_millis(600);
 
 /// How long after starting a node greets the neighbors that it has not heard from. If all nodes start together, their
@@ -74,10 +74,10 @@ pub(crate) struct Up {
 /// The state of the rounds that carry items from this node to the nodes it serves.
 #[derive(Default)]
 pub(crate) struct Rounds {
-    /// When the last scheduled round departed, and the number of scheduled rounds so far.
+    /// When the last scheduled round was sent, and the number of scheduled rounds so far.
     pub(crate) last_round: Option<Instant>,
     pub(crate) round_count: u32,
-    /// The time at which an item that missed the last round should depart.
+    /// The time at which an item that missed the last round should be sent.
     pub(crate) overdue_at: Option<Instant>,
     /// The log version at which no peer needed a round. It is cleared when a peer needs one again.
     pub(crate) settled: Option<u64>,

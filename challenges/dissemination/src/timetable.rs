@@ -1,4 +1,4 @@
-//! Tracks a hub's schedule, so that a node can time its messages to arrive just before a round departs.
+//! Tracks a hub's schedule, so that a node can time its messages to arrive just before the hub sends a round.
 //!
 //! An item that reaches the hub early waits there for the next round. It may as well wait at its
 //! own node, where other items can join it in the same message. So a node sends as late as it can.
@@ -10,13 +10,13 @@ use tokio::time::Instant;
 
 use crate::rtt::Range;
 
-/// How long before a departure messages should arrive, in addition to the spread of the link's round-trip times. Real
-/// processes run a few milliseconds late. Each millisecond of margin costs an occasional extra message; see
+/// How long before a round is sent messages should arrive, in addition to the spread of the link's round-trip times.
+/// Real processes run a few milliseconds late. Each millisecond of margin costs an occasional extra message; see
 /// [`Timetable::send_at`].
 const MARGIN: Duration = Duration::from_millis(8);
 
-/// The minimum time by which a message must arrive before a departure to catch it. A message that would arrive later
-/// waits for the next round.
+/// The minimum time by which a message must arrive before a round is sent to be included in it. A message that would
+/// arrive later waits for the next round.
 const MIN_LEAD: Duration = Duration::from_millis(1);
 
 /// If rounds are at most this far apart, a message that misses the margin waits for the next round. That adds little
@@ -75,7 +75,7 @@ impl Timetable {
         margin(self.rtt) <= self.interval / 4
     }
 
-    /// Returns the time at which the next round should depart from the hub.
+    /// Returns the time at which the hub is expected to send its next round.
     pub(crate) fn departure(&self) -> Instant {
         self.next - self.rtt.longest / 2
     }
@@ -103,7 +103,7 @@ mod tests {
         Duration::from_millis(count)
     }
 
-    /// A round arrives in 400 ms; the hub is 100 ms away, so the round departs in 300 ms.
+    /// A round arrives in 400 ms; the hub is 100 ms away, so the hub sends the round in 300 ms.
     fn timetable(now: Instant, spread: Duration) -> Timetable {
         Timetable {
             next: now + ms(400),
@@ -166,7 +166,8 @@ mod tests {
     #[test]
     fn message_that_missed_the_round_waits_for_the_next() {
         let now = Instant::now();
-        // The next round would depart at 700; but if this one does not arrive at 400, the hub is idle.
+        // The message does not wait for the following round at 700 ms. If no round has arrived by 400 ms, the hub is
+        // idle, so the message is sent then.
         let steady = timetable(now, ms(0));
         assert_eq!(steady.send_at(now + ms(200)), now + ms(408));
     }

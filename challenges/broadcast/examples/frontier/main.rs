@@ -1,6 +1,6 @@
 //! Measures the broadcast strategies in simulation, and plots their trade-off between messages and latency.
 //!
-//! `make frontier` prints the metrics that DESIGN.md quotes, and writes `frontier.svg` beside it.
+//! `make frontier` prints the metrics that DESIGN.md quotes, and writes `frontier.svg` in the same directory.
 
 use std::io::{self, Write, stdout};
 use std::path::Path;

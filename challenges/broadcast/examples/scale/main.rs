@@ -64,7 +64,7 @@ fn plain_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
         let started = Rc::new(Cell::new(before.cpu));
         let mark = started.clone();
         let simulation = simulation(count).script(move |_| async move {
-            // Setup is complete by then, because client requests have no latency.
+            // Setup is complete after 50 ms, because client requests have no latency.
             sleep(ms(50)).await;
             mark.set(Usage::now().cpu);
         });
@@ -74,7 +74,7 @@ fn plain_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
         let start = started.get().saturating_sub(before.cpu).as_secs_f64();
         let cpu = usage.cpu.saturating_sub(started.get()).as_secs_f64();
         let messages = run.journal().all().sent;
-        // `init` and `topology` with their replies.
+        // Setup takes four messages per node: `init`, `topology` and their replies.
         let set_up = 4 * count as u64;
         writeln!(
             out,

@@ -61,7 +61,7 @@ impl Node for Broadcast {
         let reply = match request {
             Request::Topology => Some(Reply::TopologyOk),
             Request::Broadcast { message } => {
-                // A known value has already been published.
+                // Publish only new values; a known value has already been published.
                 if self.values.borrow_mut().insert(message) {
                     self.dissemination.publish(message);
                 }

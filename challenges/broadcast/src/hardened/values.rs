@@ -1,4 +1,4 @@
-//! The values that a node knows, with their JSON form for reads.
+//! The values that a node has received, cached as JSON for reads.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;

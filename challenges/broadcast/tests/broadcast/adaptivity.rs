@@ -63,8 +63,9 @@ fn cluster_of_any_size_costs_two_messages_per_link_and_round() {
         for_seeds(2, |seed| {
             let run = cluster(seed, count, Windows::balanced()).run(load());
             run.assert_valid();
-            // Each round sends one message down each link, and at most one up. During the first second, before
-            // rounds are announced, values go up individually. That adds at most 50 messages per 2,000 operations.
+            // In each round, the hub sends one message to each leaf, and each leaf sends at most one to the hub. During
+            // the first second, before rounds are announced, leaves send each value to the hub in its own message. That
+            // adds at most 50 messages per 2,000 operations.
             let links = (count - 1) as f64;
             let rounds_per_op = 1.0 / Windows::balanced().round.as_secs_f64() / 100.0;
             let cost = run.messages_per_op();
@@ -101,7 +102,7 @@ fn idle_cluster_is_silent() {
     });
 }
 
-/// Without faults, few messages are only requests, replies or acknowledgements.
+/// Without faults, few messages exist only to request, repair or acknowledge.
 #[test]
 fn reliability_costs_less_than_five_percent_of_the_messages() {
     for windows in [Windows::frugal(), Windows::balanced(), Windows::swift()] {

@@ -139,7 +139,7 @@ fn rounds_meet_their_targets_after_a_slow_start() {
     }
 }
 
-/// One hop is 100 ms.
+/// With the `swift` profile, a value reaches all nodes in a single hop of 100 ms.
 #[test]
 fn value_on_swift_takes_one_hop() {
     for_seeds(3, |seed| {
@@ -159,7 +159,7 @@ fn value_on_swift_takes_one_hop() {
     });
 }
 
-/// The delays of the first second lengthen the only hop, and have no effect after that.
+/// Messages are delayed during the first second. That slows only the values sent then, and not later ones.
 #[test]
 fn value_on_swift_takes_one_hop_after_a_slow_start() {
     for_seeds(2, |seed| {

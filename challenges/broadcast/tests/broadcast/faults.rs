@@ -59,7 +59,7 @@ fn small_cluster_converges_after_a_ring_partition_heals() {
     }
 }
 
-/// Neither side waits for the other; each chooses a hub of its own.
+/// During a partition, each side chooses its own hub instead of waiting for the other side.
 #[test]
 fn each_side_of_a_partition_delivers_its_own_values() {
     const SIDE: usize = 12;
@@ -76,7 +76,7 @@ fn each_side_of_a_partition_delivers_its_own_values() {
             .run(load());
         run.assert_valid();
         assert!(run.net().dropped > 0, "the partition never cut anything");
-        // Each side has five seconds to notice, and two to deliver.
+        // Allow each side five seconds to detect the partition, and two seconds to deliver a value.
         let values = acknowledged(&run, 25);
         let during = values
             .iter()
@@ -120,7 +120,7 @@ fn paused_hub_is_replaced_and_catches_up() {
         run.assert_valid();
         assert!(run.pauses() > 0, "the hub was never paused");
         assert_converged_after(&run, 25, secs(12), secs(2));
-        // During the pause, the others deliver to each other.
+        // During the pause, the other nodes still deliver values to each other.
         let values = acknowledged(&run, 25);
         let during = values
             .iter()

@@ -20,7 +20,7 @@ fn cluster(seed: Seed, count: usize) -> Simulation {
         .latency(Latency::constant(ms(100)))
 }
 
-/// The limits of 3d imply those of 3e.
+/// A run that meets the latency limits of challenge 3d also meets those of 3e.
 #[test]
 fn challenge_3d_takes_at_most_1_4_messages_per_operation() {
     for_seeds(1, |seed| {
@@ -32,7 +32,8 @@ fn challenge_3d_takes_at_most_1_4_messages_per_operation() {
     });
 }
 
-/// The slowest repair takes two retry intervals of a leaf, one round and two hops.
+/// The bound of three seconds covers the slowest repair, which takes two retry intervals of a leaf, one round and two
+/// hops.
 #[test]
 fn every_value_is_everywhere_three_seconds_after_a_partition() {
     for_seeds(3, |seed| {

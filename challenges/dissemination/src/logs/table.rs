@@ -58,7 +58,7 @@ impl<T: Item> Log<T> {
 
     pub(super) fn push(&mut self, held: Held<T>) {
         if self.items.len() == self.items.capacity() {
-            // In a large cluster, most logs are short.
+            // Grow more slowly than by doubling, because most logs in a large cluster are short.
             self.items.reserve_exact(self.items.len() / 2 + 1);
         }
         self.items.push_back(held);

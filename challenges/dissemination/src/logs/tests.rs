@@ -52,7 +52,7 @@ fn item_that_lists_a_key_twice_is_dropped_when_the_key_is_replaced() {
     assert_eq!(held.count(), 1);
 }
 
-/// Listing the keys again for each replaced key would take quadratic time.
+/// `Item::keys` must be called once per item. Calling it for each replaced key would take quadratic time.
 #[test]
 fn keys_of_an_item_are_listed_once() {
     thread_local!(static LISTED: Cell<usize> = const { Cell::new(0) });

@@ -31,7 +31,7 @@ struct Cluster<T: Item> {
     learned_at: Vec<Vec<Instant>>,
     /// The time at which each item was published, in order.
     published_at: Vec<Instant>,
-    /// Messages in flight, by arrival and number.
+    /// Messages in flight, keyed by arrival time and sequence number.
     in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
     sent: u64,
     /// The number of messages that each node has sent or received.
@@ -376,8 +376,8 @@ fn burst_larger_than_a_message_is_sent_directly_in_full() {
     }
 }
 
-/// A message that takes longer than planned misses its round. Its items depart once they have waited one round interval
-/// in total, not one interval after the missed round.
+/// A message that takes longer than planned misses its round. Its items are sent once they have waited one round
+/// interval in total, not one interval after the missed round.
 #[test]
 fn items_that_missed_their_round_depart_when_they_have_waited_enough() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);

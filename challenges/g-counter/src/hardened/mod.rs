@@ -159,7 +159,7 @@ impl GCounter {
 
     fn sum(&self) -> u128 {
         let own = match self.ack {
-            // Adds that are not stored may be lost, so no read may show them.
+            // Count only stored adds, because a crash may still lose the others.
             Ack::SeqKv => self.own.get().total,
             Ack::Local => self.inherited.get() + self.added.get(),
         };
@@ -232,7 +232,7 @@ impl GCounter {
             self.reads.waiting.set(false);
         }
         let added = self.added.get();
-        // Even without adds the version changes, so the reads that follow are not stale.
+        // Write a new version even if there are no adds, so that the following reads from seq-kv are not stale.
         let own = self.own.get().followed_by(self.inherited.get() + added);
         share::replace(self.own.get(), own, cx).await;
         self.own.set(own);

@@ -56,7 +56,7 @@ fn one_key_loses_one_of_two_concurrent_adds() {
     });
 }
 
-/// No add is lost, because the node that updated the sum last reads the correct total.
+/// The node that made the last update reads the correct total, which shows that no add was lost.
 #[test]
 fn compare_and_set_loses_no_add_but_reads_are_stale() {
     let is_stale = |seed| {

@@ -95,7 +95,7 @@ impl<S: Step> Node for StepNode<S> {
     async fn handle(&self, request: Self::Request, cx: &Context) -> Result<Reply> {
         let reply = match request {
             Request::Add { element } => {
-                // A known element is already being replicated.
+                // Replicate only new elements; a known element is already being replicated.
                 if self.set.insert(element) {
                     self.step.tell(element, cx);
                 }

@@ -21,7 +21,7 @@ const OFFER_INTERVAL: Duration = Duration::from_millis(10);
 /// The assignment of a waiting job to a node.
 pub(crate) struct Assignment {
     pub job: Job,
-    /// The node that gets it, which may be this one.
+    /// The node that gets the job, which may be this node.
     pub to: usize,
     pub mode: Mode,
 }
@@ -52,7 +52,7 @@ impl Balancer {
         Self {
             cx: cx.clone(),
             me: me.expect("a node is in the list"),
-            // JSON numbers are exact up to 53 bits.
+            // Keep only 52 bits, because JSON numbers are exact only up to 53 bits.
             incarnation: cx.rng().random::<u64>() >> 12,
             worker: Worker::default(),
             peers: RefCell::new(peers),
@@ -282,7 +282,7 @@ impl Balancer {
     pub(crate) async fn offer_is_due(&self) {
         loop {
             let offer_at = self.offer_at.get();
-            // A timer would round up to the next millisecond.
+            // Return at once if the offer is due, because `sleep_until` would round up to the next millisecond.
             if offer_at.is_some_and(|at| at <= Instant::now()) {
                 return;
             }

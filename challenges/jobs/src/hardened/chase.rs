@@ -77,7 +77,7 @@ pub(crate) async fn chase(
     loop {
         sleep_until(ask_at).await;
         if Instant::now() > ask_at + STALLED_AFTER {
-            // The answer may be among the messages that this process has not read yet.
+            // This process was paused. Postpone the query, because the answer may be among its unread messages.
             ask_at = Instant::now() + STALLED_AFTER;
             continue;
         }
@@ -175,7 +175,7 @@ pub fn probe(balancer: &Rc<Balancer>) {
         let this = Rc::clone(balancer);
         balancer.cx.spawn(async move {
             let probe = Outgoing::Probe(this.report_to(node));
-            // A silent node is probed again with one of the next jobs.
+            // Ignore a timeout: the node is probed again when a later job arrives.
             let _ = call_peer(&this, node, &probe).await;
         });
     }

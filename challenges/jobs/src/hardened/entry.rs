@@ -13,7 +13,7 @@ use crate::steps::Job;
 struct Open {
     attempt: Attempt,
     is_passed: bool,
-    /// Each receives the worker that ran the job, or is dropped if another node takes the job over.
+    /// Each waiter receives the worker that ran the job, or is dropped if another node takes the job over.
     waiters: Vec<oneshot::Sender<JobResult>>,
 }
 
@@ -114,7 +114,7 @@ impl Entry {
     pub fn finish(&mut self, id: &JobId, worker: JobResult) {
         self.done.insert(id, worker, Instant::now());
         for waiter in self.forget(id) {
-            // A waiter that has given up does not matter.
+            // Ignore the error if the waiter has given up.
             let _ = waiter.send(worker);
         }
     }

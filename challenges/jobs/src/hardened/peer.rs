@@ -115,7 +115,7 @@ impl Peer {
         if self.incarnation != Some(report.incarnation) {
             self.incarnation = Some(report.incarnation);
             self.seen = 0;
-            // Those jobs went to the old incarnation, so the new one can take more jobs at once.
+            // Forget the jobs in flight. They went to the old incarnation, so they occupy no slots of the new one.
             self.in_flight.clear();
         } else if seen < self.seen {
             return;
@@ -153,7 +153,7 @@ impl Peer {
     pub fn send(&mut self, units: u64, mode: Mode, now: Instant) -> u64 {
         self.sent += 1;
         self.outstanding += 1;
-        // The position does not matter here.
+        // The candidate's position is not used here, so 0 is a placeholder.
         if mode != Mode::Anywhere
             && let Some(worker) = self.candidate(0, now)
         {

@@ -21,11 +21,11 @@ const TIMER_DELAY_MAX: Duration = Duration::from_millis(2);
 /// The status of a job on this worker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JobStatus {
-    /// It has run.
+    /// The job has run.
     Ran,
-    /// It is running or queued, and is expected to end at this time.
+    /// The job is running or queued, and is expected to end at this time.
     Held(Instant),
-    /// It is not here.
+    /// This worker does not have the job.
     Absent,
 }
 
@@ -47,7 +47,7 @@ pub struct Worker {
 
 #[derive(Default)]
 struct State {
-    /// When each job ends.
+    /// The running jobs, with their end times.
     running: BTreeMap<JobId, Instant>,
     queue: VecDeque<Queued>,
     /// When each free slot became free. Slots that never ran a job are not listed.
@@ -191,7 +191,7 @@ impl Worker {
         state.freed.extend(state.running.remove(job));
         *state.ran.entry(job.clone()).or_default() += 1;
         for done in state.waiters.remove(job).into_iter().flatten() {
-            // A waiter that has given up does not matter.
+            // Ignore the error if the waiter has given up.
             let _ = done.send(());
         }
     }

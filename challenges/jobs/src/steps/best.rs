@@ -62,7 +62,7 @@ impl Policy for Best {
     }
 }
 
-/// Returns whether another long job may start. A slot counts while it has more than
+/// Returns whether another long job may start. A slot counts as holding a long job while it has more than
 /// [`LONG_UNITS`] of work left.
 fn has_room_for_long(situation: &Situation<'_>) -> bool {
     let slots: usize = situation.workers.iter().map(|w| w.free_at.len()).sum();

@@ -1,4 +1,4 @@
-//! Every policy against the adversary.
+//! Runs every policy against the adversary.
 
 use eddy_bench::simulation::{FaultKind, secs};
 use jobs::policy::Kind;
@@ -6,7 +6,7 @@ use jobs::policy::Kind;
 use crate::attack::{Traffic, assert_survives};
 use crate::swarm::{run, swarm};
 
-/// Few clients and short runs keep the tests cheap. No node has a disk, so none is killed.
+/// Few clients and short runs keep the tests cheap. Kills are excluded, because nodes do not persist their state.
 fn assert_policy_survives(policy: Kind) {
     let swarm = swarm()
         .clients_per_node(2..=6)

@@ -49,7 +49,7 @@ fn best_is_near_the_reference_schedulers_without_kills() {
     let columns: [Vec<(Scenario, f64)>; 3] = [
         of(Scenario::Equal, &[0.3, 0.7, 0.9]),
         of(Scenario::Unequal, &[0.3, 0.7, 0.9]),
-        // At 90% load, a slow node pushes the cluster into overload.
+        // Skip 90% load, at which a slow node would overload the cluster.
         of(Scenario::Slow, &[0.3, 0.7]),
     ];
     for_seeds(1, |seed| {

@@ -31,7 +31,8 @@ pub fn run(config: &Configuration, policy: Kind) -> Run {
 fn random_faults_lose_no_job_and_duplicate_only_affected_jobs() {
     swarm().for_each(10, |config| {
         let run = run(config, Kind::Best);
-        // A killed worker forgets what it ran. If every client was waiting for that worker, no later job was submitted.
+        // Accept an unknown verdict after a kill. A killed worker forgets which jobs it ran, and if every client was
+        // waiting for that worker, no later job is left to check.
         let verdict = run.results().workload().verdict();
         if run.kills() == 0 || verdict != Verdict::Unknown {
             run.assert_safe();

@@ -55,9 +55,9 @@ pub struct Link {
     /// When the other side's current incarnation was first heard from, or the link began.
     began_at: Instant,
     round_trip: Duration,
-    /// When the next message leaves at the latest.
+    /// The deadline for sending the next message.
     send_at: Option<Instant>,
-    /// When a client of this node needs a reply.
+    /// The time by which a client of this node needs the other side's reply.
     reply_at: Option<Instant>,
     last_request_at: Option<Instant>,
     heartbeat_at: Instant,
@@ -168,7 +168,7 @@ impl Link {
         self.latest_number
     }
 
-    /// Records that a message leaves. Returns the time that the other side has for its reply, if a
+    /// Records that a message is sent. Returns the time that the other side has for its reply, if a
     /// client waits for it.
     pub fn on_sent(&mut self, now: Instant) -> Option<Duration> {
         self.send_at = None;
@@ -189,7 +189,7 @@ impl Link {
             .update(outstanding, progress, self.round_trip, now);
     }
 
-    /// Returns whether the scheduled message must leave now.
+    /// Returns whether the scheduled message must be sent now.
     pub fn is_due(&self, now: Instant) -> bool {
         self.send_at.is_some_and(|at| at <= now)
     }

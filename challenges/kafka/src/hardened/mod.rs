@@ -180,9 +180,9 @@ impl Kafka {
         }
     }
 
-    /// Registers this incarnation and starts the broker, once other nodes can be expected to run.
+    /// Registers this incarnation and starts the broker, once the other nodes are likely to be running.
     async fn start(&self, cx: &Context) {
-        // Whether a message arrived or the time has passed makes no difference.
+        // Wait for the first message or for the startup delay, whichever comes first.
         let _ = timeout(STARTUP_DELAY, self.contacted.notified()).await;
         let incarnation = loop {
             match leadership::begin_incarnation(cx).await {

@@ -24,13 +24,13 @@ pub struct Batch {
     /// The receiver's incarnation, as far as the sender knows it; 0 if it does not. A message for
     /// an earlier incarnation is ignored.
     pub to_incarnation: u64,
-    /// The number of this message, if it wants an acknowledgement. Messages that only acknowledge
+    /// The number of this message, if it requests an acknowledgement. Messages that only acknowledge
     /// have none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub number: Option<u64>,
     /// The highest number received from the receiver.
     pub received: u64,
-    /// Microseconds after which a client needs the reply, if one waits for it.
+    /// The microseconds within which the reply is needed, if a client is waiting for it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reply_within_us: Option<u64>,
     /// Leadership records that the receiver may not know.

@@ -119,7 +119,7 @@ impl<S: Step> Node for StepNode<S> {
             },
             Request::Poll { offsets } => {
                 let mut msgs = step.poll(offsets, logs, cx).await?;
-                // Maelstrom's checker crashes if a key appears only with empty lists.
+                // Omit empty lists, because Maelstrom's checker crashes if a key appears only with empty lists.
                 msgs.retain(|_, found| !found.is_empty());
                 Reply::PollOk { msgs }
             }

@@ -1,4 +1,4 @@
-//! The solutions and the steps of the lesson against the adversary.
+//! Runs the solutions and the steps of the lesson against the adversary.
 
 use eddy_bench::check::log::ErrorType;
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
@@ -9,7 +9,8 @@ use kafka::Variant;
 use crate::analysis;
 use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_anomaly};
 
-/// A low rate keeps the runs cheap. The adversary kills no node, because none has a disk.
+/// Returns a swarm with a low request rate, which keeps the runs cheap. The adversary does not kill nodes, because they
+/// do not persist their state.
 fn swarm() -> Swarm {
     crate::swarm::swarm().rate(20.0..=60.0)
 }
@@ -21,13 +22,15 @@ fn run_step(config: &Configuration, step: Variant) -> Run {
         .run(config.load())
 }
 
-/// If faults block every send, the checker calls the run invalid only because it has nothing to check.
+/// Returns whether the checker rejected the run only because it had nothing to check. That happens if faults block
+/// every send.
 fn is_vacuous(run: &Run) -> bool {
     let errors = analysis(run).errors();
     errors.keys().eq([&ErrorType::EmptyTransactionGraph])
 }
 
-/// The steps append a forwarded message again if it arrives twice.
+/// Runs a step against the adversary. Duplication is excluded, because the steps would append a duplicated message
+/// twice.
 fn assert_step_survives(step: Variant, traffic: Traffic) {
     let swarm = swarm()
         .time_limit(secs(10), secs(3))
@@ -65,7 +68,7 @@ fn compare_and_set_loses_no_message() {
     assert_step_survives(Variant::CompareAndSet, Traffic::NoneBetweenNodes);
 }
 
-/// No step fails only under partitions, so here the adversary also kills nodes.
+/// The adversary also kills nodes in this test, because no step has a bug that needs a partition to appear.
 #[test]
 fn lost_log_of_a_killed_leader_is_found() {
     assert_finds(Swarm::of(workload::Kafka).nodes(2..=5), |config| {

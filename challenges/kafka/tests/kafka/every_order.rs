@@ -11,7 +11,7 @@ use kafka::{Kafka, Settings};
 
 use crate::analysis;
 
-/// The run is so short that a message may never be polled.
+/// Unseen messages are not treated as errors, because the run is so short that a message may never be polled.
 #[test]
 fn logs_stay_consistent_under_every_schedule() {
     let scope = Scope::new();

@@ -55,8 +55,8 @@ fn partition_of_two_nodes_causes_no_loss_or_duplicates() {
     });
 }
 
-/// Each of four clients can have one send in flight when the partition begins, whose outcome stays
-/// unknown. Later sends are refused within a second, and polls are answered.
+/// When the partition begins, each of the four clients can have one send in flight, whose outcome stays unknown. Later
+/// sends are refused within a second, and polls are answered.
 #[test]
 fn send_without_a_reachable_leader_is_refused_within_a_second() {
     for_each_seed(|seed| {
@@ -94,7 +94,7 @@ fn one_way_partition_causes_no_loss_or_duplicates() {
     });
 }
 
-/// After three seconds all requests of the other nodes succeed.
+/// Three seconds after the leader is cut off, all requests to the other nodes succeed again.
 #[test]
 fn majority_replaces_a_leader_that_is_cut_off() {
     for_each_seed(|seed| {
@@ -223,7 +223,7 @@ fn all_faults_at_once_cause_no_loss_or_duplicates() {
     }
 }
 
-/// All members in sync are killed at once, which DESIGN.md excludes, and their messages are lost.
+/// All members in sync are killed at once, which the guarantee in DESIGN.md does not cover, so their messages are lost.
 /// After the restart their shards stay closed, so that no offset is given to another message.
 #[test]
 fn restart_without_data_is_consistent() {

@@ -32,7 +32,7 @@ fn single_node_sends_no_messages() {
     });
 }
 
-/// Challenges 5b and 5c: two nodes. Acknowledged messages are on both.
+/// Challenges 5b and 5c: two nodes. Acknowledged messages are stored on both nodes.
 #[test]
 fn two_nodes_meet_message_and_latency_targets() {
     for_each_seed(|seed| {

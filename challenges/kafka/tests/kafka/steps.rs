@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::{analysis, load, requests};
 
-/// Messages take 1 ms. In a simulation without latency, nothing happens between a request and its reply.
+/// Creates a cluster with 1 ms of latency. Without latency, no other event could occur between a request and its reply.
 fn cluster(seed: Seed, nodes: usize, strategy: Variant) -> Simulation {
     Simulation::new(seed)
         .nodes(nodes, move |cx: &Context| strategy.node(cx))

@@ -85,7 +85,7 @@ impl Step for Rounds {
         for (origin, Total(total)) in &*self.others.borrow() {
             *totals.entry(&*cx.nodes()[origin.node]).or_default() += total;
         }
-        // `json!` panics on an integer of more than 64 bits.
+        // Show a large sum as a string, because `json!` panics on an integer of more than 64 bits.
         let shown = |sum: i128| narrow(sum).map_or_else(|_| json!(sum.to_string()), Value::from);
         let totals = totals.into_iter().map(|(node, total)| (node, shown(total)));
         json!({ "value": shown(self.wide_value()), "totals": Value::from_iter(totals) })

@@ -6,7 +6,7 @@ use pn_counter::Strategy;
 
 use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
 
-/// No node waits for an election, so short runs are enough.
+/// Returns a swarm with short runs, which are enough because the protocol has no elections to wait for.
 fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }

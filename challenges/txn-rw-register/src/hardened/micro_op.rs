@@ -42,7 +42,7 @@ impl TryFrom<Triple> for MicroOp {
         match (function, value) {
             (Function::Read, value) => Ok(Self::Read { key, value }),
             (Function::Write, Some(value)) => Ok(Self::Write { key, value }),
-            // A read could not distinguish a written null from a register that was never written.
+            // Reject null, because a read could not distinguish it from a register that was never written.
             (Function::Write, None) => Err("cannot write null"),
         }
     }

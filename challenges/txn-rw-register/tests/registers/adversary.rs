@@ -9,7 +9,8 @@ use crate::checks::final_state;
 use crate::load::{assert_nothing_partial, transactions};
 use crate::transaction::Transactions;
 
-/// No node waits for an election, so short runs are enough. No node has a disk, so none is killed.
+/// Returns a swarm with short runs, which are enough because the protocol has no elections to wait for. Kills are
+/// excluded, because nodes do not persist their state.
 fn swarm() -> Swarm {
     crate::swarm::swarm()
         .clients_per_node(1..=1)

@@ -183,7 +183,7 @@ mod tests {
         assert_eq!(fractures(&[(1, Some(10)), (2, None)]), 1);
         assert_eq!(fractures(&[(1, Some(10)), (3, Some(7))]), 1);
         assert_eq!(fractures(&[(1, Some(10)), (2, Some(10))]), 0);
-        // This value may have been written later.
+        // This read is not fractured, because value 20 may have been written after value 10.
         assert_eq!(fractures(&[(1, Some(10)), (2, Some(20))]), 0);
     }
 

@@ -11,7 +11,7 @@ use crate::load::{TOLERANCE, analysis, assert_model, assert_read_atomic, node, t
 fn official(seed: Seed, nodes: usize, partition: bool, model: &str) -> Run {
     let mut simulation = Simulation::new(seed).nodes(nodes, node);
     if partition {
-        // No other kind of partition separates two nodes.
+        // Split the cluster into halves, the only kind of partition that separates two nodes.
         simulation = simulation.nemesis(Partition::halves().every(secs(5)));
     }
     let load = transactions(model).rate(1000.0).concurrency(2 * nodes);

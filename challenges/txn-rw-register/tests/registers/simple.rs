@@ -15,7 +15,7 @@ fn node(cx: &Context) -> AnyNode {
     Variant::Simple.node(cx)
 }
 
-/// This implies that a transaction reads its own writes.
+/// Strict serializability also implies that a transaction reads its own writes.
 #[test]
 fn single_node_is_strictly_serializable() {
     for_seeds(1, |seed| {

@@ -37,7 +37,7 @@ fn partial_transactions_are_found() {
 #[test]
 fn dirty_writes_are_found() {
     for_each_seed(|seed| {
-        // With few writes per register, many writes are final and many transactions overlap.
+        // Use few registers and few writes to each, so that many transactions overlap and many writes are final.
         let load = transactions("read-uncommitted").key_count(3);
         let load = load.max_writes_per_key(3).max_txn_length(6);
         let run = Simulation::new(seed)

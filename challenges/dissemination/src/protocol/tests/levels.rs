@@ -87,7 +87,7 @@ fn lost_and_late_messages_are_repaired() {
     }
 }
 
-/// A node is down if it sends and receives nothing.
+/// A dead node is simulated by dropping all messages to and from it.
 #[test]
 fn dead_hubs_of_both_levels_are_replaced_and_return() {
     for seed in 0..2 {
@@ -99,7 +99,7 @@ fn dead_hubs_of_both_levels_are_replaced_and_return() {
             (killed..back).contains(&at) && (is_down(from) || is_down(to))
         });
         cluster.publish_until(killed, |_| false);
-        // Two hubs of one group failed in a row.
+        // Allow five seconds for failover, because one group has lost two hubs in a row.
         cluster.publish_until(killed + secs(5), is_down);
         let since = cluster.now;
         cluster.publish_until(secs(15), is_down);
@@ -147,7 +147,7 @@ fn restarted_hub_receives_the_full_state() {
     }
 }
 
-/// The cut goes through every group, or between groups.
+/// The partitions either split every group or run between groups.
 #[test]
 fn each_side_of_a_partition_delivers_and_both_agree_after_the_heal() {
     let cuts: [fn(usize) -> bool; 3] = [
@@ -171,7 +171,7 @@ fn each_side_of_a_partition_delivers_and_both_agree_after_the_heal() {
         assert!(is_left(roots[0]) && !is_left(roots[1]), "{roots:?}");
         cluster.run_until(heal + secs(2));
         assert!(cluster.agree(), "two seconds after the heal");
-        // After a pause, the hubs need a few rounds to agree on new times.
+        // After a pause, the hubs need a few rounds to agree on a new schedule.
         cluster.publish_until(heal + secs(4), |_| false);
         let since = cluster.now;
         cluster.publish_until(heal + secs(7), |_| false);

@@ -1,8 +1,8 @@
-//! Restarts in an idle cluster, where no new item reveals them.
+//! Tests of restarts in an idle cluster, where there is no traffic from which peers could detect a restart.
 
 use super::*;
 
-/// The time at which the cluster has long been idle.
+/// A time by which the cluster has gone idle.
 const IDLE: Duration = Duration::from_secs(10);
 
 /// Returns an idle cluster in which every node has one item.
@@ -47,7 +47,7 @@ fn any_survivor_refills_all_restarted_nodes() {
             }
             let mut cluster = idle_cluster(5, windows);
             cluster.crash(&restarted, &down);
-            // Each dead candidate for hub costs two unanswered questions.
+            // Allow extra time for each dead hub candidate, which is suspected only after two unanswered questions.
             let bound = secs(4) + secs(4) * down.len() as u32;
             cluster.run_until(IDLE + bound);
             let case = format!("{windows:?}: {restarted:?} restart, {down:?} are down");

@@ -23,7 +23,7 @@ impl Broker {
             self.on_new_incarnation(node, batch.incarnation, now);
         }
         if batch.to_incarnation != 0 && batch.to_incarnation != self.me.incarnation {
-            // The reply shows the sender the current incarnation.
+            // Reply at once, so that the sender learns this node's current incarnation.
             self.links[node].send_by(now);
             return;
         }
@@ -54,7 +54,7 @@ impl Broker {
 
     /// Handles the first message from a new incarnation of another node, which starts without data.
     fn on_new_incarnation(&mut self, node: usize, incarnation: u64, now: Instant) {
-        // State that relied on the previous incarnation must be checked.
+        // Check membership at once, because it may have relied on the previous incarnation.
         self.check_at = now;
         if incarnation == 1 {
             self.links[node].incarnation = incarnation;
@@ -121,7 +121,7 @@ impl Broker {
                 if ack.resend {
                     self.links[node].send_by(now);
                 } else if leader.progress[node].sent < shard.journal.len() {
-                    // The next part for a node that is catching up.
+                    // Schedule the next batch of entries for a node that is catching up.
                     self.links[node].send_by(now + BACKGROUND_SEND_DELAY);
                 }
                 self.commit_replicated(number, now);

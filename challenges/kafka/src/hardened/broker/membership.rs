@@ -191,8 +191,8 @@ impl Broker {
         let alive = successors.copied().filter(|m| self.is_alive(*m, now));
         let mut in_sync: Vec<_> = alive.collect();
         if in_sync.len() < self.settings.quorum() {
-            // Nothing can be committed until other nodes have joined. Until then silent members
-            // miss nothing, and they have the only other replicas, so they stay in sync.
+            // Nothing can be committed until other nodes have joined. Keep the silent members in sync: they miss no
+            // commits until then, and they hold the only other replicas.
             let silent = known.in_sync.iter().filter(|m| self.may_have_data(m));
             let silent: Vec<_> = silent.filter(|m| !in_sync.contains(m)).copied().collect();
             in_sync.extend(silent);

@@ -69,7 +69,7 @@ impl Broker {
     }
 
     /// Starts an incarnation. The first one assumes the initial leadership records until it
-    /// receives newer ones; a later one has to receive all of them.
+    /// receives newer ones; a later incarnation has to receive all records from its peers.
     pub fn start(&mut self, incarnation: u64, now: Instant) {
         self.me.incarnation = incarnation;
         self.links = self.shards.iter().map(|_| Link::new(now)).collect();

@@ -44,7 +44,7 @@ impl Shard {
         let until = appended.until();
         follower.owes_ack = true;
         if !follower.is_prefix {
-            // The new leader may lack our uncommitted entries, in which case they must go. But if
+            // The new leader may lack our uncommitted entries, in which case they must be discarded. But if
             // we are in sync and the new leader crashes at once, they may be needed. We therefore
             // truncate only when we receive all entries with which the leader began its epoch.
             let is_whole = until >= appended.base || !leadership.includes(me);
@@ -68,7 +68,7 @@ impl Shard {
             && is_pair(leadership.in_sync.iter().copied(), leadership.leader, me);
         journal.commit(if only_we_were_required {
             // Both members have the entries of this batch, and no other was required when it was
-            // sent; one that joins later must replicate them first. The batch proves nothing about later
+            // sent; a member that joins later must replicate them first. The batch proves nothing about later
             // entries, which the journal may already hold.
             until.max(appended.committed)
         } else {

@@ -48,7 +48,7 @@ impl Leader {
     /// Returns the leader of a new epoch.
     pub fn new(journal: &Journal, nodes: usize) -> Self {
         let committed = journal.committed();
-        // Members in sync have all committed entries; the others ask for what they miss.
+        // Start sending after the committed entries. In-sync members have them, and other nodes request a resend.
         let progress = Progress {
             sent: committed,
             presumed: committed,
@@ -80,7 +80,7 @@ impl Leader {
         true
     }
 
-    /// Adds to a message what a follower has not been sent yet.
+    /// Adds the data that a follower has not been sent yet to a message. Returns whether there was any.
     pub fn add_unsent(
         &mut self,
         number: usize,

@@ -27,7 +27,7 @@ pub struct FaultRates {
     pub kills: f64,
     /// Probability that a leader is killed just after another node got in sync with it.
     pub leader_kills: f64,
-    /// Fraction of calls of lin-kv that end with an error although they took effect.
+    /// Fraction of lin-kv calls that return an error although they took effect.
     pub lin_kv_errors: f64,
 }
 

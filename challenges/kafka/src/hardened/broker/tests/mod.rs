@@ -89,7 +89,8 @@ fn three_of_five_replicas_agree_under_random_faults() {
     assert_replicas_agree(5, 3, FAULTS, 0.01);
 }
 
-/// The dangerous order of batches is rare in this test, so the tests in `shard/follower.rs` force it.
+/// A late batch rarely arrives in the order that could break a join, so the tests in `shard/follower.rs` also force
+/// that order.
 #[test]
 fn three_replicas_agree_while_late_batches_cross_joins() {
     assert_replicas_agree(3, 3, JOIN_FAULTS, 0.05);

@@ -48,7 +48,8 @@ fn silent_members_stay_in_sync_if_the_new_leader_has_no_quorum_without_them() {
     assert_eq!(record.in_sync, [1, 0, 2].map(member));
 }
 
-/// Otherwise, two nodes that are cut off together would make the shard unavailable to the other three.
+/// If the minority acted first, two nodes that are cut off together would make the shard unavailable to the other
+/// three.
 #[test]
 fn minority_waits_for_the_majority_to_act_first() {
     let mut n0 = SingleBroker::start(0, 5);

@@ -26,7 +26,7 @@ pub struct LinKvCall {
     reply: Option<Option<Leadership>>,
 }
 
-/// A message on its way.
+/// A message in flight between two brokers.
 struct InFlight {
     arrives_at: Instant,
     from: usize,
@@ -223,7 +223,7 @@ impl World {
         }
     }
 
-    /// Executes the calls of lin-kv that are due, and delivers the replies that are due.
+    /// Executes the lin-kv calls that are due, and delivers the replies that are due.
     fn serve_lin_kv(&mut self) {
         let now = self.now;
         let due: Vec<_> = self.lin_kv_calls.extract_if(.., |c| c.at <= now).collect();
