@@ -45,7 +45,7 @@ pub(crate) struct Outgoing {
     /// receives them by another route. Those items need not be scanned again.
     pub(crate) held: u64,
     /// Items beyond `acked` that the peer has sent or has reported holding.
-    pub(crate) has: Vector,
+    pub(crate) reported: Vector,
     /// Items beyond `sent` that are in flight to the peer.
     pub(crate) in_transit: Vector,
     /// Whether items that their origins sent directly to the peer may have been lost.
@@ -62,15 +62,16 @@ impl Outgoing {
     }
 
     /// Records that the peer holds everything up to a version.
-    pub(crate) fn acknowledge<T: Item>(&mut self, seen: u64, logs: &Logs<T>) {
-        let seen = seen.min(logs.version());
-        if seen > self.acked {
-            self.acked = seen;
-            self.sent = self.sent.max(seen);
-            if !self.has.is_empty() {
-                let is_beyond =
-                    |origin, upto| logs.upto(origin) < upto || logs.changed_at(origin) > seen;
-                self.has.retain(is_beyond);
+    pub(crate) fn acknowledge<T: Item>(&mut self, acked_version: u64, logs: &Logs<T>) {
+        let acked_version = acked_version.min(logs.version());
+        if acked_version > self.acked {
+            self.acked = acked_version;
+            self.sent = self.sent.max(acked_version);
+            if !self.reported.is_empty() {
+                let is_beyond = |origin, upto| {
+                    logs.upto(origin) < upto || logs.changed_at(origin) > acked_version
+                };
+                self.reported.retain(is_beyond);
             }
         }
     }
@@ -104,7 +105,7 @@ pub(crate) struct Incoming {
     /// The peer's version that this node holds in full.
     pub(crate) base: u64,
     /// Whether the peer has sent a message that covers everything it holds.
-    pub(crate) introduced: bool,
+    pub(crate) has_reported_logs: bool,
     /// Messages that start beyond the base, or that list items that this node lacks.
     gaps: Vec<Gap>,
     /// Whether the peer's latest message refers to an earlier incarnation of this node.
@@ -130,20 +131,20 @@ impl Incoming {
         items: Vec<(Origin, u64)>,
         logs: &Logs<T>,
     ) {
-        self.introduced |= versions.after == 0;
+        self.has_reported_logs |= versions.after == 0;
         self.gaps.push(Gap { versions, items });
         self.close_gaps(logs);
     }
 
     /// Records items that arrived without a head and that follow a missing run.
-    pub(crate) fn take_early(&mut self, items: Vec<(Origin, u64)>) {
+    pub(crate) fn record_early(&mut self, items: Vec<(Origin, u64)>) {
         let versions = Interval::default();
         self.gaps.push(Gap { versions, items });
     }
 
     /// Drops the gaps that are closed, and raises the base.
     pub(crate) fn close_gaps<T: Item>(&mut self, logs: &Logs<T>) {
-        let held = |&(origin, upto): &(Origin, u64)| logs.upto(origin) >= upto;
+        let is_held = |&(origin, upto): &(Origin, u64)| logs.upto(origin) >= upto;
         if self.gaps.len() > MAX_GAPS {
             self.gaps.remove(0);
         }
@@ -151,12 +152,12 @@ impl Incoming {
             let base = self.base;
             let is_closed = |gap: &Gap| {
                 let Interval { after, upto } = gap.versions;
-                (1..=base).contains(&upto) || after <= base && gap.items.iter().all(held)
+                (1..=base).contains(&upto) || after <= base && gap.items.iter().all(is_held)
             };
-            let Some(at) = self.gaps.iter().position(is_closed) else {
+            let Some(index) = self.gaps.iter().position(is_closed) else {
                 return;
             };
-            let gap = self.gaps.swap_remove(at);
+            let gap = self.gaps.swap_remove(index);
             self.base = base.max(gap.versions.upto);
         }
     }
@@ -223,10 +224,14 @@ mod tests {
     #[test]
     fn acknowledged_version_replaces_the_items_that_it_includes() {
         let mut outgoing = Outgoing::default();
-        outgoing.has.raise(ORIGIN, 3);
+        outgoing.reported.raise(ORIGIN, 3);
         outgoing.acknowledge(2, &logs(3));
-        assert_eq!(outgoing.has.get(ORIGIN), 3, "version 3 is not acknowledged");
+        assert_eq!(
+            outgoing.reported.get(ORIGIN),
+            3,
+            "version 3 is not acknowledged"
+        );
         outgoing.acknowledge(3, &logs(3));
-        assert!(outgoing.has.is_empty());
+        assert!(outgoing.reported.is_empty());
     }
 }

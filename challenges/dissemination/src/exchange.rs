@@ -20,20 +20,20 @@ impl<T: Item> Star<T> {
     pub(crate) fn send_group_items_to_hubs(&mut self) {
         let version = self.logs.version();
         let after = std::mem::replace(&mut self.exchange.sent, version);
-        let own = |origin: &Origin| self.groups.in_same_group(origin.node, self.me);
-        let changed = self.logs.changed_since(after).filter(own);
-        let changed: Vec<Origin> = changed.collect();
+        let is_in_own_group = |origin: &Origin| self.groups.in_same_group(origin.node, self.me);
+        let changed_origins = self.logs.changed_since(after).filter(is_in_own_group);
+        let changed_origins: Vec<Origin> = changed_origins.collect();
         let mut messages = Vec::new();
-        let mut left = 0;
-        for origin in changed {
-            let mut known = self.logs.upto_at(origin, after);
-            while let Some(run) = self.logs.run(origin, known, MAX_ITEMS) {
-                known = run.upto;
-                if run.items.len() > left || messages.is_empty() {
+        let mut room_left = 0;
+        for origin in changed_origins {
+            let mut sent_upto = self.logs.upto_at(origin, after);
+            while let Some(run) = self.logs.run(origin, sent_upto, MAX_ITEMS) {
+                sent_upto = run.upto;
+                if run.items.len() > room_left || messages.is_empty() {
                     messages.push(Vec::new());
-                    left = MAX_ITEMS;
+                    room_left = MAX_ITEMS;
                 }
-                left -= run.items.len();
+                room_left -= run.items.len();
                 messages.last_mut().expect("a message is open").push(run);
             }
         }
@@ -44,17 +44,21 @@ impl<T: Item> Star<T> {
 
     fn send_to_other_hubs(&mut self, gossip: &Gossip<T>) {
         let replacements = std::mem::take(&mut self.exchange.hubs);
-        let known: BTreeSet<usize> = replacements
+        let replaced_groups: BTreeSet<usize> = replacements
             .iter()
             .map(|hub| self.groups.group(*hub))
             .collect();
-        let firsts = self.groups.firsts();
-        let usual = firsts.filter(|&first| !known.contains(&self.groups.group(first)));
+        let first_nodes = self.groups.firsts();
+        let default_hubs =
+            first_nodes.filter(|&first| !replaced_groups.contains(&self.groups.group(first)));
         let is_other = |hub: &usize| {
             let in_same_group = |node| self.groups.in_same_group(*hub, node);
             !in_same_group(self.me) && !in_same_group(self.hub)
         };
-        for hub in usual.chain(replacements.iter().copied()).filter(is_other) {
+        for hub in default_hubs
+            .chain(replacements.iter().copied())
+            .filter(is_other)
+        {
             self.outgoing.push((hub, gossip.clone()));
         }
         self.exchange.hubs = replacements;
@@ -63,14 +67,14 @@ impl<T: Item> Star<T> {
     /// Returns the hubs that follow this node, but only for groups in which a node other than the first acts as a hub.
     /// The list is empty as long as no node fails.
     pub(crate) fn failover_hubs(&self) -> Vec<usize> {
-        let served = || self.served(Level::Hubs);
-        let replacements = served().filter(|&hub| !self.groups.is_first(hub));
+        let follower_hubs = || self.served(Level::Hubs);
+        let replacements = follower_hubs().filter(|&hub| !self.groups.is_first(hub));
         let groups: BTreeSet<usize> = replacements.map(|hub| self.groups.group(hub)).collect();
         if groups.is_empty() {
             return Vec::new();
         }
         let is_listed = |hub: &usize| groups.contains(&self.groups.group(*hub));
-        served().filter(is_listed).collect()
+        follower_hubs().filter(is_listed).collect()
     }
 
     /// Records which items are also sent directly to other nodes, by their origin or by its group's hub.

@@ -18,13 +18,13 @@ const CONFIRMATION_VALID_FOR: Duration = Duration::from_secs(2);
 impl<T: Item> Star<T> {
     /// Suspects a peer until it answers.
     pub(crate) fn suspect(&mut self, peer: usize, now: Instant) {
-        let hub_before = self.hub();
+        let previous_hub = self.hub();
         let link = &mut self.links[peer];
         link.ask_at = None;
         link.state = State::Suspected(Suspicion::new(now));
         self.choose_hub();
-        self.note_change_of_links();
-        if peer == hub_before {
+        self.note_topology_change();
+        if peer == previous_hub {
             self.follow_next_hub(now);
         }
     }
@@ -38,7 +38,7 @@ impl<T: Item> Star<T> {
         let candidates = candidates.filter(|&peer| !self.links[peer].is_suspected());
         let candidates: Vec<usize> = candidates.take(count).collect();
         for candidate in candidates {
-            if !self.links[candidate].is_asked() {
+            if !self.links[candidate].has_open_question() {
                 self.links[candidate].state = State::Questioned;
                 self.send_question(candidate, now);
             }
@@ -48,11 +48,11 @@ impl<T: Item> Star<T> {
     }
 
     /// Switches to a preferred hub that has become reachable again, and notifies the previous hub.
-    pub(crate) fn change_hub(&mut self, hub_before: usize, now: Instant) {
-        self.up.waiting_since = now.checked_sub(self.waited_before_reconnect());
+    pub(crate) fn change_hub(&mut self, previous_hub: usize, now: Instant) {
+        self.uplink.waiting_since = now.checked_sub(self.assumed_wait_after_reconnect());
         self.send_news(self.hub(), Wants::Confirmation, now);
-        if hub_before != self.me {
-            self.send_state(hub_before, now);
+        if previous_hub != self.me {
+            self.send_state(previous_hub, now);
         }
         self.discard_timetable();
     }
@@ -61,19 +61,19 @@ impl<T: Item> Star<T> {
     /// sender cannot reach this node's hub, so the hub may be down.
     pub(crate) fn check_hub(&mut self, from: usize, now: Instant) {
         let hub = self.hub();
-        let its_hub = self.hub_of(from);
+        let sender_hub = self.hub_of(from);
         let in_same_group = |a, b| self.groups.in_same_group(a, b);
         let is_hub =
-            its_hub == from || in_same_group(from, self.me) && !in_same_group(its_hub, from);
-        let rival = is_hub && self.groups.precedes(hub, from) && hub != self.me;
+            sender_hub == from || in_same_group(from, self.me) && !in_same_group(sender_hub, from);
+        let is_rival = is_hub && self.groups.precedes(hub, from) && hub != self.me;
         // In a large cluster, a node sends so rarely that it may be slow to notice a dead hub. A peer that has already
         // noticed follows the hub's successor.
-        let is_successor = self.groups.are_multiple() && its_hub == self.me && !self.is_hub();
+        let is_successor = self.groups.are_multiple() && sender_hub == self.me && !self.is_hub();
         let link = &self.links[hub];
         let valid_until = link.confirmed.map(|at| at + CONFIRMATION_VALID_FOR);
-        if (rival || is_successor)
+        if (is_rival || is_successor)
             && valid_until.is_none_or(|until| until < now)
-            && !link.is_asked()
+            && !link.has_open_question()
         {
             self.send_news(hub, Wants::Answer, now);
         }
@@ -97,7 +97,7 @@ impl<T: Item> Star<T> {
     pub(crate) fn probe_at(&self, peer: usize) -> Option<Instant> {
         let suspicion = self.links[peer].suspicion()?;
         let hub = self.hub();
-        let wanted = if self.groups.precedes(peer, self.me) {
+        let should_probe = if self.groups.precedes(peer, self.me) {
             let is_in_group = self.groups.in_same_group(peer, self.me);
             !self.groups.precedes(hub, self.me)
                 || self.hub_of(hub) == peer
@@ -105,6 +105,6 @@ impl<T: Item> Star<T> {
         } else {
             self.is_responsible_for(peer)
         };
-        wanted.then_some(suspicion.probe_at)
+        should_probe.then_some(suspicion.probe_at)
     }
 }

@@ -102,14 +102,14 @@ impl Groups {
     /// nodes of other groups.
     pub(crate) fn candidates(&self, node: usize) -> impl Iterator<Item = usize> + use<> {
         let groups = *self;
-        let (position, own) = groups.rank(node);
-        let outside = (0..=position).flat_map(move |position| {
-            let others = (0..groups.count()).filter(move |&group| group != own);
-            others.map(move |group| groups.first(group) + position)
+        let (position, own_group) = groups.rank(node);
+        let other_candidates = (0..=position).flat_map(move |position| {
+            let other_groups = (0..groups.count()).filter(move |&group| group != own_group);
+            other_groups.map(move |group| groups.first(group) + position)
         });
-        let outside =
-            outside.filter(move |&other| other < groups.count && groups.precedes(other, node));
-        (groups.first(own)..node).chain(outside)
+        let other_candidates = other_candidates
+            .filter(move |&other| other < groups.count && groups.precedes(other, node));
+        (groups.first(own_group)..node).chain(other_candidates)
     }
 }
 

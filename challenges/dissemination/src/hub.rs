@@ -20,10 +20,10 @@ impl<T: Item> Star<T> {
 
     /// Chooses the hub again after this node's view of its peers has changed.
     pub(crate) fn choose_hub(&mut self) {
-        let reachable = |&peer: &usize| !self.links[peer].is_suspected();
+        let is_reachable = |&peer: &usize| !self.links[peer].is_suspected();
         let bridge = || self.links.used().find(|&peer| self.is_bridge(peer));
-        let before = self.groups.candidates(self.me).find(reachable);
-        let hub = before.or_else(bridge).unwrap_or(self.me);
+        let preceding_node = self.groups.candidates(self.me).find(is_reachable);
+        let hub = preceding_node.or_else(bridge).unwrap_or(self.me);
         if hub == self.hub {
             return;
         }
@@ -33,13 +33,13 @@ impl<T: Item> Star<T> {
             // Send only later items directly. Other hubs get the older items through this node's own hub.
             self.exchange.sent = self.logs.version();
         }
-        let direct = self.logs.direct(self.origin);
-        if hub != self.me && direct > 0 {
+        let direct_upto = self.logs.direct(self.origin);
+        if hub != self.me && direct_upto > 0 {
             // Do not resend this node's items to the new hub: they have already been sent directly to every node.
             self.links[hub]
                 .outgoing
                 .in_transit
-                .raise(self.origin, direct);
+                .raise(self.origin, direct_upto);
         }
     }
 
@@ -63,32 +63,35 @@ impl<T: Item> Star<T> {
             return false;
         }
         let suspicion = self.links[hub].suspicion();
-        suspicion.is_some_and(|it| link.hub_heard.is_some_and(|heard| heard >= it.since))
+        suspicion.is_some_and(|suspicion| {
+            link.hub_reported_at
+                .is_some_and(|reported_at| reported_at >= suspicion.since)
+        })
     }
 
     /// Records a change in reachability or in which hub a node follows. This can affect every peer's timers.
-    pub(crate) fn note_change_of_links(&mut self) {
+    pub(crate) fn note_topology_change(&mut self) {
         self.timers.invalidate_all();
         self.has_new_neighbors = true;
-        self.down.settled = None;
-        self.across.settled = None;
+        self.group_rounds.idle_at_version = None;
+        self.hub_rounds.idle_at_version = None;
     }
 
     /// Returns the peers that this node's rounds of a level go to.
     pub(crate) fn served(&self, level: Level) -> Box<dyn Iterator<Item = usize> + '_> {
         let serves = move |peer: &usize| *peer != self.me && self.serves(*peer);
         // A node that is not a hub serves only the peers that have reported following it.
-        let used = self.links.used();
-        let used = used.filter(move |&peer| self.level_of(peer) == level);
+        let known_peers = self.links.used();
+        let known_peers = known_peers.filter(move |&peer| self.level_of(peer) == level);
         match level {
             Level::Group if self.is_hub() => Box::new(self.groups.members(self.me).filter(serves)),
             Level::Hubs if self.hub == self.me => {
-                let used = used.filter(move |&peer| !self.groups.is_first(peer));
+                let known_peers = known_peers.filter(move |&peer| !self.groups.is_first(peer));
                 let firsts = self.groups.firsts();
-                let others = firsts.filter(move |&peer| self.level_of(peer) == level);
-                Box::new(others.chain(used).filter(serves))
+                let other_hubs = firsts.filter(move |&peer| self.level_of(peer) == level);
+                Box::new(other_hubs.chain(known_peers).filter(serves))
             }
-            _ => Box::new(used.filter(serves)),
+            _ => Box::new(known_peers.filter(serves)),
         }
     }
 
@@ -111,14 +114,17 @@ impl<T: Item> Star<T> {
             return peer != self.hub();
         }
         let precedes = |a, b| self.groups.precedes(a, b);
-        let succeeds = match self.level_of(peer) {
+        let is_successor = match self.level_of(peer) {
             Level::Group => self.is_hub(),
             Level::Hubs => self.hub == self.me && self.groups.is_first(peer),
         };
-        if !succeeds || precedes(peer, self.me) || !precedes(hub, self.me) {
+        if !is_successor || precedes(peer, self.me) || !precedes(hub, self.me) {
             return false;
         }
         let suspicion = self.links[hub].suspicion();
-        suspicion.is_some_and(|it| link.hub_heard.is_none_or(|heard| heard < it.since))
+        suspicion.is_some_and(|suspicion| {
+            link.hub_reported_at
+                .is_none_or(|reported_at| reported_at < suspicion.since)
+        })
     }
 }

@@ -191,9 +191,9 @@ impl<T: Item> Dissemination<T> {
         let Some(from) = from.filter(|&from| from != star.me) else {
             return Vec::new();
         };
-        let learned = star.receive(from, gossip, Instant::now());
+        let new_items = star.receive(from, gossip, Instant::now());
         self.changed.notify_one();
-        learned
+        new_items
     }
 
     /// Sends messages when they are due. This is the node's `background`; it never returns.
@@ -207,7 +207,7 @@ impl<T: Item> Dissemination<T> {
             tokio::select! {
                 biased;
                 () = self.changed.notified() => {}
-                () = until(wake_at) => {}
+                () = sleep_until_deadline(wake_at) => {}
             }
         }
     }
@@ -232,7 +232,7 @@ fn node_index(nodes: &[NodeId], name: &str) -> Option<usize> {
 }
 
 /// Sleeps until `at`, or forever if it is `None`.
-async fn until(at: Option<Instant>) {
+async fn sleep_until_deadline(at: Option<Instant>) {
     match at {
         Some(at) => sleep_until(at).await,
         None => std::future::pending().await,

@@ -19,13 +19,13 @@ pub(crate) struct Link {
     pub(crate) outgoing: Outgoing,
     pub(crate) incoming: Incoming,
     /// The version of this node's logs when the peer was last sent a message.
-    pub(crate) stated_version: u64,
+    pub(crate) last_sent_version: u64,
     /// The hub that the peer follows, and when the peer last reported it.
     pub(crate) hub: Option<usize>,
-    pub(crate) hub_heard: Option<Instant>,
+    pub(crate) hub_reported_at: Option<Instant>,
     pub(crate) rtt: Rtt,
     /// The peer's latest timestamp, and when it arrived.
-    pub(crate) stamp_heard: Option<(u64, Instant)>,
+    pub(crate) stamp_received: Option<(u64, Instant)>,
     /// The latest timestamp sent to the peer, or 0 if there is none.
     pub(crate) stamp_sent: u64,
     /// The latest timestamp whose round-trip time has been measured.
@@ -33,7 +33,7 @@ pub(crate) struct Link {
     /// Messages to the peer that are not confirmed yet.
     pub(crate) unconfirmed: Option<Unconfirmed>,
     /// Messages from the peer that this node has not confirmed yet.
-    pub(crate) owed: Option<Owed>,
+    pub(crate) owed: Option<OwedConfirmation>,
     /// Whether the peer waits for an answer.
     pub(crate) answer_owed: bool,
     /// When to request missing items from the peer.
@@ -100,11 +100,11 @@ pub(crate) struct Suspicion {
 impl Suspicion {
     /// Creates a suspicion that begins now.
     pub(crate) fn new(now: Instant) -> Self {
-        let begin = Self {
+        let suspicion = Self {
             since: now,
             probe_at: now,
         };
-        begin.probed(now)
+        suspicion.probed(now)
     }
 
     /// Returns the suspicion after an unanswered probe. The delay until the next probe is a twentieth of the outage so
@@ -138,7 +138,7 @@ pub(crate) struct Unconfirmed {
 
 /// Messages that this node has to confirm.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Owed {
+pub(crate) struct OwedConfirmation {
     pub(crate) first_at: Instant,
     pub(crate) last_at: Instant,
 }
@@ -158,21 +158,22 @@ impl Link {
     }
 
     /// Returns whether a question to the peer is still unanswered.
-    pub(crate) fn is_asked(&self) -> bool {
-        self.unconfirmed.is_some_and(|it| it.questions > 0)
+    pub(crate) fn has_open_question(&self) -> bool {
+        self.unconfirmed
+            .is_some_and(|unconfirmed| unconfirmed.questions > 0)
     }
 
     /// Records a message's incarnation and timestamp. Returns false if the message is outdated, because a later message
     /// from the same incarnation has already arrived.
-    pub(crate) fn take_stamp(&mut self, head: &Head, now: Instant) -> bool {
-        let before = self.incarnation.replace(head.incarnation);
-        if before.is_some_and(|before| before != head.incarnation) {
+    pub(crate) fn record_stamp(&mut self, head: &Head, now: Instant) -> bool {
+        let previous = self.incarnation.replace(head.incarnation);
+        if previous.is_some_and(|previous| previous != head.incarnation) {
             self.outgoing = Outgoing::of_restarted_peer();
             self.incoming = Incoming::default();
-        } else if self.stamp_heard.is_some_and(|(at, _)| at > head.at) {
+        } else if self.stamp_received.is_some_and(|(at, _)| at > head.at) {
             return false;
         }
-        self.stamp_heard = Some((head.at, now));
+        self.stamp_received = Some((head.at, now));
         true
     }
 
@@ -238,7 +239,7 @@ impl Link {
 
     /// Records that the peer waits for a confirmation.
     pub(crate) fn owe_confirmation(&mut self, now: Instant) {
-        let owed = self.owed.get_or_insert(Owed {
+        let owed = self.owed.get_or_insert(OwedConfirmation {
             first_at: now,
             last_at: now,
         });
@@ -261,9 +262,9 @@ mod tests {
     #[test]
     fn message_overtaken_by_a_later_one_is_outdated() {
         let (mut link, now) = (Link::default(), Instant::now());
-        assert!(link.take_stamp(&head(1, 20), now));
-        assert!(!link.take_stamp(&head(1, 10), now));
-        assert_eq!(link.stamp_heard, Some((20, now)));
+        assert!(link.record_stamp(&head(1, 20), now));
+        assert!(!link.record_stamp(&head(1, 10), now));
+        assert_eq!(link.stamp_received, Some((20, now)));
     }
 
     #[test]
@@ -273,11 +274,11 @@ mod tests {
             node: 1,
             incarnation: 1,
         };
-        assert!(link.take_stamp(&head(1, 20), now));
-        link.outgoing.has.raise(origin, 7);
-        assert!(link.take_stamp(&head(2, 3), now));
+        assert!(link.record_stamp(&head(1, 20), now));
+        link.outgoing.reported.raise(origin, 7);
+        assert!(link.record_stamp(&head(2, 3), now));
         assert!(
-            link.outgoing.has.is_empty(),
+            link.outgoing.reported.is_empty(),
             "a restarted peer holds nothing"
         );
     }

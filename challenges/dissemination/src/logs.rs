@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::log::{Item, Run};
 use crate::vector::{Origin, Vector};
 
-use table::{Held, Log, Position, Table};
+use table::{Log, Position, StoredItem, Table};
 
 /// The maximum number of out-of-order runs buffered per origin. Further runs are dropped and requested again.
 const MAX_EARLY_RUNS: usize = 64;
@@ -23,7 +23,7 @@ pub(crate) struct Logs<T: Item> {
     /// The position of the most recently changed log. The logs form a linked list, ordered by last change.
     last_changed: Option<Position>,
     /// For each key, the number of the latest item that has it.
-    holders: BTreeMap<(Origin, T::Key), u64>,
+    latest_by_key: BTreeMap<(Origin, T::Key), u64>,
     /// The number of keys that still belong to each item that has keys.
     key_counts: BTreeMap<(Origin, u64), usize>,
     /// Runs that arrived out of order, keyed by origin and by the number after which they begin.
@@ -38,7 +38,7 @@ impl<T: Item> Logs<T> {
             logs: Table::new(),
             by_node: vec![None; node_count],
             last_changed: None,
-            holders: BTreeMap::new(),
+            latest_by_key: BTreeMap::new(),
             key_counts: BTreeMap::new(),
             early: BTreeMap::new(),
             version: 0,
@@ -58,7 +58,7 @@ impl<T: Item> Logs<T> {
     fn find(&self, origin: Origin) -> Option<Position> {
         let mut position = self.by_node.get(origin.node).copied()??;
         while self.logs[position].origin != origin {
-            position = self.logs[position].sibling?;
+            position = self.logs[position].other_incarnation?;
         }
         Some(position)
     }
@@ -86,9 +86,11 @@ impl<T: Item> Logs<T> {
         if log.changed <= version {
             return log.upto;
         }
-        let count = log.items.partition_point(|held| held.version <= version);
+        let count = log
+            .items
+            .partition_point(|stored| stored.version <= version);
         let last = count.checked_sub(1).map(|last| &log.items[last]);
-        last.map_or(0, |held| held.number)
+        last.map_or(0, |stored| stored.number)
     }
 
     /// Returns the version of an origin's last change; 0 if nothing is held.
@@ -140,26 +142,26 @@ impl<T: Item> Logs<T> {
         self.append(run, &mut Vec::new());
     }
 
-    /// Adds a run and any buffered runs that continue it. Appends each new item once, in order, to `learned`.
-    pub(crate) fn learn(&mut self, run: Run<T>, learned: &mut Vec<(Origin, T)>) {
+    /// Adds a run and any buffered runs that continue it. Appends each new item once, in order, to `new_items`.
+    pub(crate) fn learn(&mut self, run: Run<T>, new_items: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
         if run.after > self.upto(origin) {
-            self.keep_early(run);
+            self.buffer_early_run(run);
             return;
         }
-        self.append(run, learned);
+        self.append(run, new_items);
         while !self.early.is_empty() {
-            let continuing = (origin, 0)..=(origin, self.upto(origin));
-            let Some((&key, _)) = self.early.range(continuing).next() else {
+            let adjacent_keys = (origin, 0)..=(origin, self.upto(origin));
+            let Some((&key, _)) = self.early.range(adjacent_keys).next() else {
                 return;
             };
             if let Some(run) = self.early.remove(&key) {
-                self.append(run, learned);
+                self.append(run, new_items);
             }
         }
     }
 
-    fn keep_early(&mut self, run: Run<T>) {
+    fn buffer_early_run(&mut self, run: Run<T>) {
         let origin = run.origin;
         self.early.insert((origin, run.after), run);
         let runs = self.early.range((origin, 0)..=(origin, u64::MAX));
@@ -170,7 +172,7 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    fn append(&mut self, run: Run<T>, learned: &mut Vec<(Origin, T)>) {
+    fn append(&mut self, run: Run<T>, new_items: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
         if run.upto == 0 {
             return;
@@ -183,7 +185,7 @@ impl<T: Item> Logs<T> {
         self.version += 1;
         for (number, item) in run.items {
             if number > upto {
-                learned.push((origin, item.clone()));
+                new_items.push((origin, item.clone()));
                 self.insert(position, number, item);
             }
         }
@@ -218,7 +220,7 @@ impl<T: Item> Logs<T> {
         let version = self.version;
         let log = &mut self.logs[position];
         let origin = log.origin;
-        log.push(Held {
+        log.push(StoredItem {
             number,
             version,
             item,
@@ -227,8 +229,8 @@ impl<T: Item> Logs<T> {
             self.key_counts.insert((origin, number), keys.len());
         }
         for key in keys {
-            if let Some(former) = self.holders.insert((origin, key), number) {
-                self.release(position, former);
+            if let Some(replaced_number) = self.latest_by_key.insert((origin, key), number) {
+                self.release(position, replaced_number);
             }
         }
     }
@@ -259,7 +261,7 @@ impl<T: Item> Logs<T> {
             items: VecDeque::new(),
             before: None,
             after: None,
-            sibling: self.by_node[origin.node],
+            other_incarnation: self.by_node[origin.node],
         });
         self.by_node[origin.node] = Some(position);
         position
@@ -268,9 +270,11 @@ impl<T: Item> Logs<T> {
     /// Returns the part of one origin's log after a number, up to `limit` items.
     pub(crate) fn run(&self, origin: Origin, after: u64, limit: usize) -> Option<Run<T>> {
         let log = self.get(origin).filter(|log| log.upto > after)?;
-        let first = log.items.partition_point(|held| held.number <= after);
-        let taken = log.items.range(first..).take(limit);
-        let items: Vec<(u64, T)> = taken.map(|held| (held.number, held.item.clone())).collect();
+        let first = log.items.partition_point(|stored| stored.number <= after);
+        let stored_items = log.items.range(first..).take(limit);
+        let items: Vec<(u64, T)> = stored_items
+            .map(|stored| (stored.number, stored.item.clone()))
+            .collect();
         let upto = if first + items.len() == log.items.len() {
             log.upto
         } else {

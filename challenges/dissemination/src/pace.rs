@@ -25,7 +25,7 @@ use tokio::time::Instant;
 
 use crate::log::Item;
 use crate::star::{Level, Star};
-use crate::timetable::arrival_after;
+use crate::timetable::exchange_duration;
 
 /// How long a hub waits after starting before its first round. If a cluster starts under load, this batches the first
 /// items, which would otherwise cost a round of their own.
@@ -78,9 +78,9 @@ impl<T: Item> Star<T> {
         let lead = self.lead().filter(|_| !self.is_starting(level))?;
         let anchor = match (level, self.hub == self.me) {
             (Level::Hubs, true) => return None,
-            (Level::Group, true) => self.across.last_round? + lead,
-            (Level::Hubs, false) => self.up.timetable?.departure(),
-            (Level::Group, false) => self.up.timetable?.departure() + lead,
+            (Level::Group, true) => self.hub_rounds.last_round? + lead,
+            (Level::Hubs, false) => self.uplink.timetable?.next_send_time(),
+            (Level::Group, false) => self.uplink.timetable?.next_send_time() + lead,
         };
         let earliest = last + self.shortest_interval();
         Some(first_from(anchor, self.windows.round, earliest))
@@ -94,9 +94,15 @@ impl<T: Item> Star<T> {
     /// Returns the time of this hub's next round to other hubs. As long as they follow the common schedule, sending off
     /// schedule would not deliver anything earlier.
     pub(crate) fn next_exchange_at(&self, now: Instant) -> Instant {
-        let is_current = self.up.timetable.is_some_and(|it| now < it.expiry());
-        let overdue = self.across.overdue_at.is_some();
-        let last = self.across.last_round.filter(|_| is_current && !overdue);
+        let is_current = self
+            .uplink
+            .timetable
+            .is_some_and(|timetable| now < timetable.expiry());
+        let overdue = self.hub_rounds.overdue_at.is_some();
+        let last = self
+            .hub_rounds
+            .last_round
+            .filter(|_| is_current && !overdue);
         let earliest = last.map(|last| last.max(now - self.shortest_interval()));
         earliest
             .and_then(|earliest| self.common_round_at(Level::Hubs, earliest))
@@ -109,11 +115,14 @@ impl<T: Item> Star<T> {
             return None;
         }
         if self.is_group_hub() {
-            let timetable = self.up.timetable.filter(|it| it.is_reliable())?;
-            return Some(arrival_after(timetable.rtt));
+            let timetable = self
+                .uplink
+                .timetable
+                .filter(|timetable| timetable.is_reliable())?;
+            return Some(exchange_duration(timetable.rtt));
         }
         let rtt = self.rtt.recent().filter(|_| self.hub == self.me)?;
-        Some(arrival_after(rtt))
+        Some(exchange_duration(rtt))
     }
 
     /// Returns the time of the next round if nodes may rely on it.
@@ -127,8 +136,8 @@ impl<T: Item> Star<T> {
     /// Records that the items just received had already waited at the sender. They get no extra round if latency is
     /// random or if there are several hubs, because extra rounds would then cost too many messages.
     pub(crate) fn note_waited(&mut self, waited: Duration, now: Instant) {
-        let is_rare = self.rtt.jitter() < MAX_JITTER && !self.groups.are_multiple();
-        if !waited.is_zero() && is_rare {
+        let are_delays_rare = self.rtt.jitter() < MAX_JITTER && !self.groups.are_multiple();
+        if !waited.is_zero() && are_delays_rare {
             self.note_overdue(waited, now);
         }
     }
@@ -137,9 +146,9 @@ impl<T: Item> Star<T> {
         if self.windows.direct.is_some() {
             return;
         }
-        let left = self.windows.round.saturating_sub(waited);
-        let at = now + left.max(OVERDUE_DELAY);
-        for rounds in [&mut self.down, &mut self.across] {
+        let remaining_wait = self.windows.round.saturating_sub(waited);
+        let at = now + remaining_wait.max(OVERDUE_DELAY);
+        for rounds in [&mut self.group_rounds, &mut self.hub_rounds] {
             rounds.overdue_at = Some(rounds.overdue_at.map_or(at, |other| other.min(at)));
         }
     }
@@ -147,11 +156,11 @@ impl<T: Item> Star<T> {
     /// Records that items arrived over a link that has just been restored. The hub treats them as if
     /// they had waited so long that only [`RECONNECT_DELAY`] is left.
     pub(crate) fn note_reconnect(&mut self, now: Instant) {
-        self.note_overdue(self.waited_before_reconnect(), now);
+        self.note_overdue(self.assumed_wait_after_reconnect(), now);
     }
 
     /// Returns the waiting time that the hub assumes for items from a restored link.
-    pub(crate) fn waited_before_reconnect(&self) -> Duration {
+    pub(crate) fn assumed_wait_after_reconnect(&self) -> Duration {
         self.windows.round.saturating_sub(RECONNECT_DELAY)
     }
 
@@ -178,14 +187,14 @@ impl<T: Item> Star<T> {
     /// Returns whether this hub is still in its startup phase, waiting for latency to become steady.
     fn is_starting(&self, level: Level) -> bool {
         let count = self.rounds(level).round_count;
-        let (rounds_left, is_ready) = if self.is_group_hub() {
+        let (has_rounds_left, is_ready) = if self.is_group_hub() {
             // Until this hub learns the root's schedule, items wait twice: at their own hub and at another one.
-            let is_ready = self.up.timetable.is_some() && self.rtt.is_steady();
+            let is_ready = self.uplink.timetable.is_some() && self.rtt.is_steady();
             (count < 2 * STARTUP_ROUNDS, is_ready)
         } else {
             (count < STARTUP_ROUNDS, self.rtt.is_steady())
         };
-        self.windows.direct.is_none() && rounds_left && !is_ready
+        self.windows.direct.is_none() && has_rounds_left && !is_ready
     }
 }
 

@@ -29,18 +29,18 @@ impl<T: Item> Star<T> {
         now: Instant,
     ) -> Vec<(Origin, T)> {
         let was_suspected = self.links[from].is_suspected();
-        let was_asked = self.links[from].is_asked();
-        let awaited_round = self.awaits_round(from);
+        let was_asked = self.links[from].has_open_question();
+        let was_waiting_for_round = self.is_waiting_for_round(from);
         let waited = Duration::from_millis(gossip.head.as_ref().map_or(0, |head| head.waited));
-        let direct = gossip.head.is_none();
-        let (mut learned, mut items) = (Vec::new(), Vec::new());
+        let is_direct = gossip.head.is_none();
+        let (mut new_items, mut items) = (Vec::new(), Vec::new());
         let node_count = self.groups.node_count();
         for run in gossip.news {
             if run.origin.node >= node_count {
                 continue;
             }
             items.push((run.origin, run.upto));
-            self.logs.learn(run, &mut learned);
+            self.logs.learn(run, &mut new_items);
         }
         self.note_direct_items(from, &items);
         match gossip.head {
@@ -48,50 +48,51 @@ impl<T: Item> Star<T> {
             None if self.groups.are_multiple() => {}
             None => self.read_direct(from, items),
         }
-        if direct && !self.groups.are_multiple() || self.is_neighbor(from) {
+        if is_direct && !self.groups.are_multiple() || self.is_neighbor(from) {
             // If an answer was too long for one message, ask for the rest at once.
-            let more = was_asked && !self.links[from].is_asked() && !learned.is_empty();
-            self.look_for_gaps(from, more, now);
+            let has_more =
+                was_asked && !self.links[from].has_open_question() && !new_items.is_empty();
+            self.schedule_gap_repair(from, has_more, now);
         }
-        if !learned.is_empty() {
+        if !new_items.is_empty() {
             self.note_waited(waited, now);
             if was_suspected && !self.links[from].is_suspected() {
                 self.note_reconnect(now);
             }
             self.schedule_send_to_hub(now);
         }
-        if !awaited_round && self.awaits_round(from) {
+        if !was_waiting_for_round && self.is_waiting_for_round(from) {
             let level = self.level_of(from);
-            self.rounds_mut(level).settled = None;
+            self.rounds_mut(level).idle_at_version = None;
         }
         self.timers.invalidate(from);
-        learned
+        new_items
     }
 
     /// Records items that came directly from their origin.
     fn read_direct(&mut self, from: usize, mut items: Vec<(Origin, u64)>) {
         items.retain(|&(origin, upto)| self.logs.upto(origin) < upto);
         if !items.is_empty() {
-            self.links[from].incoming.take_early(items);
+            self.links[from].incoming.record_early(items);
         }
     }
 
     fn read_head(&mut self, from: usize, head: Head, items: Vec<(Origin, u64)>, now: Instant) {
-        let hub_before = self.hub();
+        let previous_hub = self.hub();
         let now_ms = self.ms(now);
-        let last = self.groups.node_count() - 1;
-        let link_before = (self.hub_of(from), self.links[from].is_suspected());
+        let last_node = self.groups.node_count() - 1;
+        let previous_link_state = (self.hub_of(from), self.links[from].is_suspected());
         let link = &mut self.links[from];
-        let current = link.take_stamp(&head, now);
-        if current {
-            (link.hub, link.hub_heard) = (Some(head.hub.min(last)), Some(now));
+        let is_current = link.record_stamp(&head, now);
+        if is_current {
+            (link.hub, link.hub_reported_at) = (Some(head.hub.min(last_node)), Some(now));
         }
         match head.wants {
             Wants::Nothing => {}
             Wants::Confirmation => link.owe_confirmation(now),
             Wants::Answer => link.answer_owed = true,
         }
-        self.read_versions(from, &head, items, current);
+        self.read_versions(from, &head, items, is_current);
         let link = &mut self.links[from];
         // Ignore an echo that is meant for an earlier incarnation, because timestamps restart with each incarnation.
         let is_for_this_incarnation = head.peer == Some(self.origin.incarnation);
@@ -99,17 +100,17 @@ impl<T: Item> Star<T> {
             link.confirm(stamp, now);
             self.measure_rtt(from, stamp, held_ms, head.next.is_some(), now_ms);
         }
-        let its_hub = self.hub_of(from);
-        let changed = link_before != (its_hub, self.links[from].is_suspected());
-        if changed || self.links[its_hub].is_suspected() {
+        let sender_hub = self.hub_of(from);
+        let link_changed = previous_link_state != (sender_hub, self.links[from].is_suspected());
+        if link_changed || self.links[sender_hub].is_suspected() {
             self.choose_hub();
         }
         let hub = self.hub();
-        if changed || hub != hub_before {
-            self.note_change_of_links();
+        if link_changed || hub != previous_hub {
+            self.note_topology_change();
         }
-        if hub != hub_before {
-            self.change_hub(hub_before, now);
+        if hub != previous_hub {
+            self.change_hub(previous_hub, now);
         }
         if from == hub || hub == self.me {
             self.hello_at = None;
@@ -117,7 +118,7 @@ impl<T: Item> Star<T> {
         if from == hub {
             self.hubs_lost = 0;
             let hubs = head.hubs.into_iter();
-            self.exchange.hubs = hubs.filter(|&hub| hub <= last).collect();
+            self.exchange.hubs = hubs.filter(|&hub| hub <= last_node).collect();
             self.read_timetable(head.next, head.lead, now);
         }
         self.check_hub(from, now);
@@ -129,24 +130,24 @@ impl<T: Item> Star<T> {
         from: usize,
         head: &Head,
         mut items: Vec<(Origin, u64)>,
-        current: bool,
+        is_current: bool,
     ) {
         let incarnation = self.origin.incarnation;
         items.extend(head.have.entries());
         let link = &mut self.links[from];
         for &(origin, upto) in &items {
-            link.outgoing.has.raise(origin, upto);
+            link.outgoing.reported.raise(origin, upto);
         }
         let seen = (head.peer == Some(incarnation)).then_some(head.seen);
         if let Some(seen) = seen {
             link.outgoing.acknowledge(seen, &self.logs);
         }
-        if current && head.wants == Wants::Answer {
+        if is_current && head.wants == Wants::Answer {
             // Resend every item that the peer does not list, even if it was sent before.
             link.outgoing.rewind_to(seen.unwrap_or(0));
         }
-        let is_addressed_to_us = head.peer.is_none_or(|it| it == incarnation);
-        if current {
+        let is_addressed_to_us = head.peer.is_none_or(|peer| peer == incarnation);
+        if is_current {
             link.incoming.set_mismatched(!is_addressed_to_us);
         }
         if let Some(versions) = head.versions.filter(|_| is_addressed_to_us) {
@@ -215,7 +216,7 @@ impl<T: Item> Star<T> {
             self.send_round(level, now);
         }
         self.greet_neighbors(now);
-        self.settle_rounds();
+        self.cache_idle_rounds();
     }
 
     /// Recomputes the deadlines of the links that have changed.
@@ -238,16 +239,16 @@ impl<T: Item> Star<T> {
 
     /// Returns the next deadline, assuming that no event occurs first.
     pub(crate) fn wake_at(&self) -> Option<Instant> {
-        let own = [
+        let deadlines = [
             self.hello_at,
             self.greet_at(),
             self.direct_at,
-            self.up.send_at,
+            self.uplink.send_at,
             self.next_round_at(Level::Group),
             self.next_round_at(Level::Hubs),
             self.timers.first(),
         ];
-        own.into_iter().flatten().min()
+        deadlines.into_iter().flatten().min()
     }
 }
 

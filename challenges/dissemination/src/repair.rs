@@ -25,9 +25,9 @@ const MAX_QUESTIONS: u32 = 2;
 
 impl<T: Item> Star<T> {
     /// Schedules a question to a peer that holds items that this node lacks. The items may still be in flight, since
-    /// messages can be reordered. The question is therefore delayed by the link's jitter, unless `more` indicates that
+    /// messages can be reordered. The question is therefore delayed by the link's jitter, unless `has_more` shows that
     /// the peer has not sent everything yet.
-    pub(crate) fn look_for_gaps(&mut self, from: usize, more: bool, now: Instant) {
+    pub(crate) fn schedule_gap_repair(&mut self, from: usize, has_more: bool, now: Instant) {
         let has_gaps = self.links[from].incoming.has_gaps();
         if !has_gaps && self.links[from].ask_at.is_none() {
             return;
@@ -36,7 +36,7 @@ impl<T: Item> Star<T> {
         let link = &mut self.links[from];
         if !has_gaps {
             link.ask_at = None;
-        } else if more {
+        } else if has_more {
             link.ask_at = Some(now);
         } else {
             link.ask_at.get_or_insert(now + jitter);
@@ -51,12 +51,12 @@ impl<T: Item> Star<T> {
         let link = &mut self.links[peer];
         // Check the gaps again, because another peer may have sent the missing items.
         link.incoming.close_gaps(&self.logs);
-        let owed = std::mem::take(&mut link.answer_owed);
-        let lacking = link.ask_at.take().is_some() && link.incoming.has_gaps();
-        if !owed && !lacking {
+        let owes_answer = std::mem::take(&mut link.answer_owed);
+        let lacks_items = link.ask_at.take().is_some() && link.incoming.has_gaps();
+        if !owes_answer && !lacks_items {
             return;
         }
-        let wants = if lacking || link.is_suspected() {
+        let wants = if lacks_items || link.is_suspected() {
             Wants::Answer
         } else {
             Wants::Nothing
@@ -70,7 +70,7 @@ impl<T: Item> Star<T> {
         if link.answer_owed {
             return Some(self.start);
         }
-        let may_ask = !link.is_suspected() && !link.is_asked();
+        let may_ask = !link.is_suspected() && !link.has_open_question();
         link.ask_at.filter(|_| may_ask)
     }
 
@@ -141,7 +141,10 @@ impl<T: Item> Star<T> {
         }
         let link = &mut self.links[peer];
         link.state = State::Questioned;
-        match link.unconfirmed.map_or(0, |it| it.questions) {
+        match link
+            .unconfirmed
+            .map_or(0, |unconfirmed| unconfirmed.questions)
+        {
             0 => {
                 // A message may have been lost, so its content is sent again.
                 link.outgoing.rewind();
@@ -177,13 +180,16 @@ impl<T: Item> Star<T> {
             return;
         }
         self.has_new_neighbors = false;
-        let is_stranger = |&peer: &usize| {
+        let has_never_reported = |&peer: &usize| {
             let link = &self.links[peer];
-            peer != self.me && !link.incoming.introduced && link.unconfirmed.is_none()
+            peer != self.me && !link.incoming.has_reported_logs && link.unconfirmed.is_none()
         };
         let neighbors = self.served(Level::Group).chain(self.served(Level::Hubs));
-        let strangers: Vec<usize> = neighbors.chain([self.hub()]).filter(is_stranger).collect();
-        for peer in strangers {
+        let silent_neighbors: Vec<usize> = neighbors
+            .chain([self.hub()])
+            .filter(has_never_reported)
+            .collect();
+        for peer in silent_neighbors {
             self.send_question(peer, now);
         }
     }

@@ -19,13 +19,13 @@ impl<T: Item> Star<T> {
         if hub == self.me || !self.has_items_for(hub) {
             return;
         }
-        self.up.waiting_since.get_or_insert(now);
+        self.uplink.waiting_since.get_or_insert(now);
         // A hub also sends items directly to other hubs, whether or not its own hub answers.
         let is_open = self.is_group_hub() || self.links[hub].state == State::Open;
-        if self.up.send_at.is_some() || !is_open {
+        if self.uplink.send_at.is_some() || !is_open {
             return;
         }
-        self.up.send_at = Some(match (self.windows.direct, &self.up.timetable) {
+        self.uplink.send_at = Some(match (self.windows.direct, &self.uplink.timetable) {
             (Some(window), _) => now + window,
             _ if self.is_group_hub() => self.next_exchange_at(now),
             (None, Some(timetable)) => timetable.send_at(now),
@@ -40,28 +40,28 @@ impl<T: Item> Star<T> {
         // common schedule early.
         let rtt = rtt.or_else(|| self.rtt.recent().filter(|_| self.is_group_hub()));
         let interval = self.windows.round;
-        self.up.timetable = next_ms.zip(rtt).map(|(next_ms, rtt)| Timetable {
+        self.uplink.timetable = next_ms.zip(rtt).map(|(next_ms, rtt)| Timetable {
             next: now + Duration::from_millis(next_ms),
             interval,
             rtt,
             lead: Duration::from_millis(lead_ms).min(interval),
         });
-        self.up.send_at = None;
+        self.uplink.send_at = None;
         self.schedule_send_to_hub(now);
     }
 
     /// Discards the timetable of a hub that this node no longer follows.
     pub(crate) fn discard_timetable(&mut self) {
-        self.up.timetable = None;
-        self.up.send_at = None;
+        self.uplink.timetable = None;
+        self.uplink.send_at = None;
     }
 
     /// Sends the hub the items that it lacks, if the message is due.
     pub(crate) fn send_to_hub(&mut self, now: Instant) {
-        if !is_due(self.up.send_at, now) {
+        if !is_due(self.uplink.send_at, now) {
             return;
         }
-        self.up.send_at = None;
+        self.uplink.send_at = None;
         let hub = self.hub();
         if self.is_group_hub() {
             self.note_round(Level::Hubs, now);
@@ -75,24 +75,24 @@ impl<T: Item> Star<T> {
 
     /// Returns the time of the next round of a level, if any peer needs one.
     pub(crate) fn next_round_at(&self, level: Level) -> Option<Instant> {
-        if self.rounds(level).settled == Some(self.logs.version()) {
+        if self.rounds(level).idle_at_version == Some(self.logs.version()) {
             return None;
         }
         let mut served = self.served(level);
-        let needed = served.any(|peer| self.needs_round_message(peer));
-        needed.then(|| self.round_possible_at(level))
+        let is_needed = served.any(|peer| self.needs_round_message(peer));
+        is_needed.then(|| self.round_possible_at(level))
     }
 
     /// Caches whether no peer needs a round, to avoid recomputing that until something changes.
-    pub(crate) fn settle_rounds(&mut self) {
+    pub(crate) fn cache_idle_rounds(&mut self) {
         for level in [Level::Group, Level::Hubs] {
-            let settled = self.next_round_at(level).is_none();
-            self.rounds_mut(level).settled = settled.then(|| self.logs.version());
+            let is_idle = self.next_round_at(level).is_none();
+            self.rounds_mut(level).idle_at_version = is_idle.then(|| self.logs.version());
         }
     }
 
     /// Returns whether the next round has a message for the peer.
-    pub(crate) fn awaits_round(&self, peer: usize) -> bool {
+    pub(crate) fn is_waiting_for_round(&self, peer: usize) -> bool {
         self.serves(peer) && self.needs_round_message(peer)
     }
 
@@ -100,8 +100,8 @@ impl<T: Item> Star<T> {
     /// questioned gets them with its answer.
     fn needs_round_message(&self, peer: usize) -> bool {
         let link = &self.links[peer];
-        let behind = link.stated_version < self.logs.version() || link.owed.is_some();
-        behind && link.state == State::Open
+        let is_behind = link.last_sent_version < self.logs.version() || link.owed.is_some();
+        is_behind && link.state == State::Open
     }
 
     /// Sends a round of a level.
@@ -112,9 +112,9 @@ impl<T: Item> Star<T> {
             if !self.needs_round_message(peer) {
                 continue;
             }
-            if !self.is_unknown(peer) {
+            if !self.must_ask_before_sending(peer) {
                 self.send_news(peer, Wants::Confirmation, now);
-            } else if !self.links[peer].is_asked() {
+            } else if !self.links[peer].has_open_question() {
                 self.send_question(peer, now);
             }
         }

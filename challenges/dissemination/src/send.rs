@@ -20,17 +20,21 @@ struct Content<T> {
     news: Vec<Run<T>>,
     have: Vector,
     /// Whether, with this message, every item that the peer lacks is in flight.
-    whole: bool,
+    is_complete: bool,
 }
 
 impl<T: Item> Star<T> {
     /// Sends a peer the items that it lacks and that are not in flight. A message with items always requests a
     /// confirmation.
     pub(crate) fn send_news(&mut self, peer: usize, wants: Wants, now: Instant) {
-        let limit = if self.is_unknown(peer) { 0 } else { MAX_ITEMS };
+        let limit = if self.must_ask_before_sending(peer) {
+            0
+        } else {
+            MAX_ITEMS
+        };
         let content = self.content(peer, self.links[peer].outgoing.sent, limit);
         let outgoing = &mut self.links[peer].outgoing;
-        if content.whole {
+        if content.is_complete {
             outgoing.complete(self.logs.version());
         } else {
             for run in &content.news {
@@ -48,20 +52,20 @@ impl<T: Item> Star<T> {
 
     /// Sends a peer the state of this node and of the link, without describing the logs.
     pub(crate) fn send_state(&mut self, peer: usize, now: Instant) {
-        let nothing = Content {
+        let empty_content = Content {
             versions: None,
             news: Vec::new(),
             have: Vector::default(),
-            whole: false,
+            is_complete: false,
         };
-        self.send(peer, nothing, Wants::Nothing, now);
+        self.send(peer, empty_content, Wants::Nothing, now);
     }
 
     /// Returns whether this node would send many items to a peer that has not reported what it holds. Without this
     /// check, a restarted hub would send all nodes the items that they had just sent it.
-    pub(crate) fn is_unknown(&self, peer: usize) -> bool {
-        let introduced = self.links[peer].incoming.introduced;
-        !introduced && self.missing_item_counts(peer).sum::<u64>() > MAX_UNASKED_ITEMS
+    pub(crate) fn must_ask_before_sending(&self, peer: usize) -> bool {
+        let has_reported_logs = self.links[peer].incoming.has_reported_logs;
+        !has_reported_logs && self.missing_item_counts(peer).sum::<u64>() > MAX_UNASKED_ITEMS
     }
 
     /// Describes all changes to the logs since a version. Items that the peer has reported holding are omitted. Up to
@@ -72,30 +76,30 @@ impl<T: Item> Star<T> {
             versions: Some(Interval { after, upto }),
             news: Vec::new(),
             have: Vector::default(),
-            whole: true,
+            is_complete: true,
         };
-        let mut left = limit;
+        let mut room_left = limit;
         let outgoing = &self.links[peer].outgoing;
         for origin in self.logs.changed_since(after) {
             let upto = self.logs.upto(origin);
-            if outgoing.has.get(origin) >= upto {
+            if outgoing.reported.get(origin) >= upto {
                 continue;
             }
-            let mut carried = self.held_by(peer, outgoing, origin);
-            let lacking = carried < upto && left > 0;
-            if let Some(run) = lacking
-                .then(|| self.logs.run(origin, carried, left))
+            let mut covered_upto = self.expected_upto(peer, outgoing, origin);
+            let lacks_items = covered_upto < upto && room_left > 0;
+            if let Some(run) = lacks_items
+                .then(|| self.logs.run(origin, covered_upto, room_left))
                 .flatten()
             {
-                left -= run.items.len();
-                carried = run.upto;
+                room_left -= run.items.len();
+                covered_upto = run.upto;
                 content.news.push(run);
-                if carried == upto {
+                if covered_upto == upto {
                     continue;
                 }
             }
             content.have.raise(origin, upto);
-            content.whole &= carried >= upto;
+            content.is_complete &= covered_upto >= upto;
         }
         content
     }
@@ -114,11 +118,11 @@ impl<T: Item> Star<T> {
             wants.max(Wants::Confirmation)
         };
         let waited = if peer == hub && !news.is_empty() {
-            self.up.waiting_since.take()
+            self.uplink.waiting_since.take()
         } else {
             None
         };
-        let timetable = self.up.timetable.filter(|_| peer == hub);
+        let timetable = self.uplink.timetable.filter(|_| peer == hub);
         let round_at = timetable.map(|timetable| timetable.confirmed_at(now));
         let level = self.level_of(peer);
         let hubs = match level {
@@ -134,14 +138,14 @@ impl<T: Item> Star<T> {
                 have.raise(origin, self.logs.upto(origin));
             }
         }
-        link.stated_version = self.logs.version();
+        link.last_sent_version = self.logs.version();
         link.owed = None;
         let at = link.next_stamp(now_ms);
         if wants != Wants::Nothing {
             link.expect_confirmation(at, wants == Wants::Answer, round_at, now);
         }
         let ms_since = |since: Instant| (now - since).as_millis() as u64;
-        let echo = link.stamp_heard;
+        let echo = link.stamp_received;
         let head = Head {
             versions,
             have,

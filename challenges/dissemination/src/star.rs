@@ -43,10 +43,10 @@ pub(crate) struct Star<T: Item> {
     pub(crate) start: Instant,
     /// The round-trip time over all links, for links without samples.
     pub(crate) rtt: Rtt,
-    pub(crate) up: Up,
+    pub(crate) uplink: Uplink,
     /// The rounds to this node's group, and those to the hubs of other groups.
-    pub(crate) down: Rounds,
-    pub(crate) across: Rounds,
+    pub(crate) group_rounds: Rounds,
+    pub(crate) hub_rounds: Rounds,
     pub(crate) exchange: Exchange,
     /// When this node next sends its items directly to all nodes, and the number of the last item sent that way.
     pub(crate) direct_at: Option<Instant>,
@@ -63,7 +63,7 @@ pub(crate) struct Star<T: Item> {
 
 /// The state of the items that wait to be sent up to the hub.
 #[derive(Default)]
-pub(crate) struct Up {
+pub(crate) struct Uplink {
     /// The time at which items are sent to the hub, if there are any.
     pub(crate) send_at: Option<Instant>,
     /// The time at which the oldest of these items arrived here.
@@ -80,7 +80,7 @@ pub(crate) struct Rounds {
     /// The time at which an item that missed the last round should be sent.
     pub(crate) overdue_at: Option<Instant>,
     /// The log version at which no peer needed a round. It is cleared when a peer needs one again.
-    pub(crate) settled: Option<u64>,
+    pub(crate) idle_at_version: Option<u64>,
 }
 
 /// The state of a hub's exchange with the hubs of other groups. See [`crate::exchange`].
@@ -124,9 +124,9 @@ impl<T: Item> Star<T> {
             hub: groups.default_hub(me),
             start: now,
             rtt: Rtt::default(),
-            up: Up::default(),
-            down: Rounds::default(),
-            across: Rounds::default(),
+            uplink: Uplink::default(),
+            group_rounds: Rounds::default(),
+            hub_rounds: Rounds::default(),
             exchange: Exchange::default(),
             direct_at: None,
             direct_after: 0,
@@ -150,18 +150,18 @@ impl<T: Item> Star<T> {
 
     /// Returns the highest item number that a peer will hold for an origin once all messages in flight have arrived,
     /// whether from this node or directly from the origin.
-    pub(crate) fn held_by(&self, peer: usize, outgoing: &Outgoing, origin: Origin) -> u64 {
-        let sent = self.logs.upto_at(origin, outgoing.sent);
-        let beyond = outgoing
-            .has
+    pub(crate) fn expected_upto(&self, peer: usize, outgoing: &Outgoing, origin: Origin) -> u64 {
+        let sent_upto = self.logs.upto_at(origin, outgoing.sent);
+        let extra_upto = outgoing
+            .reported
             .get(origin)
             .max(outgoing.in_transit.get(origin));
-        let direct = if !outgoing.direct_may_be_lost && self.is_sent_directly(origin, peer) {
+        let direct_upto = if !outgoing.direct_may_be_lost && self.is_sent_directly(origin, peer) {
             self.logs.direct(origin)
         } else {
             0
         };
-        sent.max(beyond).max(direct)
+        sent_upto.max(extra_upto).max(direct_upto)
     }
 
     /// Returns whether an origin's items reach a peer without passing through this node: directly from the origin, or
@@ -180,16 +180,16 @@ impl<T: Item> Star<T> {
     /// Returns the rounds of a level.
     pub(crate) fn rounds(&self, level: Level) -> &Rounds {
         match level {
-            Level::Group => &self.down,
-            Level::Hubs => &self.across,
+            Level::Group => &self.group_rounds,
+            Level::Hubs => &self.hub_rounds,
         }
     }
 
     /// Returns the rounds of a level, mutably.
     pub(crate) fn rounds_mut(&mut self, level: Level) -> &mut Rounds {
         match level {
-            Level::Group => &mut self.down,
-            Level::Hubs => &mut self.across,
+            Level::Group => &mut self.group_rounds,
+            Level::Hubs => &mut self.hub_rounds,
         }
     }
 
@@ -214,7 +214,7 @@ impl<T: Item> Star<T> {
         let changed = self.logs.changed_since(outgoing.sent.max(outgoing.held));
         let missing = move |origin| {
             let upto = self.logs.upto(origin);
-            upto.saturating_sub(self.held_by(peer, outgoing, origin))
+            upto.saturating_sub(self.expected_upto(peer, outgoing, origin))
         };
         changed.map(missing).filter(|&missing| missing > 0)
     }

@@ -36,12 +36,12 @@ impl Timers {
 
     /// Sets the deadline of a link.
     pub(crate) fn set(&mut self, peer: usize, at: Option<Instant>) {
-        let before = match at {
+        let previous = match at {
             Some(at) => self.by_peer.insert(peer, at),
             None => self.by_peer.remove(&peer),
         };
-        if let Some(before) = before {
-            self.queue.remove(&(before, peer));
+        if let Some(previous) = previous {
+            self.queue.remove(&(previous, peer));
         }
         self.queue.extend(at.map(|at| (at, peer)));
     }

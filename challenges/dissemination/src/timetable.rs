@@ -42,7 +42,7 @@ fn margin(rtt: Range) -> Duration {
 }
 
 /// Returns how long it takes for all messages of a round between hubs to arrive.
-pub(crate) fn arrival_after(rtt: Range) -> Duration {
+pub(crate) fn exchange_duration(rtt: Range) -> Duration {
     rtt.longest / 2 + margin(rtt)
 }
 
@@ -57,12 +57,12 @@ impl Timetable {
         }
         let shortest = self.rtt.shortest + self.lead;
         let lead = shortest + margin;
-        let safe = self.round_after(now + lead);
-        let may_catch_earlier = self.round_after(now + shortest + MIN_LEAD) < safe;
+        let safe_round = self.round_after(now + lead);
+        let may_catch_earlier = self.round_after(now + shortest + MIN_LEAD) < safe_round;
         if may_catch_earlier && self.interval > MAX_SHORT_INTERVAL {
             return now;
         }
-        (safe - lead).min(expiry).max(now)
+        (safe_round - lead).min(expiry).max(now)
     }
 
     /// Returns the time after which a missing round means that the hub is idle. An idle hub forwards items immediately.
@@ -76,7 +76,7 @@ impl Timetable {
     }
 
     /// Returns the time at which the hub is expected to send its next round.
-    pub(crate) fn departure(&self) -> Instant {
+    pub(crate) fn next_send_time(&self) -> Instant {
         self.next - self.rtt.longest / 2
     }
 
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn message_is_sent_to_arrive_just_before_the_departure() {
+    fn message_is_timed_to_arrive_just_before_the_round() {
         let now = Instant::now();
         let steady = timetable(now, ms(0));
         assert_eq!(steady.send_at(now), now + ms(192));

@@ -12,20 +12,20 @@ use glomers::Context;
 use txn_rw_register::Registers;
 
 /// The parameters of a run.
-struct Setting {
+struct Scenario {
     nodes: usize,
     round_ms: u64,
     latency_ms: u64,
     partition: bool,
 }
 
-fn run(setting: &Setting) -> Run {
-    let &Setting {
+fn run(scenario: &Scenario) -> Run {
+    let &Scenario {
         nodes,
         round_ms,
         latency_ms,
         partition,
-    } = setting;
+    } = scenario;
     let mut simulation = Simulation::new(Seed(0))
         .nodes(nodes, move |cx: &Context| Registers::new(cx, ms(round_ms)))
         .latency(Latency::constant(ms(latency_ms)));
@@ -45,19 +45,19 @@ fn main() {
     for (nodes, latency_ms) in [(2, 0), (5, 10)] {
         for round_ms in [20, 50, 100, 500] {
             for partition in [false, true] {
-                let setting = Setting {
+                let scenario = Scenario {
                     nodes,
                     round_ms,
                     latency_ms,
                     partition,
                 };
-                print_row(&setting, &run(&setting));
+                print_row(&scenario, &run(&scenario));
             }
         }
     }
 }
 
-fn print_row(setting: &Setting, run: &Run) {
+fn print_row(scenario: &Scenario, run: &Run) {
     let strict = rw_register::check(run.history(), &["serializable".to_owned()]);
     let anomalies: Vec<String> = strict
         .anomalies()
@@ -72,10 +72,10 @@ fn print_row(setting: &Setting, run: &Run) {
     };
     println!(
         "| {} | {} ms | {} ms | {} | {:.3} | {} | {verdict} | {} |",
-        setting.nodes,
-        setting.latency_ms,
-        setting.round_ms,
-        if setting.partition { "yes" } else { "no" },
+        scenario.nodes,
+        scenario.latency_ms,
+        scenario.round_ms,
+        if scenario.partition { "yes" } else { "no" },
         run.messages_per_op(),
         run.ok_fraction(),
         anomalies.join(", "),

@@ -40,7 +40,7 @@ fn main() -> io::Result<()> {
         "| strategy | msgs/op | median ms | max ms | with partitions |"
     )?;
     writeln!(out, "|---|---|---|---|---|")?;
-    let mut step = |name: &'static str, kind: Kind, metrics: Metrics, partitioned: Metrics| {
+    let mut add_row = |name: &'static str, kind: Kind, metrics: Metrics, partitioned: Metrics| {
         points.push(point(name, kind, metrics.messages, metrics.max_ms));
         writeln!(
             out,
@@ -63,11 +63,11 @@ fn main() -> io::Result<()> {
     for (name, strategy) in steps {
         let (fault_free, partitioned) =
             measure_with_and_without_partitions(move |cx: &Context| strategy.node(cx));
-        step(name, Kind::Step, fault_free, partitioned)?;
+        add_row(name, Kind::Step, fault_free, partitioned)?;
     }
     let (fault_free, partitioned) =
         measure_with_and_without_partitions(|cx: &Context| Variant::Simple.node(cx));
-    step("simple", Kind::Solution, fault_free, partitioned)?;
+    add_row("simple", Kind::Solution, fault_free, partitioned)?;
     let profiles = [
         ("frugal", Windows::frugal()),
         ("balanced", Windows::balanced()),
@@ -76,7 +76,7 @@ fn main() -> io::Result<()> {
     for (name, windows) in profiles {
         let (fault_free, partitioned) =
             measure_with_and_without_partitions(move |cx: &Context| Broadcast::new(cx, windows));
-        step(name, Kind::Solution, fault_free, partitioned)?;
+        add_row(name, Kind::Solution, fault_free, partitioned)?;
     }
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("frontier.svg");
     std::fs::write(path, chart(points).to_svg())?;
@@ -138,7 +138,7 @@ struct Metrics {
 }
 
 impl Metrics {
-    fn take(&mut self, run: &Run) {
+    fn record(&mut self, run: &Run) {
         let latency_ms = |quantile| run.stable_latency(quantile).as_secs_f64() * 1e3;
         self.messages = self.messages.max(run.messages_per_op());
         self.median_ms = self.median_ms.max(latency_ms(0.5));
@@ -185,7 +185,7 @@ fn measure<M: IntoNode + 'static>(
         );
         assert!(run.failure().is_none(), "{:?}", run.failure());
         assert!(partitions || run.verdict() == Verdict::Valid);
-        metrics.take(&run);
+        metrics.record(&run);
     }
     metrics
 }

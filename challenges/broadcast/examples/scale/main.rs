@@ -60,26 +60,32 @@ fn plain_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
     )?;
     writeln!(out, "|---|---|---|---|---|---|")?;
     for &count in sizes {
-        let before = Usage::now();
-        let started = Rc::new(Cell::new(before.cpu));
-        let mark = started.clone();
+        let initial_usage = Usage::now();
+        let cpu_after_setup = Rc::new(Cell::new(initial_usage.cpu));
+        let shared_cpu_after_setup = cpu_after_setup.clone();
         let simulation = simulation(count).script(move |_| async move {
             // Setup is complete after 50 ms, because client requests have no latency.
             sleep(ms(50)).await;
-            mark.set(Usage::now().cpu);
+            shared_cpu_after_setup.set(Usage::now().cpu);
         });
         let run = simulation.run(load());
         run.assert_valid();
         let usage = Usage::now();
-        let start = started.get().saturating_sub(before.cpu).as_secs_f64();
-        let cpu = usage.cpu.saturating_sub(started.get()).as_secs_f64();
+        let start = cpu_after_setup
+            .get()
+            .saturating_sub(initial_usage.cpu)
+            .as_secs_f64();
+        let cpu = usage
+            .cpu
+            .saturating_sub(cpu_after_setup.get())
+            .as_secs_f64();
         let messages = run.journal().all().sent;
         // Setup takes four messages per node: `init`, `topology` and their replies.
-        let set_up = 4 * count as u64;
+        let setup_messages = 4 * count as u64;
         writeln!(
             out,
             "| {count} | {messages} | {start:.2} | {cpu:.2} | {:.1} | {} |",
-            cpu * 1e6 / messages.saturating_sub(set_up) as f64,
+            cpu * 1e6 / messages.saturating_sub(setup_messages) as f64,
             usage.peak_mb,
         )?;
     }
@@ -97,25 +103,25 @@ fn fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
         for faults in [Faults::None, Faults::Partition, Faults::DeadHubs] {
             let run = run(count, faults);
             assert!(run.failure().is_none(), "{:?}", run.failure());
-            let down = match faults {
+            let dead_nodes = match faults {
                 Faults::DeadHubs => first_hubs(count).to_vec(),
                 Faults::None | Faults::Partition => Vec::new(),
             };
             let traffic = Traffic::of(&run);
-            let times = DeliveryTimes::among(&run, count, &down);
+            let times = DeliveryTimes::among(&run, count, &dead_nodes);
             let bytes = traffic.bytes as f64 / run.operations() as f64;
-            let caught_up = match faults {
-                Faults::Partition => times.last_after(HEAL).as_millis().to_string(),
+            let catch_up_ms = match faults {
+                Faults::Partition => times.catch_up_time(HEAL).as_millis().to_string(),
                 Faults::None | Faults::DeadHubs => "–".to_owned(),
             };
             // The hubs need some time to agree on a schedule after startup and after faults.
-            let settled = match faults {
+            let steady_state_at = match faults {
                 Faults::None => secs(5),
                 Faults::Partition | Faults::DeadHubs => HEAL + secs(4),
             };
             writeln!(
                 out,
-                "| {count} | {} | {:.2} | {bytes:.0} | {:.1} | {} | {} | {} | {} | {caught_up} |",
+                "| {count} | {} | {:.2} | {bytes:.0} | {:.1} | {} | {} | {} | {} | {catch_up_ms} |",
                 match faults {
                     Faults::None => "none",
                     Faults::Partition => "partition",
@@ -126,7 +132,7 @@ fn fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
                 traffic.busiest_per_second,
                 times.quantile(0.5).as_millis(),
                 times.max().as_millis(),
-                times.since(settled).max().as_millis(),
+                times.since(steady_state_at).max().as_millis(),
             )?;
         }
     }

@@ -21,12 +21,12 @@ pub(crate) struct Values {
 impl Values {
     /// Adds a value. Returns whether it is new.
     pub(crate) fn insert(&mut self, value: i64) -> bool {
-        let new = self.known.insert(value);
-        if new {
+        let is_new = self.known.insert(value);
+        if is_new {
             self.in_order.push(value);
             self.json = None;
         }
-        new
+        is_new
     }
 
     /// Returns all values.

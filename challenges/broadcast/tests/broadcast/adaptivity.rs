@@ -10,7 +10,7 @@ use crate::delivery::DeliveryTimes;
 use crate::rig::{acknowledged, cluster, load};
 
 /// Returns the longest delivery time at this latency: a round and two hops, and 2 ms for rounding.
-fn bound(hop: Duration) -> Duration {
+fn max_delivery_time(hop: Duration) -> Duration {
     Windows::balanced().round + hop * 2 + ms(2)
 }
 
@@ -25,7 +25,7 @@ fn delivery_takes_a_round_and_two_hops_at_any_latency() {
             run.assert_valid();
             assert!(run.messages_per_op() <= 1.10);
             let max = DeliveryTimes::of(&run, 25).max();
-            assert!(max <= bound(hop), "{hop:?}: {max:?}");
+            assert!(max <= max_delivery_time(hop), "{hop:?}: {max:?}");
         });
     }
 }
@@ -80,9 +80,9 @@ fn cluster_of_any_size_costs_two_messages_per_link_and_round() {
 
 /// Returns the messages between nodes, with the times at which they were sent.
 fn gossip(run: &Run) -> Vec<(Duration, serde_json::Value)> {
-    let sent = run.journal().events().iter();
-    let sent = sent.filter(|event| event.kind == EventKind::Send);
-    let bodies = sent.map(|event| (event.time, &event.message.body));
+    let send_events = run.journal().events().iter();
+    let send_events = send_events.filter(|event| event.kind == EventKind::Send);
+    let bodies = send_events.map(|event| (event.time, &event.message.body));
     bodies
         .map(|(at, body)| (at, serde_json::from_str(body).expect("bodies are JSON")))
         .filter(|(_, body): &(_, serde_json::Value)| body["type"] == "gossip")
@@ -109,11 +109,11 @@ fn reliability_costs_less_than_five_percent_of_the_messages() {
         for_seeds(2, |seed| {
             let run = cluster(seed, 25, windows).record_all_messages().run(load());
             run.assert_valid();
-            let all = gossip(&run);
-            let repair = all
+            let messages = gossip(&run);
+            let repair_messages = messages
                 .iter()
                 .filter(|(_, body)| body["news"].is_null() || body["head"]["wants"] == "answer");
-            let share = repair.count() as f64 / all.len() as f64;
+            let share = repair_messages.count() as f64 / messages.len() as f64;
             assert!(share < 0.05, "{windows:?}: {share}");
         });
     }

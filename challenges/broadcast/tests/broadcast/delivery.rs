@@ -28,33 +28,34 @@ impl DeliveryTimes {
         Self::among(run, nodes, &[])
     }
 
-    /// Replays the messages of a run, ignoring the nodes in `down` and the values that they acknowledged.
+    /// Replays the messages of a run, ignoring the nodes in `dead_nodes` and the values that they acknowledged.
     ///
     /// # Panics
     ///
     /// Panics in the same cases as [`DeliveryTimes::of`].
-    pub fn among(run: &Run, nodes: usize, down: &[usize]) -> Self {
-        let is_down = |node: &EndpointId| down.contains(&node.index());
+    pub fn among(run: &Run, nodes: usize, dead_nodes: &[usize]) -> Self {
+        let is_down = |node: &EndpointId| dead_nodes.contains(&node.index());
         let mut replay = Replay::default();
         for event in run.journal().events() {
-            replay.take(event);
+            replay.record(event);
         }
         assert!(!replay.acknowledged.is_empty(), "the run recorded no value");
         let origin = run.journal().origin();
         let delivery = |(value, &(node, at)): (&i64, &(EndpointId, Duration))| {
-            let reached = replay.reached.get(value).into_iter().flatten();
-            let reached = reached.filter(|(it, _)| **it != node && !is_down(it));
+            let arrivals = replay.arrivals.get(value).into_iter().flatten();
+            let arrivals =
+                arrivals.filter(|(receiver, _)| **receiver != node && !is_down(receiver));
             assert_eq!(
-                reached.clone().count() + 1 + down.len(),
+                arrivals.clone().count() + 1 + dead_nodes.len(),
                 nodes,
                 "value {value} has not reached every node"
             );
-            let last = reached.map(|(_, arrival)| *arrival).max();
+            let last = arrivals.map(|(_, arrival)| *arrival).max();
             (at - origin, last.unwrap_or(at).saturating_sub(at))
         };
-        let counted = replay.acknowledged.iter();
-        let counted = counted.filter(|(_, (node, _))| !is_down(node));
-        let mut times: Vec<_> = counted.map(delivery).collect();
+        let live_values = replay.acknowledged.iter();
+        let live_values = live_values.filter(|(_, (node, _))| !is_down(node));
+        let mut times: Vec<_> = live_values.map(delivery).collect();
         times.sort_unstable_by_key(|(_, time)| *time);
         Self { times }
     }
@@ -71,10 +72,10 @@ impl DeliveryTimes {
     }
 
     /// Returns how long after `end` all values acknowledged by then had reached every node.
-    pub fn last_after(&self, end: Duration) -> Duration {
-        let old = self.times.iter().filter(|(at, _)| *at <= end);
-        let ends = old.map(|(at, time)| (*at + *time).saturating_sub(end));
-        ends.max().expect("a value was acknowledged before")
+    pub fn catch_up_time(&self, end: Duration) -> Duration {
+        let earlier_values = self.times.iter().filter(|(at, _)| *at <= end);
+        let delays = earlier_values.map(|(at, time)| (*at + *time).saturating_sub(end));
+        delays.max().expect("a value was acknowledged before")
     }
 
     /// Returns the longest delivery time.
@@ -102,11 +103,11 @@ struct Replay {
     /// The node that acknowledged a value first, and when.
     acknowledged: BTreeMap<i64, (EndpointId, Duration)>,
     /// The nodes that received a value from another node, and when.
-    reached: BTreeMap<i64, BTreeMap<EndpointId, Duration>>,
+    arrivals: BTreeMap<i64, BTreeMap<EndpointId, Duration>>,
     /// The length of the prefix of each origin's log that a node holds, by node and origin.
-    held: BTreeMap<(EndpointId, (usize, u32)), u64>,
+    prefix_len: BTreeMap<(EndpointId, (usize, u32)), u64>,
     /// Batches that arrived before their predecessors.
-    early: BTreeMap<(EndpointId, (usize, u32)), Batches>,
+    out_of_order: BTreeMap<(EndpointId, (usize, u32)), Batches>,
 }
 
 /// The fields of a message body that matter here.
@@ -129,7 +130,7 @@ struct RunOfItems {
 }
 
 impl Replay {
-    fn take(&mut self, event: &Event) {
+    fn record(&mut self, event: &Event) {
         let message = &event.message;
         let body: Body = serde_json::from_str(&message.body).expect("bodies are JSON");
         match (body.r#type.as_str(), event.kind) {
@@ -147,34 +148,36 @@ impl Replay {
             }
             ("gossip", EventKind::Receive) => {
                 for run in body.news {
-                    self.take_run(message.dest, run, event.time);
+                    self.record_run(message.dest, run, event.time);
                 }
             }
             _ => {}
         }
     }
 
-    fn take_run(&mut self, node: EndpointId, run: RunOfItems, at: Duration) {
+    fn record_run(&mut self, node: EndpointId, run: RunOfItems, at: Duration) {
         let key = (node, run.origin);
-        let held = self.held.entry(key).or_default();
-        if run.after > *held {
-            let early = self.early.entry(key).or_default();
-            early.insert((run.after, run.items));
+        let prefix_len = self.prefix_len.entry(key).or_default();
+        if run.after > *prefix_len {
+            let out_of_order = self.out_of_order.entry(key).or_default();
+            out_of_order.insert((run.after, run.items));
             return;
         }
         let mut next = Some((run.after, run.items));
         while let Some((after, items)) = next.take() {
             for (number, item) in (after + 1..).zip(items) {
-                if number > *held {
-                    let nodes = self.reached.entry(item).or_default();
+                if number > *prefix_len {
+                    let nodes = self.arrivals.entry(item).or_default();
                     nodes.entry(node).or_insert(at);
-                    *held = number;
+                    *prefix_len = number;
                 }
             }
-            if let Some(early) = self.early.get_mut(&key)
-                && early.first().is_some_and(|(after, _)| *after <= *held)
+            if let Some(out_of_order) = self.out_of_order.get_mut(&key)
+                && out_of_order
+                    .first()
+                    .is_some_and(|(after, _)| *after <= *prefix_len)
             {
-                next = early.pop_first();
+                next = out_of_order.pop_first();
             }
         }
     }

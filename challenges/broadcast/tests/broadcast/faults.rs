@@ -30,14 +30,14 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
                     .run(load());
                 run.assert_valid();
                 let times = DeliveryTimes::of(&run, 25);
-                let caught_up = times.last_after(secs(12));
-                assert!(caught_up < secs(2), "{kind:?}: {caught_up:?}");
+                let catch_up_time = times.catch_up_time(secs(12));
+                assert!(catch_up_time < secs(2), "{kind:?}: {catch_up_time:?}");
                 // After that the cluster delivers as fast as before.
                 let max = times.since(secs(14)).max();
                 assert!(max < windows.round + ms(215), "{kind:?}: {max:?}");
                 // Two leaves may exchange no messages, so cutting the link between them may drop none.
-                let cut = run.net().dropped > 0 || kind == PartitionKind::OneWay;
-                assert!(cut, "the partition never cut anything");
+                let was_cut = run.net().dropped > 0 || kind == PartitionKind::OneWay;
+                assert!(was_cut, "the partition never cut anything");
             });
         }
     }
@@ -78,15 +78,15 @@ fn each_side_of_a_partition_delivers_its_own_values() {
         assert!(run.net().dropped > 0, "the partition never cut anything");
         // Allow each side five seconds to detect the partition, and two seconds to deliver a value.
         let values = acknowledged(&run, 25);
-        let during = values
+        let values_during_fault = values
             .iter()
             .filter(|value| value.at > secs(9) && value.at < secs(13));
         let reads = reads(&run, 25);
-        for value in during {
-            let mut here = reads.iter().filter(|read| {
+        for value in values_during_fault {
+            let mut reads_on_same_side = reads.iter().filter(|read| {
                 (read.node < SIDE) == (value.node < SIDE) && read.at > value.at + secs(2)
             });
-            let missing = here.find(|read| !read.values.contains(&value.value));
+            let missing = reads_on_same_side.find(|read| !read.values.contains(&value.value));
             let missing = missing.map(|read| (read.node, read.at));
             assert_eq!(missing, None, "{value:?} did not reach its side");
         }
@@ -122,15 +122,15 @@ fn paused_hub_is_replaced_and_catches_up() {
         assert_converged_after(&run, 25, secs(12), secs(2));
         // During the pause, the other nodes still deliver values to each other.
         let values = acknowledged(&run, 25);
-        let during = values
-            .iter()
-            .filter(|it| it.node > 0 && it.at > secs(7) && it.at < secs(9));
+        let values_during_fault = values.iter().filter(|operation| {
+            operation.node > 0 && operation.at > secs(7) && operation.at < secs(9)
+        });
         let reads = reads(&run, 25);
-        for value in during {
-            let mut others = reads.iter().filter(|read| read.node > 0);
-            let seen = others
+        for value in values_during_fault {
+            let mut reads_on_other_nodes = reads.iter().filter(|read| read.node > 0);
+            let was_delivered = reads_on_other_nodes
                 .all(|read| read.at < value.at + secs(2) || read.values.contains(&value.value));
-            assert!(seen, "{value:?} waited for the hub");
+            assert!(was_delivered, "{value:?} waited for the hub");
         }
     });
 }
@@ -141,9 +141,9 @@ fn paused_hub_is_replaced_and_catches_up() {
 fn restarted_node_receives_the_full_state() {
     for target in [Target::Node(0), Target::Node(7)] {
         for_each_seed(|seed| {
-            let (killed, back) = (secs(6), secs(9));
+            let (killed_at, restarted_at) = (secs(6), secs(9));
             let run = cluster(seed, 25, Windows::balanced())
-                .nemesis(Kill::of(target).between(killed, back))
+                .nemesis(Kill::of(target).between(killed_at, restarted_at))
                 .run(load());
             assert!(run.failure().is_none(), "{:?}", run.failure());
             assert!(run.kills() > 0, "no node was killed");
@@ -151,12 +151,15 @@ fn restarted_node_receives_the_full_state() {
                 unreachable!("the targets are nodes")
             };
             let values = acknowledged(&run, 25);
-            let kept = values.iter().filter(|value| {
-                value.at < back && (value.node != victim || value.at + secs(2) < killed)
+            let surviving_values = values.iter().filter(|value| {
+                value.at < restarted_at && (value.node != victim || value.at + secs(2) < killed_at)
             });
-            let kept: Vec<_> = kept.collect();
-            for read in reads(&run, 25).iter().filter(|it| it.at > back + secs(3)) {
-                let missing = kept
+            let surviving_values: Vec<_> = surviving_values.collect();
+            for read in reads(&run, 25)
+                .iter()
+                .filter(|operation| operation.at > restarted_at + secs(3))
+            {
+                let missing = surviving_values
                     .iter()
                     .find(|value| !read.values.contains(&value.value));
                 assert!(missing.is_none(), "n{} misses {missing:?}", read.node);

@@ -45,7 +45,7 @@ fn ok_pairs<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operation
     let pairs = run.history().pairs();
     let pairs = pairs.filter(move |(invocation, _)| invocation.f == f);
     pairs.filter_map(|(invocation, completion)| {
-        let completion = completion.filter(|it| it.kind == Kind::Ok)?;
+        let completion = completion.filter(|operation| operation.kind == Kind::Ok)?;
         Some((invocation, completion))
     })
 }
@@ -78,9 +78,9 @@ pub fn reads(run: &Run, count: usize) -> Vec<Read> {
     let pairs = ok_pairs(run, "read");
     pairs
         .map(|(invocation, completion)| {
-            let listed = completion.value.as_seq().unwrap_or_default();
+            let read_values = completion.value.as_seq().unwrap_or_default();
             Read {
-                values: listed.iter().map(integer).collect(),
+                values: read_values.iter().map(integer).collect(),
                 node: node_of(invocation, count),
                 at: invocation.time,
             }
@@ -90,15 +90,25 @@ pub fn reads(run: &Run, count: usize) -> Vec<Read> {
 
 /// Asserts that every read invoked at or after `heal + within` includes every value acknowledged before `heal`.
 pub fn assert_converged_after(run: &Run, count: usize, heal: Duration, within: Duration) {
-    let old = acknowledged(run, count);
-    let old: Vec<_> = old.into_iter().filter(|value| value.at <= heal).collect();
-    assert!(!old.is_empty(), "no value was acknowledged before the heal");
-    let late: Vec<Read> = reads(run, count);
-    let late = late.into_iter().filter(|read| read.at >= heal + within);
-    let mut checked = 0;
-    for read in late {
-        checked += 1;
-        let missing = old.iter().find(|value| !read.values.contains(&value.value));
+    let earlier_values = acknowledged(run, count);
+    let earlier_values: Vec<_> = earlier_values
+        .into_iter()
+        .filter(|value| value.at <= heal)
+        .collect();
+    assert!(
+        !earlier_values.is_empty(),
+        "no value was acknowledged before the heal"
+    );
+    let late_reads: Vec<Read> = reads(run, count);
+    let late_reads = late_reads
+        .into_iter()
+        .filter(|read| read.at >= heal + within);
+    let mut checked_count = 0;
+    for read in late_reads {
+        checked_count += 1;
+        let missing = earlier_values
+            .iter()
+            .find(|value| !read.values.contains(&value.value));
         assert!(
             missing.is_none(),
             "n{} misses {missing:?} at {:?}, healed at {heal:?}",
@@ -107,7 +117,7 @@ pub fn assert_converged_after(run: &Run, count: usize, heal: Duration, within: D
         );
     }
     assert!(
-        checked > count,
+        checked_count > count,
         "there were hardly any reads after the heal"
     );
 }

@@ -20,7 +20,7 @@ fn cluster(seed: Seed, count: usize, strategy: Variant) -> Simulation {
 }
 
 /// Runs the load and the partitions of challenge 3c.
-fn partitioned(seed: Seed, strategy: Variant) -> Run {
+fn run_with_partitions(seed: Seed, strategy: Variant) -> Run {
     let load = Load::of(workload::Broadcast)
         .rate(10.0)
         .time_limit(secs(20));
@@ -31,7 +31,7 @@ fn partitioned(seed: Seed, strategy: Variant) -> Run {
     run
 }
 
-fn lost(run: &Run) -> usize {
+fn lost_count(run: &Run) -> usize {
     let set = run.results().workload_as::<SetAnalysis>();
     set.expect("broadcast is a set").lost.len()
 }
@@ -39,7 +39,7 @@ fn lost(run: &Run) -> usize {
 #[test]
 fn flood_loses_values_in_a_partition() {
     for_seeds(3, |seed| {
-        assert!(lost(&partitioned(seed, Variant::Flood)) > 0);
+        assert!(lost_count(&run_with_partitions(seed, Variant::Flood)) > 0);
     });
 }
 
@@ -56,13 +56,13 @@ fn every_later_step_loses_no_value_in_a_partition() {
     ];
     for_seeds(3, |seed| {
         for step in steps {
-            partitioned(seed, step).assert_valid();
+            run_with_partitions(seed, step).assert_valid();
         }
     });
 }
 
 /// Runs a shortened version of challenge 3d.
-fn without_faults(strategy: Variant) -> Run {
+fn run_without_faults(strategy: Variant) -> Run {
     let run = cluster(Seed(1), 25, strategy).run(load().time_limit(secs(5)));
     run.assert_valid();
     run
@@ -71,13 +71,13 @@ fn without_faults(strategy: Variant) -> Run {
 #[test]
 fn retry_doubles_the_messages_of_flood() {
     let [flood, retry] =
-        [Variant::Flood, Variant::Retry].map(|step| without_faults(step).messages_per_op());
+        [Variant::Flood, Variant::Retry].map(|step| run_without_faults(step).messages_per_op());
     assert_eq!(retry, 2.0 * flood);
 }
 
 #[test]
 fn gossip_meets_the_latency_limits_of_3e_but_not_of_3d() {
-    let run = without_faults(Variant::Gossip);
+    let run = run_without_faults(Variant::Gossip);
     assert!(run.stable_latency(0.5) < secs(1));
     assert!((ms(600)..secs(2)).contains(&run.stable_latency(1.0)));
 }
@@ -91,14 +91,14 @@ fn star_and_later_steps_save_messages_and_deliver_within_600_ms() {
         (Variant::Rounds, 1.1),
     ];
     for (step, messages_max) in steps {
-        let run = without_faults(step);
+        let run = run_without_faults(step);
         assert!(run.messages_per_op() < messages_max, "{step:?}");
         assert!(run.stable_latency(1.0) < ms(600), "{step:?}");
     }
 }
 
 /// Pauses the hub, and returns the longest time after a value's acknowledgement at which a read still omits it.
-fn longest_miss(strategy: Variant) -> Duration {
+fn longest_staleness(strategy: Variant) -> Duration {
     let run = cluster(Seed(1), 25, strategy)
         .nemesis(Pause::of(Target::Node(0)).between(secs(4), secs(12)))
         .run(load());
@@ -120,7 +120,10 @@ fn longest_miss(strategy: Variant) -> Duration {
 
 #[test]
 fn timed_waits_for_a_paused_hub_and_rounds_choose_another() {
-    let (timed, rounds) = (longest_miss(Variant::Timed), longest_miss(Variant::Rounds));
+    let (timed, rounds) = (
+        longest_staleness(Variant::Timed),
+        longest_staleness(Variant::Rounds),
+    );
     assert!(timed > secs(7), "{timed:?}");
     assert!(rounds < secs(3), "{rounds:?}");
 }

@@ -17,12 +17,12 @@ pub(super) struct Log<T: Item> {
     /// other hubs.
     pub(super) direct: u64,
     /// The items, in ascending order. Replaced items tend to be the oldest, so removal at the front is cheap.
-    pub(super) items: VecDeque<Held<T>>,
+    pub(super) items: VecDeque<StoredItem<T>>,
     /// The previous and the next log in the list that is ordered by last change.
     pub(super) before: Option<Position>,
     pub(super) after: Option<Position>,
     /// The log of another incarnation of the same node.
-    pub(super) sibling: Option<Position>,
+    pub(super) other_incarnation: Option<Position>,
 }
 
 /// The fixed position of a log in the table. It stores the index plus one, so that wrapping it in an `Option` takes no
@@ -42,7 +42,7 @@ impl Position {
 }
 
 /// A stored item.
-pub(super) struct Held<T> {
+pub(super) struct StoredItem<T> {
     pub(super) number: u64,
     /// The version at which the item was added.
     pub(super) version: u64,
@@ -51,17 +51,20 @@ pub(super) struct Held<T> {
 
 impl<T: Item> Log<T> {
     pub(super) fn remove(&mut self, number: u64) {
-        if let Ok(position) = self.items.binary_search_by_key(&number, |held| held.number) {
+        if let Ok(position) = self
+            .items
+            .binary_search_by_key(&number, |stored| stored.number)
+        {
             self.items.remove(position);
         }
     }
 
-    pub(super) fn push(&mut self, held: Held<T>) {
+    pub(super) fn push(&mut self, stored: StoredItem<T>) {
         if self.items.len() == self.items.capacity() {
             // Grow more slowly than by doubling, because most logs in a large cluster are short.
             self.items.reserve_exact(self.items.len() / 2 + 1);
         }
-        self.items.push_back(held);
+        self.items.push_back(stored);
     }
 }
 

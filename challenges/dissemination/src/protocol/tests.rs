@@ -26,19 +26,19 @@ type Faults = Box<dyn Fn(Duration, usize, usize, &mut ChaCha8Rng) -> bool>;
 struct Cluster<T: Item> {
     stars: Vec<Star<T>>,
     /// The items that each node received, in order.
-    learned: Vec<Vec<(Origin, T)>>,
+    received: Vec<Vec<(Origin, T)>>,
     /// The arrival time of each of these items.
-    learned_at: Vec<Vec<Instant>>,
+    received_at: Vec<Vec<Instant>>,
     /// The time at which each item was published, in order.
     published_at: Vec<Instant>,
     /// Messages in flight, keyed by arrival time and sequence number.
     in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
     sent: u64,
     /// The number of messages that each node has sent or received.
-    handled: Vec<u64>,
+    message_counts: Vec<u64>,
     start: Instant,
     now: Instant,
-    lost: Faults,
+    is_lost: Faults,
     /// The maximum random delay and the fixed delay that are added to `HOP`.
     jitter: Duration,
     delay: Duration,
@@ -51,15 +51,15 @@ impl<T: Item> Cluster<T> {
         let star = |me| Star::new(me, count, 7, windows, now);
         Self {
             stars: (0..count).map(star).collect(),
-            learned: (0..count).map(|_| Vec::new()).collect(),
-            learned_at: vec![Vec::new(); count],
+            received: (0..count).map(|_| Vec::new()).collect(),
+            received_at: vec![Vec::new(); count],
             published_at: Vec::new(),
             in_flight: BTreeMap::new(),
             sent: 0,
-            handled: vec![0; count],
+            message_counts: vec![0; count],
             start: now,
             now,
-            lost: Box::new(|_, _, _, _| false),
+            is_lost: Box::new(|_, _, _, _| false),
             jitter: Duration::ZERO,
             delay: Duration::ZERO,
             rng: ChaCha8Rng::seed_from_u64(seed),
@@ -76,9 +76,9 @@ impl<T: Item> Cluster<T> {
         for node in 0..self.stars.len() {
             for (peer, gossip) in self.stars[node].act(self.now) {
                 self.sent += 1;
-                self.handled[node] += 1;
+                self.message_counts[node] += 1;
                 let at = self.now - self.start;
-                if (self.lost)(at, node, peer, &mut self.rng) {
+                if (self.is_lost)(at, node, peer, &mut self.rng) {
                     continue;
                 }
                 let jitter = self.jitter.mul_f64(self.rng.random());
@@ -107,15 +107,15 @@ impl<T: Item> Cluster<T> {
                 && entry.key().0 <= self.now
             {
                 let (from, to, gossip) = entry.remove();
-                self.handled[to] += 1;
-                let learned = self.stars[to].receive(from, gossip, self.now);
-                self.learned_at[to].extend(learned.iter().map(|_| self.now));
-                self.learned[to].extend(learned);
+                self.message_counts[to] += 1;
+                let received = self.stars[to].receive(from, gossip, self.now);
+                self.received_at[to].extend(received.iter().map(|_| self.now));
+                self.received[to].extend(received);
             }
         }
     }
 
-    fn agree(&self) -> bool {
+    fn has_converged(&self) -> bool {
         let first = self.stars[0].logs.vector();
         self.stars.iter().all(|star| star.logs.vector() == first)
     }
@@ -123,12 +123,12 @@ impl<T: Item> Cluster<T> {
 
 impl Cluster<i64> {
     /// Returns the maximum delivery latency of the items published at or after `since`. Items are numbered from 1.
-    fn slowest_since(&self, since: Instant) -> Duration {
+    fn max_latency_since(&self, since: Instant) -> Duration {
         let arrivals = self
-            .learned
+            .received
             .iter()
             .flatten()
-            .zip(self.learned_at.iter().flatten());
+            .zip(self.received_at.iter().flatten());
         let times = arrivals.filter_map(|((_, item), at)| {
             let published = self.published_at[*item as usize - 1];
             (published >= since).then(|| *at - published)
@@ -146,7 +146,7 @@ fn items_under_loss_and_reordering_arrive_once_and_in_order() {
     for seed in 0..20 {
         let mut cluster = Cluster::<i64>::new(7, WINDOWS, seed);
         cluster.jitter = Duration::from_millis(300);
-        cluster.lost = Box::new(|at, _, _, rng| at < secs(20) && rng.random_bool(0.1));
+        cluster.is_lost = Box::new(|at, _, _, rng| at < secs(20) && rng.random_bool(0.1));
         let mut published = 0;
         for step in 1..=100 {
             let node = cluster.rng.random_range(0..7);
@@ -155,15 +155,15 @@ fn items_under_loss_and_reordering_arrive_once_and_in_order() {
             cluster.run_until(Duration::from_millis(200) * step as u32);
         }
         cluster.run_until(secs(60));
-        assert!(cluster.agree(), "seed {seed}");
-        for (node, learned) in cluster.learned.iter().enumerate() {
+        assert!(cluster.has_converged(), "seed {seed}");
+        for (node, received) in cluster.received.iter().enumerate() {
             let own = cluster.stars[node]
                 .logs
                 .vector()
                 .get(cluster.stars[node].origin);
-            assert_eq!(learned.len() as u64 + own, published);
+            assert_eq!(received.len() as u64 + own, published);
             let mut last = BTreeMap::new();
-            for (origin, item) in learned {
+            for (origin, item) in received {
                 let before = last.insert(*origin, *item);
                 assert!(before < Some(*item), "{before:?} before {item}");
             }
@@ -178,7 +178,7 @@ fn single_item_takes_two_hops_and_one_confirmation_per_link() {
     let hellos = cluster.sent;
     cluster.publish(3, 1_i64);
     cluster.run_until(secs(5) + 2 * HOP);
-    assert!(cluster.agree());
+    assert!(cluster.has_converged());
     cluster.run_until(secs(10));
     assert_eq!(
         cluster.sent - hellos,
@@ -194,7 +194,7 @@ fn single_item_takes_two_hops_and_one_confirmation_per_link() {
 #[test]
 fn nodes_cut_off_from_the_hub_agree_on_another_hub() {
     let mut cluster = Cluster::<i64>::new(6, WINDOWS, 0);
-    cluster.lost =
+    cluster.is_lost =
         Box::new(|at, from, to, _| at > secs(2) && at < secs(20) && (from < 3) != (to < 3));
     for step in 0..40_u64 {
         cluster.publish((step % 6) as usize, step as i64);
@@ -202,9 +202,9 @@ fn nodes_cut_off_from_the_hub_agree_on_another_hub() {
     }
     let hubs: Vec<usize> = cluster.stars.iter().map(Star::hub).collect();
     assert_eq!(hubs, [0, 0, 0, 3, 3, 3]);
-    assert!(!cluster.agree());
+    assert!(!cluster.has_converged());
     cluster.run_until(secs(22));
-    assert!(cluster.agree(), "two seconds after the heal");
+    assert!(cluster.has_converged(), "two seconds after the heal");
     cluster.run_until(secs(40));
     let hubs: BTreeSet<usize> = cluster.stars.iter().map(Star::hub).collect();
     assert_eq!(hubs, BTreeSet::from([0]), "all follow one hub again");
@@ -213,13 +213,13 @@ fn nodes_cut_off_from_the_hub_agree_on_another_hub() {
 #[test]
 fn long_backlog_arrives_in_messages_of_limited_size() {
     let mut cluster = Cluster::new(3, WINDOWS, 0);
-    cluster.lost = Box::new(|at, from, to, _| at < secs(10) && (from == 2 || to == 2));
+    cluster.is_lost = Box::new(|at, from, to, _| at < secs(10) && (from == 2 || to == 2));
     for item in 0..10_000_i64 {
         cluster.publish(1, item);
     }
     cluster.run_until(secs(10));
-    assert!(cluster.learned[2].is_empty());
-    while !cluster.agree() {
+    assert!(cluster.received[2].is_empty());
+    while !cluster.has_converged() {
         cluster.send();
         let largest = cluster
             .in_flight
@@ -253,12 +253,12 @@ fn replaced_items_are_dropped_on_every_node() {
         cluster.run_until(Duration::from_millis(10 * total));
     }
     cluster.run_until(secs(20));
-    assert!(cluster.agree());
+    assert!(cluster.has_converged());
     for star in &cluster.stars {
         assert_eq!(star.logs.count(), 1);
     }
     assert_eq!(
-        cluster.learned[2].last().map(|(_, it)| it),
+        cluster.received[2].last().map(|(_, value)| value),
         Some(&Total(999))
     );
 }
@@ -271,19 +271,19 @@ fn restarted_node_receives_the_full_state() {
             cluster.publish((item % 4) as usize, item);
         }
         cluster.run_until(secs(5));
-        assert!(cluster.agree());
+        assert!(cluster.has_converged());
         let now = cluster.now;
         cluster.stars[victim] = Star::new(victim, 4, 8, WINDOWS, now);
-        cluster.learned[victim].clear();
+        cluster.received[victim].clear();
         cluster.run_until(secs(10));
         assert_eq!(
-            cluster.learned[victim].len(),
+            cluster.received[victim].len(),
             100,
             "n{victim}, its own items too"
         );
         cluster.publish(victim, 100);
         cluster.run_until(secs(15));
-        assert!(cluster.agree());
+        assert!(cluster.has_converged());
         assert!(
             !cluster.run_until(secs(1000)),
             "the cluster is silent afterwards"
@@ -296,7 +296,7 @@ fn restarted_node_receives_the_full_state() {
 #[test]
 fn message_for_an_earlier_incarnation_is_not_acknowledged() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
-    cluster.lost = Box::new(|at, from, to, _| match (from, to) {
+    cluster.is_lost = Box::new(|at, from, to, _| match (from, to) {
         (0, 2) => at < secs(3),
         (2, 0) => (secs(3)..secs(8)).contains(&at),
         _ => false,
@@ -306,10 +306,10 @@ fn message_for_an_earlier_incarnation_is_not_acknowledged() {
     }
     cluster.run_until(secs(3));
     cluster.stars[2] = Star::new(2, 3, 8, WINDOWS, cluster.now);
-    cluster.learned[2].clear();
+    cluster.received[2].clear();
     cluster.run_until(secs(20));
-    assert!(cluster.agree());
-    assert_eq!(cluster.learned[2].len(), 5);
+    assert!(cluster.has_converged());
+    assert_eq!(cluster.received[2].len(), 5);
 }
 
 /// The late message makes the hub discard its state for the restarted node.
@@ -334,7 +334,7 @@ fn late_message_of_an_earlier_incarnation_does_not_stop_delivery() {
     cluster.publish(1, 5);
     cluster.publish(2, 5);
     cluster.run_until(secs(20));
-    assert!(cluster.agree());
+    assert!(cluster.has_converged());
     assert!(
         !cluster.run_until(secs(1000)),
         "the cluster is silent afterwards"
@@ -348,7 +348,7 @@ fn message_lists_only_changed_logs() {
         cluster.publish(node, node as i64);
     }
     cluster.run_until(secs(10));
-    assert!(cluster.agree());
+    assert!(cluster.has_converged());
     cluster.publish(7, 50);
     let mut sizes = Vec::new();
     for step in 0..100 {
@@ -357,9 +357,12 @@ fn message_lists_only_changed_logs() {
         sizes.extend(messages.map(|(_, _, gossip)| serde_json::to_string(gossip).unwrap().len()));
         cluster.run_until(secs(10) + Duration::from_millis(50) * step);
     }
-    assert!(cluster.agree());
+    assert!(cluster.has_converged());
     let largest = sizes.into_iter().max();
-    assert!(largest.is_some_and(|it| it < 250), "{largest:?} bytes");
+    assert!(
+        largest.is_some_and(|value| value < 250),
+        "{largest:?} bytes"
+    );
 }
 
 /// 5,000 items published within one direct-send window do not fit into one message.
@@ -372,14 +375,14 @@ fn burst_larger_than_a_message_is_sent_directly_in_full() {
     }
     cluster.run_until(secs(5) + HOP + Duration::from_millis(10));
     for node in [2, 3] {
-        assert_eq!(cluster.learned[node].len(), 5000, "n{node}");
+        assert_eq!(cluster.received[node].len(), 5000, "n{node}");
     }
 }
 
 /// A message that takes longer than planned misses its round. Its items are sent once they have waited one round
 /// interval in total, not one interval after the missed round.
 #[test]
-fn items_that_missed_their_round_depart_when_they_have_waited_enough() {
+fn items_that_miss_their_round_are_sent_within_one_round_interval() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
     let mut item = 0;
     let mut publish_until = |cluster: &mut Cluster<i64>, end| {
@@ -394,7 +397,7 @@ fn items_that_missed_their_round_depart_when_they_have_waited_enough() {
     cluster.delay = Duration::from_millis(30);
     let late_since = cluster.now;
     publish_until(&mut cluster, secs(7));
-    let slowest = cluster.slowest_since(late_since);
+    let slowest = cluster.max_latency_since(late_since);
     let bound = WINDOWS.round + 2 * (HOP + cluster.delay) + Duration::from_millis(20);
     assert!(slowest < bound, "{slowest:?}");
 }
@@ -402,7 +405,7 @@ fn items_that_missed_their_round_depart_when_they_have_waited_enough() {
 #[test]
 fn echo_for_an_earlier_incarnation_confirms_nothing() {
     let mut cluster = Cluster::<i64>::new(2, WINDOWS, 0);
-    cluster.lost = Box::new(|_, _, _, _| true);
+    cluster.is_lost = Box::new(|_, _, _, _| true);
     cluster.publish(1, 5);
     cluster.run_until(Duration::from_millis(500));
     let (star, now) = (&mut cluster.stars[1], cluster.now);

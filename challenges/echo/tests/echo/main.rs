@@ -74,15 +74,18 @@ fn killed_node_answers_after_restart() {
         let run = nodes(seed, 3).nemesis(kill).run(load());
         run.assert_valid();
         assert_eq!(run.kills(), 1);
-        let mut late = 0;
+        let mut requests_after_restart = 0;
         for (request, reply) in run.history().pairs().filter(|(op, _)| op.is_client()) {
             if request.time < secs(3) - ms(1) || request.time > secs(4) {
                 let reply = reply.expect("every operation ends");
                 assert_eq!(reply.kind, eddy_bench::history::Kind::Ok, "{reply:?}");
-                late += usize::from(request.time > secs(4));
+                requests_after_restart += usize::from(request.time > secs(4));
             }
         }
-        assert!(late > 300, "only {late} requests came after the restart");
+        assert!(
+            requests_after_restart > 300,
+            "only {requests_after_restart} requests came after the restart"
+        );
     });
 }
 

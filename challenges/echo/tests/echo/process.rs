@@ -32,7 +32,7 @@ fn reply(id: usize, text: &str) -> String {
 }
 
 /// Writes the whole input, closes it, and returns all lines of output.
-fn converse(input: String) -> Vec<String> {
+fn run_with_input(input: String) -> Vec<String> {
     let (mut child, _limit) = echo();
     let mut stdin = child.stdin.take().unwrap();
     let writer = thread::spawn(move || stdin.write_all(input.as_bytes()));
@@ -66,7 +66,7 @@ fn request_is_answered_before_the_next_arrives() {
 fn burst_without_final_newline_is_answered_in_order() {
     let count = 20_000;
     let requests: Vec<String> = (0..count).map(|id| request(id, "hello")).collect();
-    let lines = converse(format!("{INIT}\n{}", requests.join("\n")));
+    let lines = run_with_input(format!("{INIT}\n{}", requests.join("\n")));
     assert_eq!(lines.len(), count + 1);
     assert!(
         lines[1..]
@@ -79,7 +79,7 @@ fn burst_without_final_newline_is_answered_in_order() {
 #[test]
 fn line_longer_than_the_pipe_buffer_is_answered() {
     let text = "x".repeat(10_000_000);
-    let lines = converse(format!(
+    let lines = run_with_input(format!(
         "{INIT}\n{}\n{}\n",
         request(1, &text),
         request(2, "short")
@@ -112,7 +112,7 @@ fn requests_are_read_while_replies_are_not() {
 
 #[test]
 fn exits_cleanly_without_input() {
-    assert_eq!(converse(String::new()), [""; 0]);
+    assert_eq!(run_with_input(String::new()), [""; 0]);
 }
 
 #[test]
@@ -175,8 +175,11 @@ fn node_by_hand_answers_init_and_echo_only() {
     drop(stdin);
     let output = child.wait_with_output().unwrap();
     assert!(output.status.success(), "{}", output.status);
-    let parsed = |line: &str| serde_json::from_str::<serde_json::Value>(line).unwrap();
+    let parse_json = |line: &str| serde_json::from_str::<serde_json::Value>(line).unwrap();
     let output = String::from_utf8(output.stdout).unwrap();
-    let replies: Vec<_> = output.lines().map(parsed).collect();
-    assert_eq!(replies, [parsed(INIT_OK), parsed(&reply(2, "hello"))]);
+    let replies: Vec<_> = output.lines().map(parse_json).collect();
+    assert_eq!(
+        replies,
+        [parse_json(INIT_OK), parse_json(&reply(2, "hello"))]
+    );
 }

@@ -23,7 +23,8 @@ fn transcript_is_reproduced() {
         .unwrap();
     runtime.block_on(async {
         let (link, to_node, mut from_node) = Link::in_memory();
-        let served = tokio::task::spawn_local(glomers::serve(link, Seams::simulated(1), |_| Echo));
+        let node_task =
+            tokio::task::spawn_local(glomers::serve(link, Seams::simulated(1), |_| Echo));
         for line in TRANSCRIPT.trim().lines() {
             match line.split_once(' ') {
                 Some((">", line)) => to_node.send(line.into()).unwrap(),
@@ -32,7 +33,7 @@ fn transcript_is_reproduced() {
             }
         }
         drop(to_node);
-        served.await.unwrap().unwrap();
+        node_task.await.unwrap().unwrap();
         assert_eq!(from_node.recv().await, None, "there is no more output");
     });
 }

@@ -42,7 +42,7 @@ fn outcome(variant: Variant, key: &str, request: Value) -> Result<Value, String>
     let node = glomers::serve(link, Seams::simulated(1), move |cx: &Context| {
         variant.node(cx)
     });
-    let first = async {
+    let reply_or_error = async {
         tokio::select! {
             biased;
             stopped = node => Err(stopped.unwrap_err().to_string()),
@@ -54,7 +54,7 @@ fn outcome(variant: Variant, key: &str, request: Value) -> Result<Value, String>
         .start_paused(true)
         .build_local(Default::default())
         .unwrap()
-        .block_on(async { timeout(Duration::from_secs(60), first).await })
+        .block_on(async { timeout(Duration::from_secs(60), reply_or_error).await })
         .expect("the node neither replies nor stops")
 }
 

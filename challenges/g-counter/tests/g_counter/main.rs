@@ -137,7 +137,7 @@ fn late_writes_of_killed_process_are_rejected() {
 
 #[test]
 fn local_acknowledgement_loses_adds_not_stored_yet() {
-    let loses = |seed| {
+    let loses_adds = |seed| {
         let run = Simulation::new(Seed(seed))
             .nodes(3, counter(Ack::Local))
             .nemesis(Kill::one().every(secs(2)))
@@ -145,7 +145,7 @@ fn local_acknowledgement_loses_adds_not_stored_yet() {
         assert!(run.kills() > 0);
         run.verdict() == Verdict::Invalid
     };
-    assert!((0..5).any(loses));
+    assert!((0..5).any(loses_adds));
 }
 
 /// With a period of zero, no read is served from the cache. A read on any node includes all previously acknowledged
@@ -197,16 +197,16 @@ fn retried_write_counts_once() {
         report(&run);
         run.assert_valid();
         let sent = run.journal().events().iter();
-        let mut distinct = BTreeSet::new();
-        let mut repeated = 0;
+        let mut distinct_writes = BTreeSet::new();
+        let mut retry_count = 0;
         for event in sent.filter(|event| event.kind == EventKind::Send) {
             let body: serde_json::Value = serde_json::from_str(&event.message.body).unwrap();
             if body["type"] == "cas" {
                 let change = (event.message.src, body["to"].to_string());
-                repeated += u32::from(!distinct.insert(change));
+                retry_count += u32::from(!distinct_writes.insert(change));
             }
         }
-        assert!(repeated > 0, "no request was retried");
+        assert!(retry_count > 0, "no request was retried");
     });
 }
 

@@ -26,16 +26,16 @@ pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
     let pairs = run.history().pairs();
     let invoked: Vec<_> = pairs.map(|(op, _)| op).filter(|op| op.f == "add").collect();
     for (read, answer) in succeeded(run, "read") {
-        let certain = acknowledged
+        let required_adds = acknowledged
             .iter()
             .filter(|(_, ack)| ack.index < read.index && ack.time + lag <= read.time);
-        let least: i64 = certain.map(|(add, _)| number(add)).sum();
-        let possible = invoked.iter().take_while(|add| add.index < answer.index);
-        let most: i64 = possible.map(|add| number(add)).sum();
+        let lower_bound: i64 = required_adds.map(|(add, _)| number(add)).sum();
+        let possible_adds = invoked.iter().take_while(|add| add.index < answer.index);
+        let upper_bound: i64 = possible_adds.map(|add| number(add)).sum();
         let value = number(answer);
         assert!(
-            (least..=most).contains(&value),
-            "{value} is not in {least}..={most}: {answer:?}"
+            (lower_bound..=upper_bound).contains(&value),
+            "{value} is not in {lower_bound}..={upper_bound}: {answer:?}"
         );
     }
 }
@@ -44,13 +44,13 @@ pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
 pub fn assert_reads_are_monotonic(run: &Run) {
     let reads: Vec<_> = succeeded(run, "read").collect();
     for (read, answer) in &reads {
-        let before = reads
+        let earlier_reads = reads
             .iter()
             .filter(|(_, earlier)| earlier.index < read.index);
-        let seen = before.map(|(_, earlier)| number(earlier)).max();
+        let earlier_max = earlier_reads.map(|(_, earlier)| number(earlier)).max();
         assert!(
-            Some(number(answer)) >= seen,
-            "{seen:?} was seen before {answer:?}"
+            Some(number(answer)) >= earlier_max,
+            "{earlier_max:?} was seen before {answer:?}"
         );
     }
 }

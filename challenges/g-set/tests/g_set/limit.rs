@@ -20,17 +20,21 @@ pub const HOP: Duration = Duration::from_millis(100);
 /// Returns three medians over all elements: the stable latency, its lower bound, and the difference between the
 /// two. Times are measured from the element's acknowledgement.
 pub fn median_latencies(run: &Run) -> [Duration; 3] {
-    let cuts = Cuts::of(run);
-    let missed = last_misses(run);
+    let partitions = Partitions::of(run);
+    let last_miss = last_misses(run);
     let times = succeeded(run, "add").map(|(add, ack)| {
-        let missed = missed.get(&number(&ack.value)).copied();
-        let stable = missed.map_or(Duration::ZERO, |at| at.saturating_sub(ack.time));
-        let limit = cuts.reaches_all_at(node_of(add), ack.time) - ack.time;
-        [stable, limit, stable.saturating_sub(limit)]
+        let last_miss = last_miss.get(&number(&ack.value)).copied();
+        let stable_latency = last_miss.map_or(Duration::ZERO, |at| at.saturating_sub(ack.time));
+        let lower_bound = partitions.earliest_full_delivery(node_of(add), ack.time) - ack.time;
+        [
+            stable_latency,
+            lower_bound,
+            stable_latency.saturating_sub(lower_bound),
+        ]
     });
     let times: Vec<_> = times.collect();
-    [0, 1, 2].map(|which| {
-        let mut times: Vec<Duration> = times.iter().map(|times| times[which]).collect();
+    [0, 1, 2].map(|column| {
+        let mut times: Vec<Duration> = times.iter().map(|times| times[column]).collect();
         times.sort_unstable();
         times[times.len() / 2]
     })
@@ -47,7 +51,7 @@ pub fn node_of(operation: &Operation) -> usize {
 /// Returns the elements in the reply to a read.
 pub fn elements(read: &Operation) -> BTreeSet<i64> {
     match &read.value {
-        Value::Vector(seen) => seen.iter().map(number).collect(),
+        Value::Vector(elements_read) => elements_read.iter().map(number).collect(),
         _ => panic!("a read returns a vector: {read:?}"),
     }
 }
@@ -70,36 +74,36 @@ fn last_misses(run: &Run) -> BTreeMap<i64, Duration> {
     let mut reads: Vec<_> = succeeded(run, "read").collect();
     reads.sort_by_key(|(read, _)| std::cmp::Reverse(read.time));
     for (read, answer) in reads {
-        let seen = elements(answer);
-        for missing in pending.difference(&seen) {
+        let elements_read = elements(answer);
+        for missing in pending.difference(&elements_read) {
             misses.insert(*missing, read.time);
         }
-        pending.retain(|element| seen.contains(element));
+        pending.retain(|element| elements_read.contains(element));
     }
     misses
 }
 
 /// The partitions of a run. Each entry has a start time and the `(receiver, sender)` pairs that are blocked until
 /// the next entry.
-struct Cuts(Vec<(Duration, BTreeSet<(usize, usize)>)>);
+struct Partitions(Vec<(Duration, BTreeSet<(usize, usize)>)>);
 
-impl Cuts {
+impl Partitions {
     fn of(run: &Run) -> Self {
-        let mut cuts = vec![(Duration::ZERO, BTreeSet::new())];
+        let mut partitions = vec![(Duration::ZERO, BTreeSet::new())];
         for op in run.history().iter() {
             match &*op.f {
-                "stop-partition" => cuts.push((op.time, BTreeSet::new())),
+                "stop-partition" => partitions.push((op.time, BTreeSet::new())),
                 "start-partition" => {
-                    cuts.extend(blocked(&op.value).map(|blocked| (op.time, blocked)))
+                    partitions.extend(blocked(&op.value).map(|blocked| (op.time, blocked)))
                 }
                 _ => {}
             }
         }
-        Self(cuts)
+        Self(partitions)
     }
 
     /// Returns the earliest time at or after `at` when the link from `from` to `to` is open.
-    fn opens(&self, from: usize, to: usize, at: Duration) -> Duration {
+    fn next_open_time(&self, from: usize, to: usize, at: Duration) -> Duration {
         let ends = self.0.iter().skip(1).map(|(begin, _)| *begin);
         let phases = self.0.iter().zip(ends.chain([Duration::MAX]));
         let mut open =
@@ -109,21 +113,21 @@ impl Cuts {
     }
 
     /// Returns the earliest time at which every node can have an element that `origin` has at time `at`.
-    fn reaches_all_at(&self, origin: usize, at: Duration) -> Duration {
-        let mut reached = [Duration::MAX; NODES];
-        reached[origin] = at;
+    fn earliest_full_delivery(&self, origin: usize, at: Duration) -> Duration {
+        let mut arrival_times = [Duration::MAX; NODES];
+        arrival_times[origin] = at;
         // A shortest path has at most `NODES - 1` hops.
         for _ in 1..NODES {
             for from in 0..NODES {
                 for to in 0..NODES {
-                    if from != to && reached[from] < Duration::MAX {
-                        let arrival = self.opens(from, to, reached[from]) + HOP;
-                        reached[to] = reached[to].min(arrival);
+                    if from != to && arrival_times[from] < Duration::MAX {
+                        let arrival = self.next_open_time(from, to, arrival_times[from]) + HOP;
+                        arrival_times[to] = arrival_times[to].min(arrival);
                     }
                 }
             }
         }
-        reached.into_iter().max().expect("there are nodes")
+        arrival_times.into_iter().max().expect("there are nodes")
     }
 }
 

@@ -51,7 +51,7 @@ fn report(run: &Run) {
 }
 
 #[test]
-fn elements_are_delivered_within_a_second_for_a_quarter_of_a_message() {
+fn fault_free_delivery_meets_the_latency_and_message_targets() {
     for_each_seed(|seed| {
         let run = nodes(seed).run(load());
         report(&run);
@@ -100,7 +100,7 @@ fn ring_partition_delays_half_of_the_elements_by_less_than_a_second() {
 }
 
 #[test]
-fn partition_is_caught_up_within_two_seconds_of_its_heal() {
+fn nodes_catch_up_within_two_seconds_after_a_partition_heals() {
     for_each_seed(|seed| {
         let (from, to) = (secs(5), secs(12));
         let run = nodes(seed)
@@ -168,7 +168,7 @@ fn killed_node_loses_nothing_older_than_a_round() {
             panic!("exactly one node must be killed once");
         };
         let element = |op: &Operation| op.value.as_int().expect("elements are integers");
-        let at_risk = |op: &Operation| {
+        let is_at_risk = |op: &Operation| {
             node_of(op) == victim && op.time <= time && op.time + ROUND + ms(50) > time
         };
         let ok = |op: &&Operation| op.kind == Kind::Ok;
@@ -177,15 +177,16 @@ fn killed_node_loses_nothing_older_than_a_round() {
             .clients()
             .filter(ok)
             .filter(|op| op.f == "add");
-        let safe: BTreeSet<i64> = adds.filter(|op| !at_risk(op)).map(element).collect();
+        let required_elements: BTreeSet<i64> =
+            adds.filter(|op| !is_at_risk(op)).map(element).collect();
         let reads = run
             .history()
             .clients()
             .filter(ok)
             .filter(|op| op.f == "read");
         for read in reads.rev().take(NODES) {
-            let seen = elements(read);
-            let lost: Vec<&i64> = safe.difference(&seen).collect();
+            let elements_read = elements(read);
+            let lost: Vec<&i64> = required_elements.difference(&elements_read).collect();
             assert!(lost.is_empty(), "{lost:?} are lost");
         }
     });
@@ -194,8 +195,8 @@ fn killed_node_loses_nothing_older_than_a_round() {
 #[test]
 fn idle_set_is_silent() {
     for_each_seed(|seed| {
-        let messages = |lasting| {
-            let run = nodes(seed).run(load().rate(0.0).time_limit(lasting));
+        let messages = |duration| {
+            let run = nodes(seed).run(load().rate(0.0).time_limit(duration));
             assert!(run.failure().is_none(), "{:?}", run.failure());
             run.journal().servers.sent
         };

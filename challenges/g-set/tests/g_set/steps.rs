@@ -35,7 +35,7 @@ fn once_loses_elements_in_a_partition_and_later_steps_do_not() {
 }
 
 /// Returns the length of the longest message between nodes.
-fn longest(run: &Run) -> usize {
+fn max_message_len(run: &Run) -> usize {
     let table = run.message_table();
     let bodies = table.rows.iter().map(|row| table.body(row));
     let between_nodes = bodies.filter(|body| body.contains("\"gossip\""));
@@ -44,15 +44,15 @@ fn longest(run: &Run) -> usize {
 
 #[test]
 fn simple_sends_fewer_but_larger_messages_and_rounds_sends_few_small_ones() {
-    let [retry, whole, rounds] =
+    let [retry, simple, rounds] =
         [Strategy::Retry, Strategy::Simple, Strategy::Rounds].map(|step| {
             let run = cluster(Seed(1), step).record_all_messages().run(load());
             run.assert_valid();
             run
         });
     assert!(retry.messages_per_op() > 3.5);
-    assert!(whole.messages_per_op() < 1.0);
+    assert!(simple.messages_per_op() < 1.0);
     assert!(rounds.messages_per_op() < 0.25);
-    let (whole, rounds) = (longest(&whole), longest(&rounds));
-    assert!(whole > 5 * rounds, "{whole} and {rounds} bytes");
+    let (simple, rounds) = (max_message_len(&simple), max_message_len(&rounds));
+    assert!(simple > 5 * rounds, "{simple} and {rounds} bytes");
 }

@@ -9,7 +9,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep_until};
 
 use crate::Outgoing;
-use crate::hardened::entry::{Entry, JobResult};
+use crate::hardened::entry::{Intake, JobResult};
 use crate::hardened::message::{Answer, Attempt, Capacity, JobId, Mode, Outcome, Report, Run};
 use crate::hardened::peer::{DecayingCount, Peer};
 use crate::hardened::worker::Worker;
@@ -34,7 +34,8 @@ pub struct Balancer {
     pub(crate) worker: Worker,
     /// Indexed by node position. This node's own entry holds only counters.
     pub(crate) peers: RefCell<Vec<Peer>>,
-    pub(crate) entry: RefCell<Entry>,
+    /// The jobs that this node has accepted and not completed yet.
+    pub(crate) intake: RefCell<Intake>,
     policy: RefCell<Box<dyn Policy>>,
     /// The recent number of jobs that clients sent to this node.
     arrivals: RefCell<DecayingCount>,
@@ -56,7 +57,7 @@ impl Balancer {
             incarnation: cx.rng().random::<u64>() >> 12,
             worker: Worker::default(),
             peers: RefCell::new(peers),
-            entry: RefCell::default(),
+            intake: RefCell::default(),
             policy: RefCell::new(policy),
             arrivals: RefCell::default(),
             seen: RefCell::default(),
@@ -80,7 +81,7 @@ impl Balancer {
     /// Accepts a job from a client. The receiver resolves to the worker that ran the job.
     pub fn submit(self: &Rc<Self>, id: &JobId, units: u64) -> oneshot::Receiver<JobResult> {
         self.arrivals.borrow_mut().add(Instant::now());
-        let receiver = self.entry.borrow_mut().take(id, units, None);
+        let receiver = self.intake.borrow_mut().take(id, units, None);
         self.offer();
         receiver
     }
@@ -98,16 +99,16 @@ impl Balancer {
                 turn: 1,
                 ..run.attempt
             };
-            let entry = &self.entry;
-            let receiver = entry.borrow_mut().take(&run.job, run.units, Some(attempt));
+            let intake = &self.intake;
+            let receiver = intake.borrow_mut().take(&run.job, run.units, Some(attempt));
             self.offer();
             receiver.await.ok()
         } else {
             let now = Instant::now();
             self.peers.borrow_mut()[from].received.add(now);
-            let taken = self.worker.take(&run.job, run.units, run.attempt, run.mode);
+            let acceptance = self.worker.take(&run.job, run.units, run.attempt, run.mode);
             self.begin_jobs();
-            match taken {
+            match acceptance {
                 Ok(receiver) => receiver.await.ok().map(|()| self.me),
                 Err(refusal) => return refusal.outcome(),
             }
@@ -178,14 +179,14 @@ impl Balancer {
         self.begin_jobs();
         let now = Instant::now();
         let mut workers = self.candidates(now);
-        let mut jobs = std::mem::take(self.entry.borrow_mut().waiting());
+        let mut jobs = std::mem::take(self.intake.borrow_mut().waiting());
         let policy = &mut **self.policy.borrow_mut();
         jobs.sort_by_cached_key(|job| (policy.due(job), job.arrived_at));
         let dispatcher = self.dispatcher(now);
-        let (mut kept, mut assigned) = (Vec::new(), Vec::new());
+        let (mut still_waiting, mut assigned) = (Vec::new(), Vec::new());
         for job in jobs {
             if workers.is_empty() {
-                kept.push(job);
+                still_waiting.push(job);
                 continue;
             }
             let situation = Situation {
@@ -203,23 +204,26 @@ impl Balancer {
                 }
                 Choice::Later(to) => {
                     update_worker(&mut workers, to, |worker| worker.book(now, job.units));
-                    kept.push(job);
+                    still_waiting.push(job);
                 }
-                Choice::Wait => kept.push(job),
+                Choice::Wait => still_waiting.push(job),
                 Choice::Pass(to) => {
                     let mode = Mode::Anywhere;
                     assigned.push(Assignment { job, to, mode });
                 }
             }
         }
-        self.offer_at.set(match kept.is_empty() {
+        self.offer_at.set(match still_waiting.is_empty() {
             true => None,
             false => Some(self.next_offer(now)),
         });
-        self.entry.borrow_mut().waiting().append(&mut kept);
+        self.intake
+            .borrow_mut()
+            .waiting()
+            .append(&mut still_waiting);
         self.cx.show(|| {
             let (running, queued) = self.worker.running_and_queued();
-            let waiting = self.entry.borrow_mut().waiting().len();
+            let waiting = self.intake.borrow_mut().waiting().len();
             json!({ "running": running, "queued": queued, "without_a_worker": waiting })
         });
         assigned
@@ -249,7 +253,7 @@ impl Balancer {
                 free_at: self.worker.free_at(now),
                 outstanding: peer.outstanding,
                 jobs: self.worker.jobs(),
-                response: peer.response_now(now),
+                response: peer.decayed_response_time(now),
                 one_way: Duration::ZERO,
             }),
             false => peer
@@ -267,11 +271,11 @@ impl Balancer {
     /// Returns the peer that has recently sent this node the most jobs, if it sent more than clients did.
     fn dispatcher(&self, now: Instant) -> Option<usize> {
         let peers = self.peers.borrow();
-        let own = self.arrivals.borrow().count(now);
-        let busier = peers.iter().enumerate().filter(|(_, peer)| {
-            peer.received.count(now) > own && peer.health.is_usable(peer.outstanding)
+        let own_arrivals = self.arrivals.borrow().count(now);
+        let busier_peers = peers.iter().enumerate().filter(|(_, peer)| {
+            peer.received.count(now) > own_arrivals && peer.health.is_usable(peer.outstanding)
         });
-        let busiest = busier.max_by(|(_, a), (_, b)| {
+        let busiest = busier_peers.max_by(|(_, a), (_, b)| {
             let [a, b] = [a, b].map(|peer| peer.received.count(now));
             a.total_cmp(&b)
         });
@@ -279,7 +283,7 @@ impl Balancer {
     }
 
     /// Waits until the next offer is due.
-    pub(crate) async fn offer_is_due(&self) {
+    pub(crate) async fn wait_for_offer(&self) {
         loop {
             let offer_at = self.offer_at.get();
             // Return at once if the offer is due, because `sleep_until` would round up to the next millisecond.

@@ -30,7 +30,7 @@ pub(crate) enum AttemptResult {
     /// The node did not have the job, and will never start this attempt.
     Absent,
     /// The node does not answer.
-    Gone,
+    Unreachable,
 }
 
 impl Balancer {
@@ -51,16 +51,16 @@ impl Balancer {
 }
 
 /// A guard that marks a node as overdue until it is dropped.
-struct Overdue<'a>(&'a Balancer, usize);
+struct OverdueGuard<'a>(&'a Balancer, usize);
 
-impl<'a> Overdue<'a> {
+impl<'a> OverdueGuard<'a> {
     fn begin(balancer: &'a Balancer, node: usize) -> Self {
         balancer.peers.borrow_mut()[node].health.set_overdue(true);
         Self(balancer, node)
     }
 }
 
-impl Drop for Overdue<'_> {
+impl Drop for OverdueGuard<'_> {
     fn drop(&mut self) {
         self.0.peers.borrow_mut()[self.1].health.set_overdue(false);
     }
@@ -81,24 +81,24 @@ pub(crate) async fn chase(
             ask_at = Instant::now() + STALLED_AFTER;
             continue;
         }
-        let _overdue = Overdue::begin(balancer, node);
-        let mut missed = 0;
-        let left = loop {
-            match ask(balancer, job, attempt, node, missed > 0).await {
+        let _overdue = OverdueGuard::begin(balancer, node);
+        let mut timeout_count = 0;
+        let time_left = loop {
+            match ask(balancer, job, attempt, node, timeout_count > 0).await {
                 Some(Outcome::Held { left_ms }) => break Duration::from_millis(left_ms),
                 Some(Outcome::Refused { .. }) => return AttemptResult::Absent,
                 Some(outcome) => {
                     return balancer
                         .attempt_result(&outcome)
-                        .unwrap_or(AttemptResult::Gone);
+                        .unwrap_or(AttemptResult::Unreachable);
                 }
-                None => missed += 1,
+                None => timeout_count += 1,
             }
-            if missed >= MISSED_ANSWERS_MAX {
-                return AttemptResult::Gone;
+            if timeout_count >= MISSED_ANSWERS_MAX {
+                return AttemptResult::Unreachable;
             }
         };
-        ask_at = Instant::now() + left + LATE_AFTER;
+        ask_at = Instant::now() + time_left + LATE_AFTER;
     }
 }
 
@@ -119,14 +119,14 @@ async fn ask(
         };
         match call_peer(balancer, node, &Outgoing::Ask(ask)).await {
             Ok(answer) => return Some(answer.outcome),
-            Err(Missed::Stalled) => {}
-            Err(Missed::TimedOut) => return None,
+            Err(NoReply::Stalled) => {}
+            Err(NoReply::TimedOut) => return None,
         }
     }
 }
 
 /// The reason why a request got no reply.
-enum Missed {
+enum NoReply {
     /// This process was paused while it waited.
     Stalled,
     /// The other node did not reply in time.
@@ -137,7 +137,7 @@ async fn call_peer(
     balancer: &Rc<Balancer>,
     node: usize,
     body: &Outgoing,
-) -> std::result::Result<Answer, Missed> {
+) -> std::result::Result<Answer, NoReply> {
     let timeout = balancer.peers.borrow()[node].reply_timeout();
     let name = &balancer.cx.nodes()[node];
     let sent_at = Instant::now();
@@ -149,10 +149,10 @@ async fn call_peer(
             balancer.receive(node, &answer.report, None);
             Ok(answer)
         }
-        Err(_) if elapsed > timeout + STALLED_AFTER => Err(Missed::Stalled),
+        Err(_) if elapsed > timeout + STALLED_AFTER => Err(NoReply::Stalled),
         Err(_) => {
             balancer.peers.borrow_mut()[node].health.record_timeout();
-            Err(Missed::TimedOut)
+            Err(NoReply::TimedOut)
         }
     }
 }

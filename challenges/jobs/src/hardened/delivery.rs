@@ -31,7 +31,7 @@ impl Refusal {
 /// Sends jobs to the workers that the policy chooses. Never returns.
 pub async fn run(balancer: &Rc<Balancer>) {
     loop {
-        balancer.offer_is_due().await;
+        balancer.wait_for_offer().await;
         for assignment in balancer.assign() {
             dispatch(balancer, assignment);
         }
@@ -41,7 +41,7 @@ pub async fn run(balancer: &Rc<Balancer>) {
 /// Sends a job to its assigned node.
 fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
     let Assignment { job, to, mode } = assignment;
-    let Some(attempt) = balancer.entry.borrow().attempt(&job.id) else {
+    let Some(attempt) = balancer.intake.borrow().attempt(&job.id) else {
         return;
     };
     if to == balancer.me {
@@ -49,7 +49,7 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
         return;
     }
     let now = Instant::now();
-    let expected = match mode {
+    let expected_wait = match mode {
         Mode::Anywhere => FORWARDED_ASK_INTERVAL,
         _ => expected_reply_time(balancer, &job, to, now),
     };
@@ -68,17 +68,17 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
         .call_within::<Answer>(CALL_TIMEOUT, node, &Outgoing::Run(run));
     let this = Rc::clone(balancer);
     balancer.cx.spawn(async move {
-        let chased = match mode {
+        let queried_attempt = match mode {
             Mode::Anywhere => end_of_round(attempt),
             _ => attempt,
         };
-        let settled = tokio::select! {
+        let attempt_result = tokio::select! {
             biased;
             answer = call => this.handle_run_reply(to, answer, now, mode),
-            settled = chase(&this, &job.id, chased, to, now + expected + LATE_AFTER) => settled,
+            attempt_result = chase(&this, &job.id, queried_attempt, to, now + expected_wait + LATE_AFTER) => attempt_result,
         };
         this.peers.borrow_mut()[to].remove_outstanding(number);
-        this.conclude(job, attempt, to, mode, settled).await;
+        this.apply_attempt_result(job, attempt, to, mode, attempt_result).await;
         this.offer();
     });
 }
@@ -103,13 +103,13 @@ fn expected_reply_time(balancer: &Balancer, job: &Job, to: usize, now: Instant) 
 fn run_here(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
     let sent_at = Instant::now();
     let me = balancer.me;
-    let taken = balancer
+    let acceptance = balancer
         .worker
         .take(&job.id, job.units, attempt, Mode::Queue);
-    let Ok(receiver) = taken else {
+    let Ok(receiver) = acceptance else {
         // Only the node that forwarded the job can have canceled the attempt, and that node is now responsible for the
         // job.
-        balancer.entry.borrow_mut().forget(&job.id);
+        balancer.intake.borrow_mut().forget(&job.id);
         return;
     };
     balancer.peers.borrow_mut()[me].outstanding += 1;
@@ -124,8 +124,8 @@ fn run_here(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
             own.record_response_time(now - sent_at, now);
         }
         match result {
-            Ok(()) => this.entry.borrow_mut().finish(&job.id, me),
-            Err(_) => drop(this.entry.borrow_mut().forget(&job.id)),
+            Ok(()) => this.intake.borrow_mut().finish(&job.id, me),
+            Err(_) => drop(this.intake.borrow_mut().forget(&job.id)),
         }
         this.offer();
     });
@@ -142,10 +142,10 @@ impl Balancer {
     ) -> AttemptResult {
         let Ok(Answer { outcome, report }) = answer else {
             // A runtime error: the node did not accept the job, or its reply was malformed.
-            return AttemptResult::Gone;
+            return AttemptResult::Unreachable;
         };
         let now = Instant::now();
-        let settled = self.attempt_result(&outcome);
+        let attempt_result = self.attempt_result(&outcome);
         if let Outcome::Ran { held_us, .. } = outcome {
             let peer = &mut self.peers.borrow_mut()[from];
             let held = Duration::from_micros(held_us);
@@ -154,46 +154,51 @@ impl Balancer {
                 _ => peer.record_reply(now - sent_at, held, now),
             }
         }
-        if settled == Some(AttemptResult::Busy) {
+        if attempt_result == Some(AttemptResult::Busy) {
             // A worker refuses immediately, so this is one round trip. If the estimate was too high, the job was sent
             // too early, and would be sent too early again.
             self.peers.borrow_mut()[from].record_round_trip(now - sent_at);
         }
         self.receive(from, &report, None);
-        settled.unwrap_or(AttemptResult::Absent)
+        attempt_result.unwrap_or(AttemptResult::Absent)
     }
 
     /// Acts on the result of an attempt: completes the job, or puts it back in the queue.
-    async fn conclude(
+    async fn apply_attempt_result(
         self: &Rc<Self>,
         job: Job,
         attempt: Attempt,
         from: usize,
         mode: Mode,
-        settled: AttemptResult,
+        attempt_result: AttemptResult,
     ) {
-        match settled {
-            AttemptResult::Ran(worker) => self.entry.borrow_mut().finish(&job.id, worker),
+        match attempt_result {
+            AttemptResult::Ran(worker) => self.intake.borrow_mut().finish(&job.id, worker),
             AttemptResult::Withdrawn if job.is_passed => {
-                drop(self.entry.borrow_mut().forget(&job.id));
+                drop(self.intake.borrow_mut().forget(&job.id));
             }
             _ if mode == Mode::Anywhere => match self.find(&job, attempt, from).await {
-                Some(worker) => self.entry.borrow_mut().finish(&job.id, worker),
-                None => self.entry.borrow_mut().requeue(job),
+                Some(worker) => self.intake.borrow_mut().finish(&job.id, worker),
+                None => self.intake.borrow_mut().requeue(job),
             },
-            _ => self.entry.borrow_mut().requeue(job),
+            _ => self.intake.borrow_mut().requeue(job),
         }
     }
 
-    /// Looks for a job that the unreachable node `lost` may have assigned to any other node, and cancels the attempt on
+    /// Looks for a job that `unreachable_node` may have assigned to any other node, and cancels the attempt on
     /// each node that does not have the job.
-    async fn find(self: &Rc<Self>, job: &Job, attempt: Attempt, lost: usize) -> Option<usize> {
+    async fn find(
+        self: &Rc<Self>,
+        job: &Job,
+        attempt: Attempt,
+        unreachable_node: usize,
+    ) -> Option<usize> {
         let attempt = end_of_round(attempt);
         match self.worker.status(&job.id) {
             JobStatus::Absent => self.worker.cancel_attempt(&job.id, attempt),
             JobStatus::Ran | JobStatus::Held(_) => {
-                let taken = self.worker.take(&job.id, job.units, attempt, Mode::Queue);
-                if let Ok(receiver) = taken
+                let acceptance = self.worker.take(&job.id, job.units, attempt, Mode::Queue);
+                if let Ok(receiver) = acceptance
                     && receiver.await.is_ok()
                 {
                     return Some(self.me);
@@ -202,7 +207,7 @@ impl Balancer {
         }
         for position in 0..self.cx.nodes().len() {
             if position != self.me
-                && position != lost
+                && position != unreachable_node
                 && let AttemptResult::Ran(worker) =
                     chase(self, &job.id, attempt, position, Instant::now()).await
             {
@@ -216,22 +221,22 @@ impl Balancer {
     pub fn handle_ask(self: &Rc<Self>, from: usize, ask: &Ask) -> Outcome {
         self.receive(from, &ask.report, None);
         let now = Instant::now();
-        let entry = &mut *self.entry.borrow_mut();
+        let intake = &mut *self.intake.borrow_mut();
         if ask.withdraw {
             self.worker.withdraw(&ask.job);
-            entry.give_back(&ask.job);
+            intake.give_back(&ask.job);
         }
-        let ran = |worker: usize| Outcome::Ran {
+        let ran_on = |worker: usize| Outcome::Ran {
             worker: self.cx.nodes()[worker].clone(),
             held_us: 0,
         };
-        match (self.worker.status(&ask.job), entry.worker_of(&ask.job)) {
-            (JobStatus::Ran, _) => ran(self.me),
-            (_, Some(worker)) => ran(worker),
+        match (self.worker.status(&ask.job), intake.worker_of(&ask.job)) {
+            (JobStatus::Ran, _) => ran_on(self.me),
+            (_, Some(worker)) => ran_on(worker),
             (JobStatus::Held(end), _) => Outcome::Held {
                 left_ms: end.saturating_duration_since(now).as_millis() as u64,
             },
-            (JobStatus::Absent, None) if entry.holds_forwarded(&ask.job) => Outcome::Held {
+            (JobStatus::Absent, None) if intake.holds_forwarded(&ask.job) => Outcome::Held {
                 left_ms: FORWARDED_ASK_INTERVAL.as_millis() as u64,
             },
             (JobStatus::Absent, None) => {

@@ -10,7 +10,7 @@ use crate::hardened::message::{Attempt, JobId};
 use crate::steps::Job;
 
 /// A job that has not completed yet.
-struct Open {
+struct OpenJob {
     attempt: Attempt,
     is_passed: bool,
     /// Each waiter receives the worker that ran the job, or is dropped if another node takes the job over.
@@ -22,21 +22,21 @@ pub type JobResult = usize;
 
 /// The open jobs of a node.
 #[derive(Default)]
-pub struct Entry {
-    open: BTreeMap<JobId, Open>,
+pub struct Intake {
+    open: BTreeMap<JobId, OpenJob>,
     /// Recently completed jobs and their workers.
     done: Expiring<JobResult>,
     /// Jobs that are not assigned to a worker.
     waiting: Vec<Job>,
 }
 
-impl Entry {
+impl Intake {
     /// Accepts a job. If the job is already open, only adds a waiter.
     pub fn take(
         &mut self,
         id: &JobId,
         units: u64,
-        passed_as: Option<Attempt>,
+        forwarded_attempt: Option<Attempt>,
     ) -> oneshot::Receiver<JobResult> {
         let (waiter, receiver) = oneshot::channel();
         if let Some(worker) = self.done.get(id) {
@@ -44,7 +44,7 @@ impl Entry {
             let _ = waiter.send(worker);
             return receiver;
         }
-        let attempt = passed_as.unwrap_or_default();
+        let attempt = forwarded_attempt.unwrap_or_default();
         match self.open.get_mut(id) {
             Some(open) => {
                 open.attempt = open.attempt.max(attempt);
@@ -52,8 +52,8 @@ impl Entry {
             }
             None => {
                 let waiters = vec![waiter];
-                let is_passed = passed_as.is_some();
-                let open = Open {
+                let is_passed = forwarded_attempt.is_some();
+                let open = OpenJob {
                     attempt,
                     is_passed,
                     waiters,
@@ -82,9 +82,9 @@ impl Entry {
 
     /// Gives a forwarded job back to its sender, unless it is already assigned to a worker.
     pub fn give_back(&mut self, id: &JobId) {
-        let waiting = self.waiting.len();
+        let previous_len = self.waiting.len();
         self.waiting.retain(|job| job.id != *id || !job.is_passed);
-        if self.waiting.len() < waiting {
+        if self.waiting.len() < previous_len {
             self.forget(id);
         }
     }

@@ -19,7 +19,7 @@ const WINDOW_MAX: usize = 1024;
 /// The health of one worker.
 #[derive(Debug)]
 pub struct Health {
-    missed: u32,
+    missed_replies: u32,
     /// The number of overdue jobs with a status query in progress.
     overdue: u32,
     /// The maximum number of outstanding jobs.
@@ -30,7 +30,7 @@ pub struct Health {
 impl Default for Health {
     fn default() -> Self {
         Self {
-            missed: 0,
+            missed_replies: 0,
             overdue: 0,
             window: WINDOW_MAX,
             probe_at: None,
@@ -46,7 +46,7 @@ impl Health {
 
     /// Returns whether the worker is suspected of having crashed.
     pub fn is_suspected(&self) -> bool {
-        self.missed >= MISSED_ANSWERS_MAX
+        self.missed_replies >= MISSED_ANSWERS_MAX
     }
 
     /// Records a message from the worker.
@@ -54,7 +54,7 @@ impl Health {
         if self.is_suspected() {
             self.window = FIRST_WINDOW;
         }
-        self.missed = 0;
+        self.missed_replies = 0;
     }
 
     /// Records that a job was answered.
@@ -64,7 +64,7 @@ impl Health {
 
     /// Records that a request timed out.
     pub fn record_timeout(&mut self) {
-        self.missed += 1;
+        self.missed_replies += 1;
     }
 
     /// Records the start or the end of a status query about an overdue job.

@@ -49,7 +49,7 @@ fn decay(age: Duration) -> f64 {
 struct RoundTrip {
     mean: Option<Duration>,
     deviation: Duration,
-    least: Option<Duration>,
+    minimum: Option<Duration>,
 }
 
 impl RoundTrip {
@@ -58,8 +58,8 @@ impl RoundTrip {
         self.deviation = (self.deviation * 3 + mean.abs_diff(sample)) / 4;
         self.mean = Some((mean * 7 + sample) / 8);
         // Raise the minimum by 1% per measurement, so that an old minimum slowly expires.
-        let least = self.least.map_or(sample, |least| least.mul_f64(1.01));
-        self.least = Some(least.min(sample));
+        let minimum = self.minimum.map_or(sample, |minimum| minimum.mul_f64(1.01));
+        self.minimum = Some(minimum.min(sample));
     }
 }
 
@@ -93,7 +93,7 @@ impl Peer {
 
     /// Returns half of the shortest recent round trip.
     pub fn one_way(&self) -> Duration {
-        self.trip.least.unwrap_or_default() / 2
+        self.trip.minimum.unwrap_or_default() / 2
     }
 
     /// Returns the timeout for a request to this peer.
@@ -139,7 +139,7 @@ impl Peer {
             free_at: self.free_at.clone(),
             outstanding: self.outstanding,
             jobs: self.jobs + self.in_flight.len(),
-            response: self.response_now(now),
+            response: self.decayed_response_time(now),
             one_way: self.one_way(),
         };
         for &(_, end) in &self.in_flight {
@@ -166,7 +166,8 @@ impl Peer {
     /// Records that a job is no longer outstanding.
     pub fn remove_outstanding(&mut self, number: u64) {
         self.outstanding -= 1;
-        self.in_flight.retain(|&(flight, _)| flight != number);
+        self.in_flight
+            .retain(|&(sent_number, _)| sent_number != number);
     }
 
     /// Records the reply to a job. `elapsed` is the time since the job was sent, of which it spent `held` at the
@@ -196,7 +197,7 @@ impl Peer {
     }
 
     /// Returns the current peak EWMA of the response times. It decays, so an unused worker is eventually tried again.
-    pub fn response_now(&self, now: Instant) -> Duration {
+    pub fn decayed_response_time(&self, now: Instant) -> Duration {
         let age = self.response_at.map_or(Duration::ZERO, |at| now - at);
         self.response.mul_f64(decay(age))
     }

@@ -51,11 +51,11 @@ struct State {
     running: BTreeMap<JobId, Instant>,
     queue: VecDeque<Queued>,
     /// When each free slot became free. Slots that never ran a job are not listed.
-    freed: VecDeque<Instant>,
+    freed_at: VecDeque<Instant>,
     /// Resolved when the job has run; dropped if it is withdrawn.
     waiters: BTreeMap<JobId, Vec<oneshot::Sender<()>>>,
     /// How often each job has run. The workload's `executed` request lists them all, so none expires.
-    ran: BTreeMap<JobId, u64>,
+    run_counts: BTreeMap<JobId, u64>,
     /// The latest canceled attempt of each job. Neither it nor any earlier attempt may start.
     canceled: Expiring<Attempt>,
 }
@@ -81,8 +81,10 @@ impl Worker {
     /// Returns every job that has run, with its number of executions.
     pub fn executed(&self) -> Vec<(JobId, u64)> {
         let state = self.state.borrow();
-        let ran = state.ran.iter();
-        ran.map(|(job, count)| (job.clone(), *count)).collect()
+        let run_counts = state.run_counts.iter();
+        run_counts
+            .map(|(job, count)| (job.clone(), *count))
+            .collect()
     }
 
     /// Returns the number of running and queued jobs.
@@ -129,12 +131,12 @@ impl Worker {
         attempt: Attempt,
         mode: Mode,
     ) -> Result<oneshot::Receiver<()>, Refusal> {
-        let (done, receiver) = oneshot::channel();
+        let (waiter, receiver) = oneshot::channel();
         let now = Instant::now();
         match self.status(job) {
             JobStatus::Ran => {
                 // The receiver is still in scope, so sending cannot fail.
-                let _ = done.send(());
+                let _ = waiter.send(());
                 return Ok(receiver);
             }
             JobStatus::Held(_) => {}
@@ -154,7 +156,7 @@ impl Worker {
             }
         }
         let waiters = &mut self.state.borrow_mut().waiters;
-        waiters.entry(job.clone()).or_default().push(done);
+        waiters.entry(job.clone()).or_default().push(waiter);
         Ok(receiver)
     }
 
@@ -177,9 +179,9 @@ impl Worker {
         }
         let Queued { job, units, at } = state.queue.pop_front()?;
         // Tokio's timers fire 1 ms late, so count a slot as free from the scheduled end of its last job.
-        let freed = state.freed.pop_front().unwrap_or(now);
+        let freed_at = state.freed_at.pop_front().unwrap_or(now);
         let earliest = now.checked_sub(TIMER_DELAY_MAX).unwrap_or(now);
-        let begin = freed.max(at).max(earliest).min(now);
+        let begin = freed_at.max(at).max(earliest).min(now);
         let end = begin + capacity.service_time(units);
         state.running.insert(job.clone(), end);
         Some((job, end))
@@ -188,18 +190,18 @@ impl Worker {
     /// Records that a job has run, and notifies its waiters.
     pub fn end(&self, job: &JobId) {
         let state = &mut *self.state.borrow_mut();
-        state.freed.extend(state.running.remove(job));
-        *state.ran.entry(job.clone()).or_default() += 1;
-        for done in state.waiters.remove(job).into_iter().flatten() {
+        state.freed_at.extend(state.running.remove(job));
+        *state.run_counts.entry(job.clone()).or_default() += 1;
+        for waiter in state.waiters.remove(job).into_iter().flatten() {
             // Ignore the error if the waiter has given up.
-            let _ = done.send(());
+            let _ = waiter.send(());
         }
     }
 
     /// Returns the status of a job.
     pub fn status(&self, job: &JobId) -> JobStatus {
         let state = self.state.borrow();
-        if state.ran.contains_key(job) {
+        if state.run_counts.contains_key(job) {
             return JobStatus::Ran;
         }
         if let Some(&end) = state.running.get(job) {

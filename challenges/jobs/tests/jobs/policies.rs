@@ -45,12 +45,13 @@ fn pause_duplicates_only_affected_jobs() {
 
 #[test]
 fn best_is_near_the_reference_schedulers_without_kills() {
-    let of = |scenario, loads: &[f64]| loads.iter().map(|share| (scenario, *share)).collect();
+    let cases_for =
+        |scenario, loads: &[f64]| loads.iter().map(|share| (scenario, *share)).collect();
     let columns: [Vec<(Scenario, f64)>; 3] = [
-        of(Scenario::Equal, &[0.3, 0.7, 0.9]),
-        of(Scenario::Unequal, &[0.3, 0.7, 0.9]),
+        cases_for(Scenario::Equal, &[0.3, 0.7, 0.9]),
+        cases_for(Scenario::Unequal, &[0.3, 0.7, 0.9]),
         // Skip 90% load, at which a slow node would overload the cluster.
-        of(Scenario::Slow, &[0.3, 0.7]),
+        cases_for(Scenario::Slow, &[0.3, 0.7]),
     ];
     for_seeds(1, |seed| {
         for (scenario, share) in columns.iter().flatten().copied() {

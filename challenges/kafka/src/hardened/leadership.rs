@@ -125,14 +125,14 @@ pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
             Err(error) if error.code == ErrorCode::PreconditionFailed => {}
             Err(error) => return Err(error),
         }
-        let counted = |known: Option<Incarnations>| match known {
-            Some(known) if known.token == token => known,
-            known => Incarnations {
-                count: known.map_or(0, |known| known.count) + 1,
+        let increment = |stored: Option<Incarnations>| match stored {
+            Some(stored) if stored.token == token => stored,
+            stored => Incarnations {
+                count: stored.map_or(0, |stored| stored.count) + 1,
                 token,
             },
         };
-        Ok(lin_kv.update(&key, counted).await?.count)
+        Ok(lin_kv.update(&key, increment).await?.count)
     })
     .await
 }
@@ -150,11 +150,11 @@ pub async fn change(cx: &Context, proposal: &Proposal) -> Result<Leadership> {
     let key = format!("kafka/leadership/{shard}");
     cx.retry_patiently(Backoff::default(), async |cx| {
         let lin_kv = cx.lin_kv();
-        let changed = match from.version {
+        let outcome = match from.version {
             0 => lin_kv.compare_and_set_or_create(&key, from, to).await,
             _ => lin_kv.compare_and_set(&key, from, to).await,
         };
-        match changed {
+        match outcome {
             Ok(()) => Ok(to.clone()),
             Err(error) if error.code == ErrorCode::PreconditionFailed => {
                 let current: Option<Leadership> = lin_kv.read(&key).await?;

@@ -164,6 +164,7 @@ impl Kafka {
     fn send_output(&self, cx: &Context) {
         let mut broker = self.broker.borrow_mut();
         for (node, mut batch) in broker.take_due(Instant::now()) {
+            // `word` is the message's label in Eddy's live view and player.
             batch.word = cx.is_watched().then(|| batch.describe());
             cx.send(&cx.nodes()[node], &Message::Batch(&batch));
         }
@@ -173,7 +174,7 @@ impl Kafka {
         if broker.has_proposal() {
             self.proposed.notify_one();
         }
-        cx.show(|| broker.shown(cx.nodes()));
+        cx.show(|| broker.display_state(cx.nodes()));
         let wake_at = broker.wake_at();
         if self.sleeps_until.get().is_some_and(|at| wake_at < at) {
             self.timer_changed.notify_one();

@@ -21,11 +21,11 @@ use super::{
 
 /// Runs for 20 s, the last 6 of them without faults, and asserts that the run is valid and that all
 /// requests of the last 3 s succeed.
-fn survive(nodes: usize, rate: f64, simulation: Simulation) -> Run {
-    survive_for(secs(20), nodes, rate, simulation)
+fn run_and_check(nodes: usize, rate: f64, simulation: Simulation) -> Run {
+    run_and_check_for(secs(20), nodes, rate, simulation)
 }
 
-fn survive_for(time_limit: Duration, nodes: usize, rate: f64, simulation: Simulation) -> Run {
+fn run_and_check_for(time_limit: Duration, nodes: usize, rate: f64, simulation: Simulation) -> Run {
     let load = load(nodes, rate)
         .time_limit(time_limit)
         .fault_free_tail(secs(6));
@@ -50,7 +50,7 @@ fn one_kill_at_a_time(simulation: Simulation) -> Simulation {
 fn partition_of_two_nodes_causes_no_loss_or_duplicates() {
     for_each_seed(|seed| {
         let simulation = cluster(seed, 2).nemesis(Partition::halves().every(secs(3)));
-        let run = survive(2, 300.0, simulation);
+        let run = run_and_check(2, 300.0, simulation);
         assert!(run.net().dropped > 0, "the partition never cut anything");
     });
 }
@@ -61,7 +61,7 @@ fn partition_of_two_nodes_causes_no_loss_or_duplicates() {
 fn send_without_a_reachable_leader_is_refused_within_a_second() {
     for_each_seed(|seed| {
         let cut = Partition::halves().between(secs(2), secs(14));
-        let run = survive(2, 300.0, cluster(seed, 2).nemesis(cut));
+        let run = run_and_check(2, 300.0, cluster(seed, 2).nemesis(cut));
         assert!(run.net().dropped > 0, "the partition never cut anything");
         let sends = Outcomes::of("send", &run);
         assert!(sends.refused >= 20 && sends.unknown <= 4, "{sends:?}");
@@ -79,7 +79,7 @@ fn partition_of_three_or_five_nodes_causes_no_loss_or_duplicates() {
         for_each_seed(|seed| {
             let partition = Partition::of([PartitionKind::One, PartitionKind::MajoritiesRing]);
             let simulation = cluster(seed, nodes).nemesis(partition.every(secs(3)));
-            let run = survive(nodes, 300.0, simulation);
+            let run = run_and_check(nodes, 300.0, simulation);
             assert!(run.net().dropped > 0, "the partition never cut anything");
         });
     }
@@ -89,7 +89,7 @@ fn partition_of_three_or_five_nodes_causes_no_loss_or_duplicates() {
 fn one_way_partition_causes_no_loss_or_duplicates() {
     for_each_seed(|seed| {
         let simulation = cluster(seed, 3).nemesis(Partition::one_way().every(secs(2)));
-        let run = survive(3, 300.0, simulation);
+        let run = run_and_check(3, 300.0, simulation);
         assert!(run.net().dropped > 0, "the partition never cut anything");
     });
 }
@@ -107,7 +107,7 @@ fn majority_replaces_a_leader_that_is_cut_off() {
             sleep(secs(9)).await;
             drop(cut);
         });
-        let run = survive(3, 300.0, simulation);
+        let run = run_and_check(3, 300.0, simulation);
         assert!(run.net().dropped > 0, "the partition never cut anything");
         assert_all_ok(&run, 3, &others, secs(6), secs(12));
     });
@@ -119,7 +119,7 @@ fn majority_replaces_a_killed_leader() {
         let dead = (seed.0 % 3) as usize;
         let others: Vec<_> = (0..3).filter(|node| *node != dead).collect();
         let kill = Kill::of(Target::Node(dead)).between(secs(3), secs(12));
-        let run = survive(3, 300.0, cluster(seed, 3).nemesis(kill));
+        let run = run_and_check(3, 300.0, cluster(seed, 3).nemesis(kill));
         assert_eq!(run.kills(), 1);
         assert_all_ok(&run, 3, &others, secs(6), secs(12));
     });
@@ -129,7 +129,7 @@ fn majority_replaces_a_killed_leader() {
 fn acknowledged_messages_survive_a_leader_crash() {
     for nodes in [2, 3, 5] {
         for_each_seed(|seed| {
-            let run = survive(nodes, 300.0, one_kill_at_a_time(cluster(seed, nodes)));
+            let run = run_and_check(nodes, 300.0, one_kill_at_a_time(cluster(seed, nodes)));
             assert_eq!(run.kills(), 3);
         });
     }
@@ -141,7 +141,7 @@ fn paused_node_does_no_harm_after_resuming() {
     for nodes in [2, 3] {
         for_each_seed(|seed| {
             let simulation = cluster(seed, nodes).nemesis(Pause::one().every(secs(2)));
-            let run = survive(nodes, 300.0, simulation);
+            let run = run_and_check(nodes, 300.0, simulation);
             assert!(run.pauses() > 0, "no node was paused");
         });
     }
@@ -154,7 +154,7 @@ fn lost_duplicated_and_reordered_messages_are_tolerated() {
             .nemesis(Loss::of(0.1).between(secs(0), secs(14)))
             .nemesis(Duplication::of(0.2).between(secs(0), secs(14)))
             .nemesis(Delays::of(0.2, ms(50)).between(secs(0), secs(14)));
-        let run = survive(3, 300.0, simulation);
+        let run = run_and_check(3, 300.0, simulation);
         let net = run.net();
         assert!(net.lost > 0 && net.duplicated > 0 && net.delayed > 0);
         assert!(run.ok_fraction() > 0.98, "{}", run.ok_fraction());
@@ -172,7 +172,7 @@ fn leader_crash_during_takeover_loses_no_acks() {
             .nemesis(silent(2, secs(2), secs(4)))
             .nemesis(silent(0, secs(4), secs(8)))
             .nemesis(Kill::of(Target::Node(1)).between(at, at + secs(1)));
-        let run = survive(3, 300.0, simulation);
+        let run = run_and_check(3, 300.0, simulation);
         assert!(run.kills() == 1 && run.pauses() == 2);
     });
 }
@@ -185,7 +185,7 @@ const FAULT_PERIOD: Duration = secs(6);
 
 /// Three waves of faults. In each, one node is killed, and others are cut off and paused, at random
 /// times and in any order.
-fn waves(seed: Seed, simulation: Simulation) -> Simulation {
+fn with_fault_waves(seed: Seed, simulation: Simulation) -> Simulation {
     let mut rng = seed.stream("waves");
     (0..3).fold(simulation, |simulation, wave| {
         let mut at_random_times = |fault: fn(Duration, Duration) -> Schedule| {
@@ -209,12 +209,12 @@ fn waves(seed: Seed, simulation: Simulation) -> Simulation {
 fn all_faults_at_once_cause_no_loss_or_duplicates() {
     for nodes in [3, 5] {
         for_seeds(4, |seed| {
-            let simulation = waves(seed, cluster(seed, nodes))
+            let simulation = with_fault_waves(seed, cluster(seed, nodes))
                 .latency(Latency::exponential(ms(10)))
                 .nemesis(Loss::of(0.05).every(secs(3)))
                 .nemesis(Duplication::of(0.1).every(secs(3)))
                 .nemesis(Delays::of(0.1, ms(50)).every(secs(3)));
-            let run = survive_for(3 * WAVE_PERIOD + secs(3), nodes, 200.0, simulation);
+            let run = run_and_check_for(3 * WAVE_PERIOD + secs(3), nodes, 200.0, simulation);
             assert!(run.kills() == 3 && run.pauses() > 0);
             let net = run.net();
             assert!(net.lost > 0 && net.duplicated > 0 && net.delayed > 0);
@@ -235,8 +235,10 @@ fn restart_without_data_is_consistent() {
             let run = simulation.run(load(nodes, 300.0));
             assert_eq!(run.kills(), nodes);
             assert_only_lost(&run);
-            let late = |(begin, _): &(&Operation, _)| begin.f == "send" && begin.time > secs(7);
-            for (_, completion) in super::requests(&run).filter(late) {
+            let is_late_send = |(invocation, _): &(&Operation, _)| {
+                invocation.f == "send" && invocation.time > secs(7)
+            };
+            for (_, completion) in super::requests(&run).filter(is_late_send) {
                 assert_eq!(completion.kind, Kind::Fail, "{completion:?}");
             }
         });
@@ -263,12 +265,15 @@ fn single_replica_serves_both_halves_of_a_partition() {
     for_each_seed(|seed| {
         let simulation = cluster_with(one_replica(), seed, 2)
             .nemesis(Partition::halves().between(secs(2), secs(14)));
-        let run = survive(2, 300.0, simulation);
+        let run = run_and_check(2, 300.0, simulation);
         assert!(run.net().dropped > 0, "the partition never cut anything");
         let within = secs(4)..secs(13);
-        let sends = super::requests(&run).filter(|(begin, _)| begin.f == "send");
-        let during = sends.filter(|(begin, _)| within.contains(&begin.time));
-        let ok = during.filter(|(_, end)| end.kind == Kind::Ok).count();
+        let sends = super::requests(&run).filter(|(invocation, _)| invocation.f == "send");
+        let sends_during_partition =
+            sends.filter(|(invocation, _)| within.contains(&invocation.time));
+        let ok = sends_during_partition
+            .filter(|(_, end)| end.kind == Kind::Ok)
+            .count();
         assert!(ok > 10, "{ok} sends succeeded");
     });
 }

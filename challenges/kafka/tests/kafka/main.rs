@@ -97,11 +97,11 @@ fn node_of(operation: &Operation, nodes: usize) -> usize {
 }
 
 /// Asserts that all requests to these nodes that began in this span of time succeeded.
-fn assert_all_ok(run: &Run, nodes: usize, at: &[usize], from: Duration, to: Duration) {
+fn assert_all_ok(run: &Run, nodes: usize, target_nodes: &[usize], from: Duration, to: Duration) {
     let span = from..to;
     let mut count = 0;
     for (invocation, completion) in requests(run) {
-        if span.contains(&invocation.time) && at.contains(&node_of(invocation, nodes)) {
+        if span.contains(&invocation.time) && target_nodes.contains(&node_of(invocation, nodes)) {
             assert_eq!(completion.kind, Kind::Ok, "{completion:?}");
             count += 1;
         }
@@ -113,8 +113,11 @@ fn assert_all_ok(run: &Run, nodes: usize, at: &[usize], from: Duration, to: Dura
 fn assert_refusals_are_prompt(run: &Run) {
     for (invocation, completion) in requests(run) {
         if completion.kind == Kind::Fail && completion.f == "send" {
-            let took = completion.time - invocation.time;
-            assert!(took < secs(1), "refused after {took:?}: {completion:?}");
+            let latency = completion.time - invocation.time;
+            assert!(
+                latency < secs(1),
+                "refused after {latency:?}: {completion:?}"
+            );
         }
     }
 }

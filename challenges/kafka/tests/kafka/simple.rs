@@ -48,14 +48,14 @@ fn offsets_committed_during_a_partition_reach_every_node() {
         .record_all_messages()
         .run(load(3, 0.0).time_limit(secs(8)));
     let events = run.journal().events().iter();
-    let listed: Vec<Value> = events
+    let listed_offsets: Vec<Value> = events
         .filter(|event| event.kind == EventKind::Send)
         .map(|event| serde_json::from_str::<Value>(&event.message.body).unwrap())
         .filter(|body| body["type"] == "list_committed_offsets_ok")
         .map(|body| body["offsets"].clone())
         .collect();
     assert!(run.net().dropped > 0, "the partition never cut anything");
-    assert_eq!(listed[..3], vec![json!({"a": 5, "b": 1}); 3]);
+    assert_eq!(listed_offsets[..3], vec![json!({"a": 5, "b": 1}); 3]);
 }
 
 #[test]
@@ -66,9 +66,9 @@ fn random_faults_other_than_crashes_and_duplicates_lose_no_message() {
         .latency_up_to(ms(100))
         .time_limit(secs(12), secs(4))
         .without(&[FaultKind::Kill, FaultKind::Duplication]);
-    swarm.for_each(3, |drawn| {
-        let simulation = drawn.simulation().nodes(drawn.nodes, node);
-        let run = simulation.check_convergence().run(drawn.load());
+    swarm.for_each(3, |config| {
+        let simulation = config.simulation().nodes(config.nodes, node);
+        let run = simulation.check_convergence().run(config.load());
         run.assert_valid();
         assert!(
             !run.warnings()

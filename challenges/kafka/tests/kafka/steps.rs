@@ -24,7 +24,7 @@ fn cluster(seed: Seed, nodes: usize, strategy: Variant) -> Simulation {
 }
 
 /// Runs a shortened version of challenges 5a to 5c.
-fn without_faults(seed: Seed, nodes: usize, strategy: Variant) -> Run {
+fn run_without_faults(seed: Seed, nodes: usize, strategy: Variant) -> Run {
     let load = load(nodes, 1000.0).time_limit(secs(2));
     cluster(seed, nodes, strategy).run(load)
 }
@@ -35,7 +35,7 @@ fn errors(run: &Run) -> BTreeSet<ErrorType> {
 
 #[test]
 fn memory_serves_one_node() {
-    let run = without_faults(Seed(1), 1, Variant::Memory);
+    let run = run_without_faults(Seed(1), 1, Variant::Memory);
     run.assert_valid();
     assert_eq!(run.messages_per_op(), 0.0);
 }
@@ -44,7 +44,7 @@ fn memory_serves_one_node() {
 fn memory_and_read_write_reuse_offsets_on_two_nodes() {
     for_seeds(1, |seed| {
         for step in [Variant::Memory, Variant::ReadWrite] {
-            let errors = errors(&without_faults(seed, 2, step));
+            let errors = errors(&run_without_faults(seed, 2, step));
             assert!(
                 errors.contains(&ErrorType::InconsistentOffsets),
                 "{step:?}: {errors:?}"
@@ -62,7 +62,7 @@ fn compare_and_set_and_later_steps_are_valid_on_two_nodes() {
         (Variant::InSync, 0.5),
     ];
     for (step, messages_max) in steps {
-        let run = without_faults(Seed(1), 2, step);
+        let run = run_without_faults(Seed(1), 2, step);
         run.assert_valid();
         let messages = run.messages_per_op();
         assert!(messages < messages_max, "{step:?}: {messages}");
@@ -99,7 +99,7 @@ fn poll_leaves_out_a_key_that_has_no_messages() {
 }
 
 /// Kills the first of three nodes for a time.
-fn with_a_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
+fn run_with_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
     let kill = Kill::of(Target::Node(0)).between(secs(2), secs(2) + downtime);
     let run = cluster(seed, 3, strategy)
         .nemesis(kill)
@@ -109,22 +109,25 @@ fn with_a_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
 }
 
 /// Returns how many sends were acknowledged from 1.5 s after the kill until the restart.
-fn sent_while_one_is_down(run: &Run) -> usize {
-    let ends = requests(run).map(|(_, end)| end);
-    let sends = ends.filter(|end| end.f == "send" && end.kind == Kind::Ok);
+fn sends_acked_during_outage(run: &Run) -> usize {
+    let completions = requests(run).map(|(_, completion)| completion);
+    let sends =
+        completions.filter(|completion| completion.f == "send" && completion.kind == Kind::Ok);
     let span = ms(3500)..ms(6000);
-    sends.filter(|end| span.contains(&end.time)).count()
+    sends
+        .filter(|completion| span.contains(&completion.time))
+        .count()
 }
 
 /// The node restarts almost immediately, so that clients keep using its logs.
 #[test]
 fn leader_loses_the_logs_of_a_killed_node() {
     for_seeds(1, |seed| {
-        let errors = errors(&with_a_kill(seed, Variant::Leader, ms(100)));
+        let errors = errors(&run_with_kill(seed, Variant::Leader, ms(100)));
         // Acknowledged messages are gone, or their offsets were reused.
-        let is_loss = [ErrorType::Unseen, ErrorType::InconsistentOffsets];
+        let loss_errors = [ErrorType::Unseen, ErrorType::InconsistentOffsets];
         assert!(
-            is_loss.iter().any(|error| errors.contains(error)),
+            loss_errors.iter().any(|error| errors.contains(error)),
             "{errors:?}"
         );
     });
@@ -133,18 +136,18 @@ fn leader_loses_the_logs_of_a_killed_node() {
 #[test]
 fn copies_keep_the_logs_of_a_killed_node_but_accept_nothing_meanwhile() {
     for_seeds(1, |seed| {
-        with_a_kill(seed, Variant::Copies, ms(100)).assert_valid();
-        let run = with_a_kill(seed, Variant::Copies, secs(4));
+        run_with_kill(seed, Variant::Copies, ms(100)).assert_valid();
+        let run = run_with_kill(seed, Variant::Copies, secs(4));
         run.assert_valid();
-        assert_eq!(sent_while_one_is_down(&run), 0);
+        assert_eq!(sends_acked_during_outage(&run), 0);
     });
 }
 
 #[test]
 fn in_sync_replaces_a_killed_node() {
     for_seeds(1, |seed| {
-        let run = with_a_kill(seed, Variant::InSync, secs(4));
+        let run = run_with_kill(seed, Variant::InSync, secs(4));
         run.assert_valid();
-        assert!(sent_while_one_is_down(&run) > 80);
+        assert!(sends_acked_during_outage(&run) > 80);
     });
 }

@@ -86,9 +86,11 @@ impl Step for Rounds {
             *totals.entry(&*cx.nodes()[origin.node]).or_default() += total;
         }
         // Show a large sum as a string, because `json!` panics on an integer of more than 64 bits.
-        let shown = |sum: i128| narrow(sum).map_or_else(|_| json!(sum.to_string()), Value::from);
-        let totals = totals.into_iter().map(|(node, total)| (node, shown(total)));
-        json!({ "value": shown(self.wide_value()), "totals": Value::from_iter(totals) })
+        let to_json = |sum: i128| narrow(sum).map_or_else(|_| json!(sum.to_string()), Value::from);
+        let totals = totals
+            .into_iter()
+            .map(|(node, total)| (node, to_json(total)));
+        json!({ "value": to_json(self.wide_value()), "totals": Value::from_iter(totals) })
     }
 
     async fn background(&self, cx: &Context) {

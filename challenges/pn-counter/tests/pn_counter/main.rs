@@ -43,7 +43,7 @@ fn load() -> Load {
 }
 
 #[test]
-fn adds_are_delivered_within_a_second_for_a_quarter_of_a_message() {
+fn fault_free_delivery_meets_the_latency_and_message_targets() {
     for_each_seed(|seed| {
         let run = nodes(seed).run(load());
         run.assert_valid();
@@ -67,7 +67,7 @@ fn partitions_lose_no_add_and_cost_little() {
 }
 
 #[test]
-fn partition_is_caught_up_within_two_seconds_of_its_heal() {
+fn nodes_catch_up_within_two_seconds_after_a_partition_heals() {
     for_each_seed(|seed| {
         let (from, to) = (secs(5), secs(12));
         let run = nodes(seed)
@@ -119,8 +119,8 @@ fn killed_node_loses_at_most_a_round_and_counts_nothing_twice() {
 #[test]
 fn idle_counter_is_silent() {
     for_each_seed(|seed| {
-        let messages = |lasting| {
-            let run = nodes(seed).run(load().rate(0.0).time_limit(lasting));
+        let messages = |duration| {
+            let run = nodes(seed).run(load().rate(0.0).time_limit(duration));
             assert!(run.failure().is_none(), "{:?}", run.failure());
             run.journal().servers.sent
         };

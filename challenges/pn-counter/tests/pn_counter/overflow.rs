@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::driven::Driven;
 
 /// Sends a client's request and returns the body of the reply. Earlier messages are dropped.
-fn ask(node: &mut Driven, mut request: Value) -> Value {
+fn call(node: &mut Driven, mut request: Value) -> Value {
     request["msg_id"] = json!(1);
     node.send("c1", request);
     std::iter::from_fn(|| node.next_body())
@@ -19,11 +19,11 @@ fn ask(node: &mut Driven, mut request: Value) -> Value {
 }
 
 fn add(node: &mut Driven, delta: i64) -> Value {
-    ask(node, json!({"type": "add", "delta": delta}))
+    call(node, json!({"type": "add", "delta": delta}))
 }
 
 fn read(node: &mut Driven) -> Value {
-    ask(node, json!({"type": "read"}))
+    call(node, json!({"type": "read"}))
 }
 
 /// Runs two nodes for two seconds, and delivers their messages to each other.

@@ -30,51 +30,51 @@ fn succeeded<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operatio
 /// invoked after its reply.
 pub fn assert_reads_are_recent(run: &Run, span: Range<Duration>, lag: Duration) {
     let reads = succeeded(run, "read").filter(|(read, _)| span.contains(&read.time));
-    let mut checked = 0;
+    let mut checked_count = 0;
     for (read, answer) in reads {
-        let (mut least, mut most) = (0, 0);
+        let (mut lower_bound, mut upper_bound) = (0, 0);
         for (add, ack) in succeeded(run, "add").filter(|(add, _)| add.index < answer.index) {
             let delta = number(add);
-            let certain = ack.time + lag <= read.time;
-            least += if certain { delta } else { delta.min(0) };
-            most += if certain { delta } else { delta.max(0) };
+            let is_required = ack.time + lag <= read.time;
+            lower_bound += if is_required { delta } else { delta.min(0) };
+            upper_bound += if is_required { delta } else { delta.max(0) };
         }
         let value = number(answer);
         assert!(
-            (least..=most).contains(&value),
-            "{value} is not between {least} and {most}: {answer:?}"
+            (lower_bound..=upper_bound).contains(&value),
+            "{value} is not between {lower_bound} and {upper_bound}: {answer:?}"
         );
-        checked += 1;
+        checked_count += 1;
     }
-    assert!(checked > 100, "{checked} reads are too few");
+    assert!(checked_count > 100, "{checked_count} reads are too few");
 }
 
 /// Asserts that all final reads agree in a run with a single kill. Their sum must include every add, except
-/// possibly the latest adds that the killed node acknowledged within `at_risk` before the kill.
-pub fn assert_killed_node_counts_once(run: &Run, at_risk: Duration) {
-    let (victim, time) = kill(run);
+/// possibly the latest adds that the killed node acknowledged within `loss_window` before the kill.
+pub fn assert_killed_node_counts_once(run: &Run, loss_window: Duration) {
+    let (victim, time) = find_kill(run);
     let on_victim = |op: &Operation| match op.process {
         Process::Client(process) => process as usize % NODES == victim,
         _ => false,
     };
-    let (mut certain, mut lost_adds) = (0, vec![0]);
+    let (mut base_sum, mut adds_at_risk) = (0, vec![0]);
     for (add, ack) in succeeded(run, "add") {
-        if on_victim(add) && ack.time <= time && ack.time + at_risk > time {
-            lost_adds.push(number(add));
+        if on_victim(add) && ack.time <= time && ack.time + loss_window > time {
+            adds_at_risk.push(number(add));
         } else {
-            certain += number(add);
+            base_sum += number(add);
         }
     }
     // A kill loses the latest adds first. An add without a reply may have been the latest.
     let mut acceptable: BTreeSet<i128> = BTreeSet::new();
-    for delta in lost_adds {
-        certain += delta;
-        acceptable.insert(certain);
+    for delta in adds_at_risk {
+        base_sum += delta;
+        acceptable.insert(base_sum);
     }
     let unknown = completed(run, "add").filter(|(_, completion)| completion.kind == Kind::Info);
     for (add, _) in unknown {
-        let with = acceptable.iter().map(|sum| sum + number(add));
-        acceptable = with.chain(acceptable.iter().copied()).collect();
+        let sums_with_add = acceptable.iter().map(|sum| sum + number(add));
+        acceptable = sums_with_add.chain(acceptable.iter().copied()).collect();
     }
     let finals = succeeded(run, "read").filter(|(_, answer)| answer.is_final());
     let values: BTreeSet<i128> = finals.map(|(_, answer)| number(answer)).collect();
@@ -86,7 +86,7 @@ pub fn assert_killed_node_counts_once(run: &Run, at_risk: Duration) {
 }
 
 /// Returns the node that was killed, and when.
-fn kill(run: &Run) -> (usize, Duration) {
+fn find_kill(run: &Run) -> (usize, Duration) {
     let mut kills = Vec::new();
     for op in run.history().iter().filter(|op| op.f == "kill") {
         if let Value::Map(killed) = &op.value {

@@ -6,7 +6,7 @@ use txn_rw_register::Variant;
 
 use crate::attack::{Traffic, assert_finds, assert_survives};
 use crate::checks::final_state;
-use crate::load::{assert_nothing_partial, transactions};
+use crate::load::{assert_no_partial_transactions, transactions};
 use crate::transaction::Transactions;
 
 /// Returns a swarm with short runs, which are enough because the protocol has no elections to wait for. Kills are
@@ -28,7 +28,7 @@ fn run_step(config: &Configuration, step: Variant) -> Run {
 fn assert_stays_read_atomic(scenario: impl Fn(&Configuration) -> Run + Sync) {
     assert_survives(swarm(), Traffic::BetweenNodes, |config| {
         let run = scenario(config);
-        assert_nothing_partial(&run);
+        assert_no_partial_transactions(&run);
         run
     });
 }

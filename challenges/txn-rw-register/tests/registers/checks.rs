@@ -19,12 +19,12 @@ pub type FinalState = BTreeMap<i64, i64>;
 /// Returns an error if a final read is missing or unanswered, or if two disagree because the nodes did not
 /// converge.
 pub fn final_state(transactions: &Transactions) -> Result<FinalState, String> {
-    let mut finals = transactions.all.iter().filter(|t| t.is_final);
-    if finals.clone().any(|t| t.completed.is_none()) {
+    let mut final_reads = transactions.all.iter().filter(|t| t.is_final);
+    if final_reads.clone().any(|t| t.completed.is_none()) {
         return Err("a final read was not answered".to_owned());
     }
-    let first = finals.next().ok_or("there were no final reads")?;
-    for other in finals {
+    let first = final_reads.next().ok_or("there were no final reads")?;
+    for other in final_reads {
         for (key, value) in &first.reads {
             if other.reads.get(key) != Some(value) {
                 let other = other.reads.get(key);
@@ -32,8 +32,8 @@ pub fn final_state(transactions: &Transactions) -> Result<FinalState, String> {
             }
         }
     }
-    let held = first.reads.iter();
-    Ok(held
+    let final_values = first.reads.iter();
+    Ok(final_values
         .filter_map(|(&key, &value)| Some((key, value?)))
         .collect())
 }
@@ -55,44 +55,45 @@ pub fn write_cycle(transactions: &Transactions, state: &FinalState) -> Option<Ve
     }
     // Kahn's algorithm repeatedly removes transactions without predecessors. The remaining transactions are on a
     // cycle or reachable from one.
-    let mut free: Vec<usize> = (0..predecessors.len())
+    let mut ready: Vec<usize> = (0..predecessors.len())
         .filter(|&index| predecessors[index] == 0)
         .collect();
-    while let Some(index) = free.pop() {
+    while let Some(index) = ready.pop() {
         for &next in &successors[index] {
             predecessors[next] -= 1;
             if predecessors[next] == 0 {
-                free.push(next);
+                ready.push(next);
             }
         }
     }
-    let stuck: Vec<usize> = (0..predecessors.len())
+    let remaining: Vec<usize> = (0..predecessors.len())
         .filter(|&index| predecessors[index] > 0)
         .collect();
-    (!stuck.is_empty()).then_some(stuck)
+    (!remaining.is_empty()).then_some(remaining)
 }
 
 /// Finds fractured reads, in which a transaction sees one write of another transaction but misses a second.
 /// *Monotonic atomic view* forbids this in one order of the two reads, and *read atomic* forbids it in both.
 pub fn fractured_reads(transactions: &Transactions) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut anomalies = Vec::new();
     for transaction in &transactions.all {
-        for (&seen_key, &seen) in &transaction.reads {
-            let writer = seen.and_then(|seen| transactions.writer(seen_key, seen));
+        for (&seen_key, &seen_value) in &transaction.reads {
+            let writer =
+                seen_value.and_then(|seen_value| transactions.writer(seen_key, seen_value));
             let Some(writer) = writer.map(|writer| &transactions.all[writer]) else {
                 continue;
             };
-            let missed = |(key, value): (&i64, &i64)| {
+            let find_fracture = |(key, value): (&i64, &i64)| {
                 let read = *transaction.reads.get(key)?;
-                let old = read != Some(*value) && is_older(writer, *key, read);
-                old.then(|| {
+                let is_stale = read != Some(*value) && is_older(writer, *key, read);
+                is_stale.then(|| {
                     format!("{transaction:?} saw {seen_key} of {writer:?}, but {key} from before")
                 })
             };
-            found.extend(writer.writes.iter().filter_map(missed));
+            anomalies.extend(writer.writes.iter().filter_map(find_fracture));
         }
     }
-    found
+    anomalies
 }
 
 /// Returns whether `value` certainly predates `writer`'s write to the register. That is the case if the register
@@ -103,12 +104,12 @@ fn is_older(writer: &Transaction, key: i64, value: Option<i64>) -> bool {
 
 /// Finds writes that lost to an earlier write. The winner was acknowledged more than `tolerance` before the loser
 /// was invoked, yet it is the register's final value.
-pub fn overtaken(
+pub fn writes_lost_to_older(
     transactions: &Transactions,
     state: &FinalState,
     tolerance: Duration,
 ) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut anomalies = Vec::new();
     for later in transactions.all.iter().filter(|t| t.completed.is_some()) {
         for (&key, &value) in &later.writes {
             let last = state.get(&key).copied().filter(|last| *last != value);
@@ -116,13 +117,13 @@ pub fn overtaken(
             let Some(writer) = writer.map(|writer| &transactions.all[writer]) else {
                 continue;
             };
-            let before = |at: Duration| at + tolerance < later.invoked;
-            if writer.completed.is_some_and(before) {
-                found.push(format!("register {key}: {writer:?} won over {later:?}"));
+            let is_earlier = |at: Duration| at + tolerance < later.invoked;
+            if writer.completed.is_some_and(is_earlier) {
+                anomalies.push(format!("register {key}: {writer:?} won over {later:?}"));
             }
         }
     }
-    found
+    anomalies
 }
 
 mod tests {
@@ -138,7 +139,7 @@ mod tests {
         }
     }
 
-    fn last_read(reads: &[(i64, Option<i64>)]) -> Transaction {
+    fn final_read(reads: &[(i64, Option<i64>)]) -> Transaction {
         Transaction {
             is_final: true,
             ..txn(reads, &[])
@@ -147,14 +148,14 @@ mod tests {
 
     #[test]
     fn final_reads_must_agree() {
-        let one = last_read(&[(1, Some(5)), (2, None)]);
+        let one = final_read(&[(1, Some(5)), (2, None)]);
         let same = Transactions::new(vec![one.clone(), one.clone()]);
         assert_eq!(final_state(&same), Ok(FinalState::from([(1, 5)])));
-        let other = last_read(&[(1, Some(6)), (2, None)]);
+        let other = final_read(&[(1, Some(6)), (2, None)]);
         assert!(final_state(&Transactions::new(vec![one, other])).is_err());
         let unanswered = Transaction {
             completed: None,
-            ..last_read(&[])
+            ..final_read(&[])
         };
         assert!(final_state(&Transactions::new(vec![unanswered])).is_err());
         assert!(final_state(&Transactions::default()).is_err());
@@ -189,17 +190,17 @@ mod tests {
 
     #[test]
     fn write_that_lost_to_an_earlier_one_is_found() {
-        let at = |value, ms| Transaction {
+        let write_at = |value, ms| Transaction {
             invoked: Duration::from_millis(ms),
             completed: Some(Duration::from_millis(ms + 1)),
             ..txn(&[], &[(1, value)])
         };
-        let transactions = Transactions::new(vec![at(10, 0), at(20, 100)]);
-        let overtaken = |last| {
+        let transactions = Transactions::new(vec![write_at(10, 0), write_at(20, 100)]);
+        let writes_lost_to_older = |last| {
             let state = FinalState::from([(1, last)]);
-            overtaken(&transactions, &state, Duration::from_millis(2)).len()
+            writes_lost_to_older(&transactions, &state, Duration::from_millis(2)).len()
         };
-        assert_eq!(overtaken(10), 1);
-        assert_eq!(overtaken(20), 0);
+        assert_eq!(writes_lost_to_older(10), 1);
+        assert_eq!(writes_lost_to_older(20), 0);
     }
 }

@@ -13,20 +13,28 @@ use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
 use rand::seq::SliceRandom;
 use tokio::time::sleep;
 
-use crate::checks::overtaken;
+use crate::checks::writes_lost_to_older;
 use crate::load::{TOLERANCE, assert_read_atomic, node, transactions};
 
 /// A predicate that checks whether the faults of a run really happened.
-type Happened = fn(&Run) -> bool;
+type FaultCheck = fn(&Run) -> bool;
 
-fn survives(schedules: impl Fn() -> Vec<Schedule> + Sync, happened: Happened, then: fn(&Run)) {
+fn run_with_faults(
+    schedules: impl Fn() -> Vec<Schedule> + Sync,
+    faults_occurred: FaultCheck,
+    check_run: fn(&Run),
+) {
     for_each_seed(|seed| {
         let simulation = schedules()
             .into_iter()
             .fold(five_nodes(seed), Simulation::nemesis);
         let run = simulation.run(load().time_limit(secs(15)));
-        assert!(happened(&run), "the faults did not happen: {:?}", run.net());
-        then(&run);
+        assert!(
+            faults_occurred(&run),
+            "the faults did not happen: {:?}",
+            run.net()
+        );
+        check_run(&run);
     });
 }
 
@@ -46,7 +54,10 @@ fn load() -> Load {
 fn assert_totally_available(run: &Run) {
     assert_eq!(run.ok_fraction(), 1.0);
     let (transactions, state) = assert_read_atomic(run);
-    assert_eq!(overtaken(&transactions, &state, TOLERANCE), [""; 0]);
+    assert_eq!(
+        writes_lost_to_older(&transactions, &state, TOLERANCE),
+        [""; 0]
+    );
 }
 
 /// Asserts only isolation, because a node that is down cannot reply to transactions.
@@ -57,7 +68,7 @@ fn assert_safe(run: &Run) {
 #[test]
 fn partition_does_not_affect_availability() {
     let schedules = || vec![Partition::any().every(secs(2))];
-    survives(
+    run_with_faults(
         schedules,
         |run| run.net().dropped > 0,
         assert_totally_available,
@@ -93,7 +104,7 @@ fn one_way_cuts_do_not_affect_availability() {
 #[test]
 fn lost_messages_are_repaired() {
     let schedules = || vec![Loss::of(0.2).always()];
-    survives(
+    run_with_faults(
         schedules,
         |run| run.net().lost > 100,
         assert_totally_available,
@@ -108,21 +119,21 @@ fn duplicated_and_reordered_messages_are_tolerated() {
             Delays::of(0.3, ms(500)).always(),
         ]
     };
-    let happened: Happened = |run| run.net().duplicated > 100 && run.net().delayed > 100;
-    survives(schedules, happened, assert_totally_available);
+    let faults_occurred: FaultCheck = |run| run.net().duplicated > 100 && run.net().delayed > 100;
+    run_with_faults(schedules, faults_occurred, assert_totally_available);
 }
 
 #[test]
 fn pauses_do_not_affect_isolation() {
     let schedules = || vec![Pause::one().every(secs(2))];
-    survives(schedules, |run| run.pauses() > 2, assert_safe);
+    run_with_faults(schedules, |run| run.pauses() > 2, assert_safe);
 }
 
 /// A killed node loses the write sets that it has not sent. No other node has seen any part of them.
 #[test]
 fn restarted_node_receives_the_full_state() {
     let schedules = || vec![Kill::one().every(secs(2))];
-    survives(schedules, |run| run.kills() > 2, assert_safe);
+    run_with_faults(schedules, |run| run.kills() > 2, assert_safe);
 }
 
 /// Neither the order of transactions nor their isolation depends on synchronized clocks.
@@ -134,7 +145,7 @@ fn clock_skew_does_not_affect_isolation() {
             Partition::any().every(secs(3)),
         ]
     };
-    survives(
+    run_with_faults(
         schedules,
         |run| run.net().dropped > 0,
         |run| {
@@ -157,10 +168,10 @@ fn all_faults_at_once_do_not_affect_isolation() {
             ClockSkew::up_to_ms(1000).every(secs(4)),
         ]
     };
-    let happened: Happened = |run| {
+    let faults_occurred: FaultCheck = |run| {
         let net = run.net();
         let network = [net.dropped, net.lost, net.duplicated, net.delayed];
         network.iter().all(|count| *count > 0) && run.kills() > 0 && run.pauses() > 0
     };
-    survives(schedules, happened, assert_safe);
+    run_with_faults(schedules, faults_occurred, assert_safe);
 }

@@ -37,8 +37,13 @@ pub fn analysis(run: &Run, model: &str) -> TxnAnalysis {
 /// Asserts that a run satisfies a consistency model, as far as the workload's checker can tell.
 pub fn assert_model(run: &Run, model: &str) {
     let analysis = analysis(run, model);
-    let why = || analysis.explanation().unwrap_or_default();
-    assert_eq!(analysis.verdict(), Verdict::Valid, "{model}: {}", why());
+    let explanation = || analysis.explanation().unwrap_or_default();
+    assert_eq!(
+        analysis.verdict(),
+        Verdict::Valid,
+        "{model}: {}",
+        explanation()
+    );
 }
 
 /// Asserts that a run is read atomic and that all nodes converged, and returns its transactions and
@@ -46,18 +51,18 @@ pub fn assert_model(run: &Run, model: &str) {
 pub fn assert_read_atomic(run: &Run) -> (Transactions, FinalState) {
     run.assert_valid();
     assert_model(run, "read-atomic");
-    let (transactions, state) = assert_nothing_partial(run);
+    let (transactions, state) = assert_no_partial_transactions(run);
     assert!(state.len() > 20, "hardly anything was written");
     (transactions, state)
 }
 
 /// Like [`assert_read_atomic`], but also accepts a run in which few or no transactions succeeded.
-pub fn assert_nothing_partial(run: &Run) -> (Transactions, FinalState) {
+pub fn assert_no_partial_transactions(run: &Run) -> (Transactions, FinalState) {
     run.assert_safe();
     assert_eq!(run.protocol_violations(), 0);
     let atomic = analysis(run, "read-atomic");
-    let why = || atomic.explanation().unwrap_or_default();
-    assert_ne!(atomic.verdict(), Verdict::Invalid, "{}", why());
+    let explanation = || atomic.explanation().unwrap_or_default();
+    assert_ne!(atomic.verdict(), Verdict::Invalid, "{}", explanation());
     let transactions = Transactions::of(run.history());
     let state = final_state(&transactions).expect("the final reads agree");
     assert_eq!(write_cycle(&transactions, &state), None);

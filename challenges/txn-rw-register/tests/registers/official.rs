@@ -4,7 +4,7 @@ use eddy_bench::nemesis::{Fault, Partition};
 use eddy_bench::seed::Seed;
 use eddy_bench::simulation::{Run, Simulation, for_seeds, secs};
 
-use crate::checks::overtaken;
+use crate::checks::writes_lost_to_older;
 use crate::load::{TOLERANCE, analysis, assert_model, assert_read_atomic, node, transactions};
 
 /// Runs the official load: two clients per node, and a thousand transactions per second.
@@ -38,7 +38,10 @@ fn two_nodes_converge_within_the_message_target() {
     for_seeds(1, |seed| {
         let run = official(seed, 2, false, "read-uncommitted");
         let (transactions, state) = assert_read_atomic(&run);
-        assert_eq!(overtaken(&transactions, &state, TOLERANCE), [""; 0]);
+        assert_eq!(
+            writes_lost_to_older(&transactions, &state, TOLERANCE),
+            [""; 0]
+        );
         assert!(run.messages_per_op() > 0.0);
         assert!(run.messages_per_op() <= 0.05, "{}", run.messages_per_op());
     });
@@ -59,7 +62,10 @@ fn partition_affects_neither_availability_nor_atomicity() {
             assert!(run.messages_per_op() <= 0.1, "{}", run.messages_per_op());
             // Clients stay with their node here, so sessions are ordered as well.
             assert_model(&run, "strong-session-read-committed");
-            assert_eq!(overtaken(&transactions, &state, TOLERANCE), [""; 0]);
+            assert_eq!(
+                writes_lost_to_older(&transactions, &state, TOLERANCE),
+                [""; 0]
+            );
         });
     }
 }

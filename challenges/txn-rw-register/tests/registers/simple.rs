@@ -6,9 +6,9 @@ use eddy_bench::workload;
 use glomers::{AnyNode, Context};
 use txn_rw_register::Variant;
 
-use crate::checks::overtaken;
+use crate::checks::writes_lost_to_older;
 use crate::load::{
-    TOLERANCE, assert_model, assert_nothing_partial, assert_read_atomic, transactions,
+    TOLERANCE, assert_model, assert_no_partial_transactions, assert_read_atomic, transactions,
 };
 
 fn node(cx: &Context) -> AnyNode {
@@ -37,7 +37,10 @@ fn replicas_converge_on_the_last_write_after_a_partition() {
             .nemesis(Partition::halves().between(secs(1), secs(3)))
             .run(load.time_limit(secs(4)));
         let (transactions, state) = assert_read_atomic(&run);
-        assert_eq!(overtaken(&transactions, &state, TOLERANCE), [""; 0]);
+        assert_eq!(
+            writes_lost_to_older(&transactions, &state, TOLERANCE),
+            [""; 0]
+        );
         assert!(run.net().dropped > 0, "the partition never cut anything");
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 0.1, "{}", run.messages_per_op());
@@ -53,6 +56,6 @@ fn random_faults_other_than_crashes_show_no_partial_transaction() {
     swarm.for_each(3, |config| {
         let load = config.load_like(transactions("monotonic-atomic-view"));
         let simulation = config.simulation().nodes(config.nodes, node);
-        assert_nothing_partial(&simulation.run(load));
+        assert_no_partial_transactions(&simulation.run(load));
     });
 }

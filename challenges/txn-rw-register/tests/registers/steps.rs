@@ -6,7 +6,7 @@ use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
 use glomers::Context;
 use txn_rw_register::Variant;
 
-use crate::checks::{final_state, fractured_reads, overtaken};
+use crate::checks::{final_state, fractured_reads, writes_lost_to_older};
 use crate::load::{TOLERANCE, analysis, assert_model, assert_read_atomic, transactions};
 use crate::transaction::Transactions;
 
@@ -29,8 +29,8 @@ fn converges(run: &Run) -> bool {
 
 #[test]
 fn local_step_is_correct_on_one_node_and_diverges_on_two() {
-    let alone = run(Seed(1), 1, Variant::Local);
-    assert_model(&alone, "strict-serializable");
+    let single_node_run = run(Seed(1), 1, Variant::Local);
+    assert_model(&single_node_run, "strict-serializable");
     assert!(!converges(&run(Seed(1), 2, Variant::Local)));
 }
 
@@ -56,10 +56,14 @@ fn write_sets_are_seen_whole_but_nodes_end_with_different_values() {
 #[test]
 fn counters_let_earlier_writes_win_and_clocks_the_later_ones() {
     for_seeds(1, |seed| {
-        for (step, is_fair) in [(Variant::Counters, false), (Variant::Clocks, true)] {
+        for (step, later_write_wins) in [(Variant::Counters, false), (Variant::Clocks, true)] {
             let (transactions, state) = assert_read_atomic(&run(seed, 3, step));
-            let overtaken = overtaken(&transactions, &state, TOLERANCE);
-            assert_eq!(overtaken.is_empty(), is_fair, "{step:?}: {overtaken:?}");
+            let writes_lost_to_older = writes_lost_to_older(&transactions, &state, TOLERANCE);
+            assert_eq!(
+                writes_lost_to_older.is_empty(),
+                later_write_wins,
+                "{step:?}: {writes_lost_to_older:?}"
+            );
         }
     });
 }

@@ -5,7 +5,7 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use txn_rw_register::Registers;
 
-use crate::load::{assert_nothing_partial, transactions};
+use crate::load::{assert_no_partial_transactions, transactions};
 
 pub fn swarm() -> Swarm {
     Swarm::of(workload::TxnRwRegister)
@@ -25,7 +25,7 @@ pub fn run(config: &Configuration) -> Run {
 #[test]
 fn random_faults_show_no_partial_transaction() {
     swarm().for_each(10, |config| {
-        assert_nothing_partial(&run(config));
+        assert_no_partial_transactions(&run(config));
     });
 }
 

@@ -20,7 +20,7 @@ struct TestNode {
     clock: Rc<Cell<Duration>>,
     to_node: UnboundedSender<Vec<u8>>,
     from_node: UnboundedReceiver<String>,
-    served: JoinHandle<anyhow::Result<()>>,
+    task: JoinHandle<anyhow::Result<()>>,
 }
 
 impl TestNode {
@@ -36,18 +36,18 @@ impl TestNode {
             seed,
             log: Rc::new(|_| {}),
         };
-        let served = tokio::task::spawn_local(glomers::serve(link, seams, UniqueIds::new));
-        let mut running = Self {
+        let task = tokio::task::spawn_local(glomers::serve(link, seams, UniqueIds::new));
+        let mut test_node = Self {
             node: node.to_owned(),
             clock,
             to_node,
             from_node,
-            served,
+            task,
         };
         let nodes = ["n0", "n1", "n2"];
         let init = json!({"type": "init", "msg_id": 1, "node_id": node, "node_ids": nodes});
-        assert_eq!(running.call(init).await["type"], "init_ok");
-        running
+        assert_eq!(test_node.call(init).await["type"], "init_ok");
+        test_node
     }
 
     async fn call(&mut self, body: Value) -> Value {
@@ -66,7 +66,7 @@ impl TestNode {
     }
 
     fn kill(self) {
-        self.served.abort();
+        self.task.abort();
     }
 }
 

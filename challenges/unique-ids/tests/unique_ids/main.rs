@@ -32,23 +32,23 @@ fn load() -> Load {
         .time_limit(secs(10))
 }
 
-fn assert_began(run: &Run, fault: &str) {
+fn assert_fault_occurred(run: &Run, fault: &str) {
     let mut faults = run.history().iter().map(|op| &op.f);
     assert!(faults.any(|f| f == fault), "{fault} never happened");
 }
 
 /// An ID with the times of its request and its reply.
-struct Issued<'a> {
+struct IssuedId<'a> {
     invoked: Duration,
     completed: Duration,
     id: &'a Value,
 }
 
-fn issued(run: &Run) -> Vec<Issued<'_>> {
+fn issued(run: &Run) -> Vec<IssuedId<'_>> {
     let pairs = run.history().pairs().filter(|(op, _)| op.is_client());
     let issued = pairs.filter_map(|(invocation, completion)| {
         let completion = completion.filter(|op| op.kind == Kind::Ok)?;
-        Some(Issued {
+        Some(IssuedId {
             invoked: invocation.time,
             completed: completion.time,
             id: &completion.value,
@@ -61,23 +61,28 @@ fn issued(run: &Run) -> Vec<Issued<'_>> {
 /// margin allows for the 1 ms resolution of both clocks.
 fn assert_sorted_by_time(run: &Run) {
     let by_invocation = issued(run);
-    let mut by_completion: Vec<&Issued> = by_invocation.iter().collect();
+    let mut by_completion: Vec<&IssuedId> = by_invocation.iter().collect();
     by_completion.sort_by_key(|issued| issued.completed);
-    let mut before = by_completion.into_iter().peekable();
+    let mut earlier_ids = by_completion.into_iter().peekable();
     let mut greatest = None;
-    let mut compared = 0;
+    let mut compared_count = 0;
     for issued in &by_invocation {
-        while let Some(earlier) = before.next_if(|it| it.completed + ms(2) <= issued.invoked) {
+        while let Some(earlier) =
+            earlier_ids.next_if(|candidate| candidate.completed + ms(2) <= issued.invoked)
+        {
             greatest = greatest.max(Some(earlier.id));
         }
-        compared += usize::from(greatest.is_some());
+        compared_count += usize::from(greatest.is_some());
         assert!(
             greatest < Some(issued.id),
             "{} came after {greatest:?}",
             issued.id
         );
     }
-    assert!(compared > 1000, "only {compared} ids were compared");
+    assert!(
+        compared_count > 1000,
+        "only {compared_count} ids were compared"
+    );
 }
 
 /// Runs challenge 2 with its official options.
@@ -88,7 +93,7 @@ fn partition_does_not_affect_availability_or_order() {
             .nemesis(Partition::any().every(secs(10)))
             .run(load().rate(1000.0).time_limit(secs(30)));
         run.assert_valid();
-        assert_began(&run, "start-partition");
+        assert_fault_occurred(&run, "start-partition");
         assert_eq!(run.ok_fraction(), 1.0);
         assert_sorted_by_time(&run);
     });
@@ -111,14 +116,17 @@ fn ids_are_unique_while_clocks_step_back() {
             .nemesis(ClockSkew::up_to_ms(3000).every(ms(300)))
             .run(load());
         run.assert_valid();
-        assert_began(&run, "bump-clock");
+        assert_fault_occurred(&run, "bump-clock");
         assert_eq!(run.ok_fraction(), 1.0);
         let ids = issued(&run);
-        let steps = ids
+        let inversions = ids
             .windows(2)
             .filter(|pair| pair[0].id > pair[1].id)
             .count();
-        assert!(steps > 100, "clocks hardly differ: {steps} steps back");
+        assert!(
+            inversions > 100,
+            "clocks hardly differ: {inversions} steps back"
+        );
     });
 }
 
@@ -132,7 +140,7 @@ fn node_restarted_at_an_earlier_time_repeats_no_id() {
             .run(load());
         run.assert_valid();
         assert!(run.kills() > 5, "{} kills", run.kills());
-        assert_began(&run, "bump-clock");
+        assert_fault_occurred(&run, "bump-clock");
     });
 }
 

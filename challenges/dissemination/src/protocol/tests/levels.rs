@@ -39,8 +39,8 @@ fn item_crosses_three_links_and_waits_once() {
         let since = cluster.now;
         cluster.publish_until(secs(10), |_| false);
         cluster.run_until(secs(14));
-        assert!(cluster.agree());
-        let slowest = cluster.slowest_since(since);
+        assert!(cluster.has_converged());
+        let slowest = cluster.max_latency_since(since);
         assert!(slowest <= WINDOWS.round + 3 * HOP + MARGINS, "{slowest:?}");
         assert!(
             !cluster.run_until(secs(1000)),
@@ -55,17 +55,17 @@ fn single_item_is_not_delayed() {
     cluster.run_until(secs(5));
     cluster.publish(57, 1);
     cluster.run_until(secs(5) + 3 * HOP);
-    assert!(cluster.agree());
+    assert!(cluster.has_converged());
 }
 
 #[test]
 fn no_node_handles_more_than_four_messages_per_hub_and_round() {
     let mut cluster = cluster(0);
     cluster.publish_until(secs(5), |_| false);
-    cluster.handled.fill(0);
+    cluster.message_counts.fill(0);
     let rounds = 20;
     cluster.publish_until(secs(5) + WINDOWS.round * rounds, |_| false);
-    let busiest = cluster.handled.iter().max().copied();
+    let busiest = cluster.message_counts.iter().max().copied();
     let per_round = busiest.unwrap_or(0) as f64 / f64::from(rounds);
     assert!(per_round <= 4.0 * 10.0, "{per_round}");
 }
@@ -75,14 +75,14 @@ fn lost_and_late_messages_are_repaired() {
     for seed in 0..2 {
         let mut cluster = cluster(seed);
         cluster.jitter = Duration::from_millis(300);
-        cluster.lost = Box::new(|at, _, _, rng| at < secs(10) && rng.random_bool(0.1));
+        cluster.is_lost = Box::new(|at, _, _, rng| at < secs(10) && rng.random_bool(0.1));
         cluster.publish_until(secs(10), |_| false);
         cluster.run_until(secs(25));
-        assert!(cluster.agree(), "seed {seed}");
+        assert!(cluster.has_converged(), "seed {seed}");
         let count = cluster.published_at.len() as u64;
-        for (star, learned) in cluster.stars.iter().zip(&cluster.learned) {
-            let own = star.logs.upto(star.origin);
-            assert_eq!(learned.len() as u64 + own, count);
+        for (star, received) in cluster.stars.iter().zip(&cluster.received) {
+            let own_count = star.logs.upto(star.origin);
+            assert_eq!(received.len() as u64 + own_count, count);
         }
     }
 }
@@ -94,16 +94,16 @@ fn dead_hubs_of_both_levels_are_replaced_and_return() {
         let mut cluster = cluster(seed);
         // The root, the hub that replaces it, and a hub with its successor.
         let is_down = |node| [0, 10, 50, 51].contains(&node);
-        let (killed, back) = (secs(4), secs(16));
-        cluster.lost = Box::new(move |at, from, to, _| {
-            (killed..back).contains(&at) && (is_down(from) || is_down(to))
+        let (killed_at, restarted_at) = (secs(4), secs(16));
+        cluster.is_lost = Box::new(move |at, from, to, _| {
+            (killed_at..restarted_at).contains(&at) && (is_down(from) || is_down(to))
         });
-        cluster.publish_until(killed, |_| false);
+        cluster.publish_until(killed_at, |_| false);
         // Allow five seconds for failover, because one group has lost two hubs in a row.
-        cluster.publish_until(killed + secs(5), is_down);
+        cluster.publish_until(killed_at + secs(5), is_down);
         let since = cluster.now;
         cluster.publish_until(secs(15), is_down);
-        cluster.run_until(back);
+        cluster.run_until(restarted_at);
         let live: Vec<usize> = (0..COUNT).filter(|&node| !is_down(node)).collect();
         for node in &live {
             // The last items of a down node may not have reached any other node, so only live origins are checked.
@@ -113,7 +113,7 @@ fn dead_hubs_of_both_levels_are_replaced_and_return() {
                 assert_eq!(held, published, "n{node} lacks items of n{}", origin.node);
             }
         }
-        let slowest = cluster.slowest_since(since);
+        let slowest = cluster.max_latency_since(since);
         assert!(slowest <= WINDOWS.round + 3 * HOP + MARGINS, "{slowest:?}");
         let hubs = cluster.hubs();
         assert_eq!(
@@ -122,8 +122,8 @@ fn dead_hubs_of_both_levels_are_replaced_and_return() {
         );
         assert_eq!(hubs[2], 1);
         assert_eq!([hubs[52], hubs[53]], [20, 52]);
-        cluster.run_until(back + secs(2));
-        assert!(cluster.agree(), "two seconds after the return");
+        cluster.run_until(restarted_at + secs(2));
+        assert!(cluster.has_converged(), "two seconds after the return");
         cluster.run_until(secs(60));
         let default = (0..COUNT).map(|node| cluster.stars[0].groups.default_hub(node));
         assert_eq!(cluster.hubs(), Vec::from_iter(default));
@@ -138,12 +138,12 @@ fn restarted_hub_receives_the_full_state() {
         cluster.run_until(secs(8));
         let count = cluster.published_at.len();
         cluster.stars[victim] = Star::new(victim, COUNT, 8, WINDOWS, cluster.now);
-        cluster.learned[victim].clear();
+        cluster.received[victim].clear();
         cluster.run_until(secs(12));
-        assert_eq!(cluster.learned[victim].len(), count, "n{victim}");
+        assert_eq!(cluster.received[victim].len(), count, "n{victim}");
         cluster.publish(victim, count as i64 + 1);
         cluster.run_until(secs(16));
-        assert!(cluster.agree());
+        assert!(cluster.has_converged());
     }
 }
 
@@ -158,7 +158,7 @@ fn each_side_of_a_partition_delivers_and_both_agree_after_the_heal() {
     for is_left in cuts {
         let mut cluster = cluster(0);
         let (cut, heal) = (secs(4), secs(14));
-        cluster.lost = Box::new(move |at, from, to, _| {
+        cluster.is_lost = Box::new(move |at, from, to, _| {
             (cut..heal).contains(&at) && is_left(from) != is_left(to)
         });
         cluster.publish_until(secs(14), |_| false);
@@ -170,13 +170,13 @@ fn each_side_of_a_partition_delivers_and_both_agree_after_the_heal() {
         });
         assert!(is_left(roots[0]) && !is_left(roots[1]), "{roots:?}");
         cluster.run_until(heal + secs(2));
-        assert!(cluster.agree(), "two seconds after the heal");
+        assert!(cluster.has_converged(), "two seconds after the heal");
         // After a pause, the hubs need a few rounds to agree on a new schedule.
         cluster.publish_until(heal + secs(4), |_| false);
         let since = cluster.now;
         cluster.publish_until(heal + secs(7), |_| false);
         cluster.run_until(secs(40));
-        let slowest = cluster.slowest_since(since);
+        let slowest = cluster.max_latency_since(since);
         assert!(slowest <= WINDOWS.round + 3 * HOP + MARGINS, "{slowest:?}");
     }
 }

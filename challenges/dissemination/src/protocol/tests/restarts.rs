@@ -21,7 +21,7 @@ impl Cluster<i64> {
             self.stars[node] = Star::new(node, count, 8, windows, self.now);
         }
         let down = down.to_vec();
-        self.lost = Box::new(move |_, from, to, _| down.contains(&from) || down.contains(&to));
+        self.is_lost = Box::new(move |_, from, to, _| down.contains(&from) || down.contains(&to));
     }
 
     fn nodes_without_items(&self, down: &[usize]) -> Vec<usize> {
@@ -34,7 +34,7 @@ impl Cluster<i64> {
 
 /// Each of five nodes survives, restarts or stays down, in every combination with a survivor.
 #[test]
-fn any_survivor_refills_all_restarted_nodes() {
+fn any_survivor_restores_all_restarted_nodes() {
     for windows in [WINDOWS, Windows::frugal(), Windows::swift()] {
         for combination in 0..3_usize.pow(5) {
             let with_fate = |fate| -> Vec<usize> {
@@ -61,7 +61,7 @@ fn any_survivor_refills_all_restarted_nodes() {
 }
 
 #[test]
-fn restarted_hubs_and_their_successors_are_refilled_on_both_levels() {
+fn restarted_hubs_and_their_successors_recover_on_both_levels() {
     let whole_group: Vec<usize> = (0..11).collect();
     for restarted in [&[0, 1][..], &[0, 1, 50, 51], &whole_group] {
         let mut cluster = idle_cluster(100, WINDOWS);
@@ -76,7 +76,7 @@ fn restarted_hubs_and_their_successors_are_refilled_on_both_levels() {
 fn item_that_a_restarted_hub_had_acknowledged_is_sent_again() {
     let mut cluster = Cluster::<i64>::new(4, WINDOWS, 0);
     cluster.run_until(secs(5));
-    cluster.lost = Box::new(|_, _, to, _| to == 1 || to == 2);
+    cluster.is_lost = Box::new(|_, _, to, _| to == 1 || to == 2);
     cluster.publish(3, 1);
     cluster.run_until(secs(6));
     cluster.crash(&[0], &[]);

@@ -66,18 +66,18 @@ impl Broker {
 
     /// Returns the committed offsets that this node has for these keys.
     pub fn committed_offsets(&self, keys: Vec<Rc<str>>) -> BTreeMap<Rc<str>, u64> {
-        let known = keys
+        let entries = keys
             .into_iter()
             .filter_map(|key| self.offsets.get(&key).map(|offset| (key, *offset)));
-        known.collect()
+        entries.collect()
     }
 
     /// Raises a committed offset, and returns whether it was lower.
     pub(super) fn raise_offset(&mut self, key: &Rc<str>, offset: u64) -> bool {
         match self.offsets.get_mut(key) {
-            Some(known) if *known >= offset => false,
-            Some(known) => {
-                *known = offset;
+            Some(current) if *current >= offset => false,
+            Some(current) => {
+                *current = offset;
                 true
             }
             None => self.offsets.insert(key.clone(), offset).is_none(),

@@ -61,8 +61,8 @@ impl Broker {
             return;
         }
         self.links[node].restart(incarnation, now);
-        let known = self.offsets.keys().map(|key| (key.clone(), None));
-        self.links[node].offsets = known.collect();
+        let known_offsets = self.offsets.keys().map(|key| (key.clone(), None));
+        self.links[node].offsets = known_offsets.collect();
         for shard in &mut self.shards {
             if let Role::Leader(leader) = &mut shard.role {
                 leader.progress[node] = Progress::default();
@@ -115,9 +115,9 @@ impl Broker {
         let shard = &mut self.shards[number];
         let is_new = shard.record_ack(node, ack);
         match (&mut shard.role, &shard.leadership) {
-            (Role::Leader(leader), Some(known)) => {
+            (Role::Leader(leader), Some(leadership)) => {
                 let round_trip = self.links[node].round_trip();
-                leader.update_retry(node, known.version, is_new, round_trip, now);
+                leader.update_retry(node, leadership.version, is_new, round_trip, now);
                 if ack.resend {
                     self.links[node].send_by(now);
                 } else if leader.progress[node].sent < shard.journal.len() {
@@ -126,7 +126,7 @@ impl Broker {
                 }
                 self.commit_replicated(number, now);
             }
-            (Role::Follower(_), Some(known)) if ack.epoch < known.epoch => {
+            (Role::Follower(_), Some(leadership)) if ack.epoch < leadership.epoch => {
                 self.links[node].stale_leaderships.insert(number);
                 self.links[node].send_by(now);
             }
@@ -164,7 +164,7 @@ impl Broker {
             return;
         }
         if !shard.commits_on_receipt(self.me, origin) {
-            for member in self.required_others(number) {
+            for member in self.other_required_members(number) {
                 // Half of the remaining time is for batching on the way to the members, which
                 // answer at once.
                 let at = now + within / 2;

@@ -30,8 +30,8 @@ impl Broker {
     pub(super) fn adopt(&mut self, number: usize, newer: Leadership, now: Instant) {
         let nodes = self.shards.len();
         let shard = &mut self.shards[number];
-        let known = shard.leadership.as_ref();
-        if known.is_some_and(|known| known.version >= newer.version) {
+        let current_record = shard.leadership.as_ref();
+        if current_record.is_some_and(|current_record| current_record.version >= newer.version) {
             return;
         }
         let (version, leader) = (newer.version, newer.leader);
@@ -123,22 +123,24 @@ impl Broker {
     fn update_in_sync(
         &mut self,
         number: usize,
-        known: &Leadership,
+        current_record: &Leadership,
         now: Instant,
     ) -> Option<Leadership> {
-        if !self.failures_are_certain(known, now) {
+        if !self.failures_are_certain(current_record, now) {
             return None;
         }
-        let mut in_sync = known.in_sync.clone();
+        let mut in_sync = current_record.in_sync.clone();
         in_sync.retain(|member| self.is_alive(*member, now));
-        let wanted = self.candidates(number, &in_sync, now);
+        let candidate_members = self.candidates(number, &in_sync, now);
         let shard = &mut self.shards[number];
         let (len, committed) = (shard.journal.len(), shard.journal.committed());
         let Role::Leader(leader) = &mut shard.role else {
             return None;
         };
-        leader.joining.retain(|joiner, _| wanted.contains(joiner));
-        for member in wanted {
+        leader
+            .joining
+            .retain(|joiner, _| candidate_members.contains(joiner));
+        for member in candidate_members {
             let progress = &leader.progress[member.node];
             match leader.joining.get(&member) {
                 None if progress.acked_version.is_some() && progress.acked >= committed => {
@@ -148,8 +150,9 @@ impl Broker {
                 _ => {}
             }
         }
-        let is_better = in_sync != known.in_sync && in_sync.len() >= self.settings.quorum();
-        is_better.then(|| known.with_in_sync(in_sync))
+        let should_propose =
+            in_sync != current_record.in_sync && in_sync.len() >= self.settings.quorum();
+        should_propose.then(|| current_record.with_in_sync(in_sync))
     }
 
     /// Returns the nodes that should join the in-sync replicas, in order of preference.
@@ -168,8 +171,13 @@ impl Broker {
 
     /// Follower: returns the record with this node as leader, if the leader is gone and this node
     /// is the next in order.
-    fn take_over(&mut self, number: usize, known: &Leadership, now: Instant) -> Option<Leadership> {
-        let leader = known.leader;
+    fn take_over(
+        &mut self,
+        number: usize,
+        current_record: &Leadership,
+        now: Instant,
+    ) -> Option<Leadership> {
+        let leader = current_record.leader;
         if leader.node == self.me.node {
             return None;
         }
@@ -179,13 +187,16 @@ impl Broker {
         } else {
             self.links[leader.node].dead_since(now)?
         };
-        if !known.includes(self.me) {
-            return self.inquire(number, known, gone_since, now);
+        if !current_record.includes(self.me) {
+            return self.inquire(number, current_record, gone_since, now);
         }
-        let successors = known.in_sync.iter().filter(|member| **member != leader);
+        let successors = current_record
+            .in_sync
+            .iter()
+            .filter(|member| **member != leader);
         let rank = successors.clone().position(|member| *member == self.me)?;
         let is_next = now >= gone_since + TAKEOVER_STAGGER * rank as u32;
-        if !is_next || !self.failures_are_certain(known, now) {
+        if !is_next || !self.failures_are_certain(current_record, now) {
             return None;
         }
         let alive = successors.copied().filter(|m| self.is_alive(*m, now));
@@ -193,18 +204,21 @@ impl Broker {
         if in_sync.len() < self.settings.quorum() {
             // Nothing can be committed until other nodes have joined. Keep the silent members in sync: they miss no
             // commits until then, and they hold the only other replicas.
-            let silent = known.in_sync.iter().filter(|m| self.may_have_data(m));
+            let silent = current_record
+                .in_sync
+                .iter()
+                .filter(|m| self.may_have_data(m));
             let silent: Vec<_> = silent.filter(|m| !in_sync.contains(m)).copied().collect();
             in_sync.extend(silent);
         }
         // A takeover helps only if other nodes can join, or if the old leader has lost its data.
-        let answers = |node: &usize| {
+        let is_responsive = |node: &usize| {
             let link = &self.links[*node];
             *node != self.me.node && link.acked_at() > gone_since && !link.is_suspect(now)
         };
-        let helpers = (0..self.shards.len()).filter(answers).count();
-        (is_restarted || 1 + helpers >= self.settings.quorum())
-            .then(|| known.led_by(self.me, in_sync))
+        let responsive_count = (0..self.shards.len()).filter(is_responsive).count();
+        (is_restarted || 1 + responsive_count >= self.settings.quorum())
+            .then(|| current_record.led_by(self.me, in_sync))
     }
 
     /// Follower: returns the unchanged record as a proposal, whose outcome reveals the current record. The leader may
@@ -215,7 +229,7 @@ impl Broker {
     fn inquire(
         &mut self,
         number: usize,
-        known: &Leadership,
+        current_record: &Leadership,
         gone_since: Instant,
         now: Instant,
     ) -> Option<Leadership> {
@@ -224,15 +238,15 @@ impl Broker {
             return None;
         }
         shard.last_inquiry_at = Some(now);
-        let successors = known
+        let successors = current_record
             .in_sync
             .iter()
-            .filter(|member| **member != known.leader);
+            .filter(|member| **member != current_record.leader);
         for member in successors.filter(|member| member.node != self.me.node) {
             self.links[member.node].stale_leaderships.insert(number);
             self.links[member.node].send_by(now);
         }
-        Some(known.clone())
+        Some(current_record.clone())
     }
 }
 
@@ -242,9 +256,12 @@ impl Broker {
     /// all peers go silent at about the same time. Every live member must therefore have answered long after the silent
     /// ones last did. If fewer than a majority of all nodes have answered, this node also waits so that the other side
     /// can act first.
-    fn failures_are_certain(&self, known: &Leadership, now: Instant) -> bool {
-        let others = known.in_sync.iter().filter(|m| m.node != self.me.node);
-        let (living, dead): (Vec<&Member>, Vec<&Member>) =
+    fn failures_are_certain(&self, current_record: &Leadership, now: Instant) -> bool {
+        let others = current_record
+            .in_sync
+            .iter()
+            .filter(|m| m.node != self.me.node);
+        let (live_members, dead): (Vec<&Member>, Vec<&Member>) =
             others.partition(|m| self.is_alive(**m, now));
         let acked_at = |member: &Member| self.links[member.node].acked_at();
         let silent = dead.into_iter().filter(|m| self.may_have_data(m));
@@ -255,9 +272,11 @@ impl Broker {
             node == self.me.node || self.links[node].acked_at() > silent_since + DEAD_AFTER / 2
         };
         let count = self.links.len();
-        let hears_majority = (0..count).filter(|node| has_answered(*node)).count() > count / 2;
-        living.into_iter().all(|member| has_answered(member.node))
-            && (hears_majority || now >= silent_since + MINORITY_DELAY)
+        let reaches_majority = (0..count).filter(|node| has_answered(*node)).count() > count / 2;
+        live_members
+            .into_iter()
+            .all(|member| has_answered(member.node))
+            && (reaches_majority || now >= silent_since + MINORITY_DELAY)
     }
 
     /// Returns whether a member may still have its data, as far as this node knows.

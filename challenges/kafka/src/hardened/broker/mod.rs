@@ -140,11 +140,11 @@ impl Broker {
         }
         let shard = &mut self.shards[number];
         shard.requests.release();
-        match shard.leader_elsewhere() {
+        match shard.remote_leader() {
             Some(leader) => self.links[leader.node].request_within(self.settings.budget, now),
             None => {
                 self.append_own(number);
-                for member in self.required_others(number) {
+                for member in self.other_required_members(number) {
                     self.links[member.node].request_within(self.settings.budget, now);
                 }
                 self.replicate(number, now);
@@ -155,17 +155,18 @@ impl Broker {
     /// Returns whether all members needed to commit this node's requests are responsive.
     fn can_commit_soon(&self, number: usize, now: Instant) -> bool {
         let shard = &self.shards[number];
-        let answers = |member: Member| {
+        let is_responsive = |member: Member| {
             member == self.me
                 || self.is_alive(member, now) && !self.links[member.node].is_suspect(now)
         };
         match (&shard.leadership, &shard.role) {
             (None, _) => false,
             (Some(leadership), Role::Leader(_)) => {
-                leadership.in_sync.len() >= self.settings.quorum() && shard.required().all(answers)
+                leadership.in_sync.len() >= self.settings.quorum()
+                    && shard.required().all(is_responsive)
             }
             (Some(leadership), Role::Follower(_)) => {
-                leadership.leader != self.me && answers(leadership.leader)
+                leadership.leader != self.me && is_responsive(leadership.leader)
             }
         }
     }
@@ -204,7 +205,7 @@ impl Broker {
         for link in self.other_links() {
             link.send_by(now + BACKGROUND_SEND_DELAY);
         }
-        let is_only_replica = self.required_others(number).is_empty();
+        let is_only_replica = self.other_required_members(number).is_empty();
         for Committed { origin, .. } in &committed {
             // The entry is on all other members, so the client is now waiting only for this message.
             let shard = &self.shards[number];
@@ -219,7 +220,7 @@ impl Broker {
     /// Answers the clients of this node whose messages are committed.
     fn resolve(&mut self, number: usize, committed: &[Committed], now: Instant) {
         let shard = &mut self.shards[number];
-        let leader = shard.leader_elsewhere().map(|leader| leader.node);
+        let leader = shard.remote_leader().map(|leader| leader.node);
         let round_trip = leader.map_or(Duration::ZERO, |leader| self.links[leader].round_trip());
         let requests = &mut shard.requests;
         for entry in committed.iter().filter(|entry| entry.origin == self.me) {
@@ -230,7 +231,7 @@ impl Broker {
     }
 
     /// Leader: returns the other members that must have an entry before it is committed.
-    fn required_others(&self, number: usize) -> Vec<Member> {
+    fn other_required_members(&self, number: usize) -> Vec<Member> {
         let required = self.shards[number].required();
         required.filter(|member| *member != self.me).collect()
     }

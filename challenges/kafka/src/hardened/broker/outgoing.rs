@@ -32,12 +32,14 @@ impl Broker {
             ..Batch::default()
         };
         for number in std::mem::take(&mut link.stale_leaderships) {
-            let known = self.shards[number].leadership.clone();
-            batch.leaderships.extend(known.map(|known| (number, known)));
+            let record = self.shards[number].leadership.clone();
+            batch
+                .leaderships
+                .extend(record.map(|record| (number, record)));
         }
         let round_trip = link.round_trip();
         for (number, shard) in self.shards.iter_mut().enumerate() {
-            shard.add_owed(self.me, number, node, &mut batch, round_trip, now);
+            shard.add_pending(self.me, number, node, &mut batch, round_trip, now);
         }
         let link = &mut self.links[node];
         let wants_ack = !batch.appended.is_empty()
@@ -69,7 +71,7 @@ impl Broker {
         for shard in &mut self.shards {
             is_overdue |= match (&mut shard.role, &shard.leadership) {
                 (Role::Leader(leader), _) => leader.rewind_if_overdue(node, now),
-                (Role::Follower(_), Some(known)) if known.leader.node == node => {
+                (Role::Follower(_), Some(record)) if record.leader.node == node => {
                     shard.requests.rewind_if_overdue(now)
                 }
                 _ => false,
@@ -84,7 +86,7 @@ impl Broker {
 impl Shard {
     /// Adds this shard's pending data for a node to a message. A leader adds entries. A follower adds its
     /// acknowledgement and its clients' requests.
-    fn add_owed(
+    fn add_pending(
         &mut self,
         me: Member,
         number: usize,

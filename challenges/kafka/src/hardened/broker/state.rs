@@ -13,15 +13,15 @@ const KEYS_MAX: usize = 12;
 
 /// A broker's view of the logs.
 #[derive(Debug, Serialize)]
-pub struct ShownState {
+pub struct DisplayState {
     /// The keys that this node leads.
     leads: Vec<Rc<str>>,
-    logs: BTreeMap<Rc<str>, ShownLog>,
+    logs: BTreeMap<Rc<str>, DisplayLog>,
 }
 
 /// The log of a key.
 #[derive(Clone, Debug, Default, Serialize)]
-struct ShownLog {
+struct DisplayLog {
     leader: Option<NodeId>,
     /// The in-sync replicas, which are the only nodes that may take over.
     in_sync: Vec<NodeId>,
@@ -37,15 +37,15 @@ struct ShownLog {
 
 impl Broker {
     /// Returns the last few keys, with their leaders and committed log lengths.
-    pub fn shown(&self, nodes: &[NodeId]) -> ShownState {
-        let mut logs: BTreeMap<Rc<str>, ShownLog> = BTreeMap::new();
+    pub fn display_state(&self, nodes: &[NodeId]) -> DisplayState {
+        let mut logs: BTreeMap<Rc<str>, DisplayLog> = BTreeMap::new();
         for shard in &self.shards {
             let empty = self.empty_log(shard.leadership.as_ref(), nodes);
             let journal = &shard.journal;
             for (key, committed) in journal.lengths() {
                 logs.insert(
                     key.clone(),
-                    ShownLog {
+                    DisplayLog {
                         committed,
                         ..empty.clone()
                     },
@@ -65,30 +65,30 @@ impl Broker {
             log.consumed = self.offsets.get(key).copied();
         }
         let me = &nodes[self.me.node];
-        let led = logs
+        let led_logs = logs
             .iter()
             .filter(|(_, log)| log.leader.as_ref() == Some(me));
-        ShownState {
-            leads: led.map(|(key, _)| key.clone()).collect(),
+        DisplayState {
+            leads: led_logs.map(|(key, _)| key.clone()).collect(),
             logs,
         }
     }
 
     /// Returns a log without messages that has the leader and the in-sync replicas of a shard.
-    fn empty_log(&self, leadership: Option<&Leadership>, nodes: &[NodeId]) -> ShownLog {
+    fn empty_log(&self, leadership: Option<&Leadership>, nodes: &[NodeId]) -> DisplayLog {
         let Some(leadership) = leadership else {
-            return ShownLog::default();
+            return DisplayLog::default();
         };
         // A restarted node is not in sync, even if the record still names its earlier incarnation.
         let in_sync = leadership
             .in_sync
             .iter()
             .filter(|member| member.node != self.me.node || **member == self.me);
-        ShownLog {
+        DisplayLog {
             leader: Some(nodes[leadership.leader.node].clone()),
             in_sync: in_sync.map(|member| nodes[member.node].clone()).collect(),
             version: leadership.version,
-            ..ShownLog::default()
+            ..DisplayLog::default()
         }
     }
 }

@@ -47,8 +47,8 @@ impl Shard {
             // The new leader may lack our uncommitted entries, in which case they must be discarded. But if
             // we are in sync and the new leader crashes at once, they may be needed. We therefore
             // truncate only when we receive all entries with which the leader began its epoch.
-            let is_whole = until >= appended.base || !leadership.includes(me);
-            if appended.from > journal.committed() || !is_whole {
+            let reaches_epoch_start = until >= appended.base || !leadership.includes(me);
+            if appended.from > journal.committed() || !reaches_epoch_start {
                 follower.needs_resend = true;
                 return Vec::new();
             }
@@ -59,14 +59,14 @@ impl Shard {
             follower.needs_resend = true;
             return Vec::new();
         }
-        let known = journal.len() - appended.from;
-        for entry in appended.entries.into_iter().skip(known) {
+        let duplicate_count = journal.len() - appended.from;
+        for entry in appended.entries.into_iter().skip(duplicate_count) {
             journal.append(entry);
         }
-        let only_we_were_required = appended.version == leadership.version
+        let is_only_required_follower = appended.version == leadership.version
             && !appended.joining
             && is_pair(leadership.in_sync.iter().copied(), leadership.leader, me);
-        journal.commit(if only_we_were_required {
+        journal.commit(if is_only_required_follower {
             // Both members have the entries of this batch, and no other was required when it was
             // sent; a member that joins later must replicate them first. The batch proves nothing about later
             // entries, which the journal may already hold.

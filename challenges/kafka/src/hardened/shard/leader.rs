@@ -33,7 +33,7 @@ pub struct Progress {
     /// Number of entries that were sent.
     pub sent: usize,
     /// Number of entries that an in-sync follower is assumed to have before its first acknowledgement.
-    pub presumed: usize,
+    pub assumed_len: usize,
     /// Number of entries that the follower has acknowledged as committed.
     pub committed_acked: usize,
     /// Number of entries that were sent as committed.
@@ -51,7 +51,7 @@ impl Leader {
         // Start sending after the committed entries. In-sync members have them, and other nodes request a resend.
         let progress = Progress {
             sent: committed,
-            presumed: committed,
+            assumed_len: committed,
             ..Progress::default()
         };
         Self {
@@ -75,7 +75,7 @@ impl Leader {
         if !progress.retry.take_fired(now) {
             return false;
         }
-        progress.sent = progress.acked.max(progress.presumed);
+        progress.sent = progress.acked.max(progress.assumed_len);
         progress.committed_sent = progress.committed_acked;
         true
     }
@@ -138,7 +138,10 @@ impl Shard {
     /// Returns the members that must have an entry before it is committed: the in-sync replicas, and joining members
     /// that may become in sync before this node learns of it.
     pub fn required(&self) -> impl Iterator<Item = Member> {
-        let in_sync = self.leadership.iter().flat_map(|known| &known.in_sync);
+        let in_sync = self
+            .leadership
+            .iter()
+            .flat_map(|current_record| &current_record.in_sync);
         let joining = match &self.role {
             Role::Leader(leader) => Some(leader.joining.keys()),
             Role::Follower(_) => None,
@@ -160,10 +163,10 @@ impl Shard {
         quorum: usize,
         incarnation: impl Fn(usize) -> u64,
     ) -> Vec<Committed> {
-        let (Role::Leader(leader), Some(known)) = (&self.role, &self.leadership) else {
+        let (Role::Leader(leader), Some(current_record)) = (&self.role, &self.leadership) else {
             return Vec::new();
         };
-        if known.in_sync.len() < quorum {
+        if current_record.in_sync.len() < quorum {
             return Vec::new();
         }
         let entries_of = |member: Member| match leader.progress.get(member.node) {
@@ -178,7 +181,10 @@ impl Shard {
 
     /// Leader: records an acknowledgement, and returns whether it contains anything new.
     pub fn record_ack(&mut self, follower: usize, ack: &Ack) -> bool {
-        let epoch = self.leadership.as_ref().map(|known| known.epoch);
+        let epoch = self
+            .leadership
+            .as_ref()
+            .map(|current_record| current_record.epoch);
         let Role::Leader(leader) = &mut self.role else {
             return false;
         };
@@ -189,7 +195,7 @@ impl Shard {
         let is_new = ack.position > progress.acked
             || ack.committed > progress.committed_acked
             || Some(ack.version) > progress.acked_version;
-        progress.presumed = 0;
+        progress.assumed_len = 0;
         progress.acked = progress.acked.max(ack.position);
         progress.committed_acked = progress.committed_acked.max(ack.committed);
         progress.acked_version = progress.acked_version.max(Some(ack.version));
@@ -207,7 +213,7 @@ mod tests {
     use super::*;
 
     /// Creates a leader whose follower 1 has acknowledged all of an empty journal, under version 0.
-    fn settled() -> Leader {
+    fn idle_leader() -> Leader {
         let mut leader = Leader::new(&Journal::default(), 2);
         leader.progress[1].acked_version = Some(0);
         leader
@@ -215,14 +221,14 @@ mod tests {
 
     #[test]
     fn leader_awaits_each_kind_of_acknowledgement_separately() {
-        assert!(!settled().awaits(1, 0));
-        assert!(settled().awaits(1, 1), "a newer record");
+        assert!(!idle_leader().awaits(1, 0));
+        assert!(idle_leader().awaits(1, 1), "a newer record");
 
-        let mut leader = settled();
+        let mut leader = idle_leader();
         leader.progress[1].sent = 1;
         assert!(leader.awaits(1, 0), "an entry");
 
-        let mut leader = settled();
+        let mut leader = idle_leader();
         leader.progress[1].committed_sent = 1;
         assert!(leader.awaits(1, 0), "a commit");
     }
@@ -230,10 +236,11 @@ mod tests {
     #[test]
     fn follower_without_new_entries_is_sent_only_an_unknown_record() {
         let mut batch = Batch::default();
-        let mut add = |record| settled().add_unsent(0, 1, record, &Journal::default(), &mut batch);
-        let known = Leadership::initial(0, 2, 2);
-        let newer = known.with_in_sync(known.in_sync.clone());
-        assert!(!add(&known));
+        let mut add =
+            |record| idle_leader().add_unsent(0, 1, record, &Journal::default(), &mut batch);
+        let current_record = Leadership::initial(0, 2, 2);
+        let newer = current_record.with_in_sync(current_record.in_sync.clone());
+        assert!(!add(&current_record));
         assert!(add(&newer));
         assert_eq!(batch.leaderships, [(0, newer)]);
     }

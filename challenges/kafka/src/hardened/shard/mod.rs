@@ -61,9 +61,12 @@ impl Shard {
 
     /// Adopts a newer leadership record, and returns whether it begins an epoch.
     pub fn adopt(&mut self, newer: Leadership, me: Member, nodes: usize) -> bool {
-        let epoch = self.leadership.as_ref().map(|known| known.epoch);
-        let begins = epoch != Some(newer.epoch);
-        if begins {
+        let epoch = self
+            .leadership
+            .as_ref()
+            .map(|current_record| current_record.epoch);
+        let is_new_epoch = epoch != Some(newer.epoch);
+        if is_new_epoch {
             self.requests.rewind();
             self.role = if newer.leader == me {
                 Role::Leader(Leader::new(&self.journal, nodes))
@@ -77,7 +80,7 @@ impl Shard {
         self.pending
             .take_if(|pending| pending.proposal.to.version <= newer.version);
         self.leadership = Some(newer);
-        begins
+        is_new_epoch
     }
 
     /// Returns whether this node leads, as far as it knows.
@@ -86,7 +89,7 @@ impl Shard {
     }
 
     /// Returns the leader, if it is another member.
-    pub fn leader_elsewhere(&self) -> Option<Member> {
+    pub fn remote_leader(&self) -> Option<Member> {
         let leader = self.leadership.as_ref()?.leader;
         (!self.is_led_here()).then_some(leader)
     }

@@ -44,8 +44,8 @@ impl SingleBroker {
 
     /// Returns the record that the broker knows.
     pub fn leadership(&self) -> Leadership {
-        let known = self.broker.shards[0].leadership.clone();
-        known.expect("the first incarnation knows a record")
+        let record = self.broker.shards[0].leadership.clone();
+        record.expect("the first incarnation knows a record")
     }
 
     pub fn receive(&mut self, node: usize, batch: Batch) {
@@ -59,15 +59,15 @@ impl SingleBroker {
         sent.map(|(_, batch)| batch).unwrap_or_default()
     }
 
-    /// Advances time by up to `ms` milliseconds, during which only the `answering` nodes acknowledge messages. Stops
+    /// Advances time by up to `ms` milliseconds, during which only `responsive_nodes` acknowledge messages. Stops
     /// early if the broker proposes a record, and returns that record.
-    pub fn run(&mut self, ms: u64, answering: &[usize]) -> Option<Leadership> {
+    pub fn run(&mut self, ms: u64, responsive_nodes: &[usize]) -> Option<Leadership> {
         let end = self.now + Duration::from_millis(ms);
         while self.now < end {
             self.now += TICK;
             self.broker.handle_timers(self.now);
             self.broker.take_due(self.now);
-            for &node in answering {
+            for &node in responsive_nodes {
                 let received = u64::MAX;
                 self.receive(
                     node,

@@ -8,7 +8,7 @@ use super::faults::FaultRates;
 use super::world::World;
 
 /// The number of already checked entries that are compared again whenever a journal changes.
-const COMPARED: usize = 50;
+const RECHECKED_ENTRIES: usize = 50;
 
 /// Milliseconds without faults after which all brokers must agree.
 const FAULT_FREE_PERIOD_MS: u64 = 10_000;
@@ -25,15 +25,15 @@ impl World {
                     continue;
                 }
                 let committed = &mut self.committed[number];
-                let ours = shard.journal.entries(0..shard.journal.committed());
-                let known = committed.len().min(ours.len());
-                let begin = known.saturating_sub(COMPARED);
+                let local_entries = shard.journal.entries(0..shard.journal.committed());
+                let common_len = committed.len().min(local_entries.len());
+                let begin = common_len.saturating_sub(RECHECKED_ENTRIES);
                 assert_eq!(
-                    ours[begin..known],
-                    committed[begin..known],
+                    local_entries[begin..common_len],
+                    committed[begin..common_len],
                     "n{node} committed a different journal for shard {number}"
                 );
-                committed.extend_from_slice(&ours[known..]);
+                committed.extend_from_slice(&local_entries[common_len..]);
             }
         }
         let acknowledged = &mut self.acknowledged;

@@ -69,14 +69,14 @@ impl World {
 
     /// Plans the most dangerous fault after a node has joined: the leader dies and the previous in-sync followers are
     /// cut off, so that the new follower has to take over.
-    pub fn plan_leader_kill(&mut self, before: &Leadership) {
+    pub fn plan_leader_kill(&mut self, previous_record: &Leadership) {
         if !self.rng.random_bool(self.rates.leader_kills) {
             return;
         }
         let delay = Duration::from_millis(self.rng.random_range(0..30));
-        let leader = before.leader.node;
+        let leader = previous_record.leader.node;
         self.planned_kills.push((self.now + delay, leader));
-        for member in &before.in_sync {
+        for member in &previous_record.in_sync {
             if member.node != leader && self.rng.random_bool(0.5) {
                 self.isolate(member.node);
             }
@@ -108,17 +108,17 @@ impl World {
     }
 
     fn kill(&mut self, node: usize) {
-        if self.may_die(node) {
+        if self.is_safe_to_kill(node) {
             self.counts.kills += 1;
             self.brokers[node] = None;
-            let down = self.rng.random_range(0..MAX_DOWNTIME_MS);
-            self.restart_at[node] = self.now + Duration::from_millis(down);
+            let downtime_ms = self.rng.random_range(0..MAX_DOWNTIME_MS);
+            self.restart_at[node] = self.now + Duration::from_millis(downtime_ms);
         }
     }
 
     /// Returns whether every shard has another running in-sync replica. Only then does DESIGN.md guarantee that a kill
     /// loses nothing.
-    fn may_die(&self, node: usize) -> bool {
+    fn is_safe_to_kill(&self, node: usize) -> bool {
         let survives = |leadership: &Leadership| {
             leadership.in_sync.iter().any(|member| {
                 let is_running = self.brokers[member.node].is_some();
@@ -127,7 +127,7 @@ impl World {
                     && member.incarnation == self.incarnations[member.node]
             })
         };
-        let possible = self.lin_kv_calls.iter().map(|call| &call.proposal.to);
-        self.lin_kv.iter().chain(possible).all(survives)
+        let proposed_records = self.lin_kv_calls.iter().map(|call| &call.proposal.to);
+        self.lin_kv.iter().chain(proposed_records).all(survives)
     }
 }

@@ -65,14 +65,14 @@ fn after_change_of_leader(node: usize) -> SingleBroker {
     let mut keys = (0..).map(|key: u32| key.to_string());
     let key = keys.find(|key| placement::shard_of(key, 3) == 0);
     let key = key.expect("shard 0 has keys");
-    let mut alone = SingleBroker::start(node, 3);
-    alone.broker.submit(key.into(), 1.into(), alone.now);
-    assert_eq!(alone.sent_to(0).forwarded.len(), 1);
-    let newer = alone
+    let mut fixture = SingleBroker::start(node, 3);
+    fixture.broker.submit(key.into(), 1.into(), fixture.now);
+    assert_eq!(fixture.sent_to(0).forwarded.len(), 1);
+    let newer = fixture
         .leadership()
         .led_by(member(1), vec![member(1), member(2)]);
-    alone.broker.adopt(0, newer, alone.now);
-    alone
+    fixture.broker.adopt(0, newer, fixture.now);
+    fixture
 }
 
 #[test]

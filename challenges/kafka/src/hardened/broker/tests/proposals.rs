@@ -27,7 +27,7 @@ fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
 }
 
 /// Creates a node that follows n0 and is not in sync, so it queries lin-kv when n0 is silent.
-fn broker_outside(now: Instant) -> Broker {
+fn out_of_sync_broker(now: Instant) -> Broker {
     let settings = Settings {
         replicas: 2,
         ..Settings::default()
@@ -40,7 +40,7 @@ fn broker_outside(now: Instant) -> Broker {
 #[test]
 fn proposal_is_retried_after_a_lin_kv_error() {
     let mut now = Instant::now();
-    let mut broker = broker_outside(now);
+    let mut broker = out_of_sync_broker(now);
     let first = next_proposal(&mut broker, &mut now);
     broker.on_proposal_failed(&first, now);
     assert!(
@@ -48,17 +48,17 @@ fn proposal_is_retried_after_a_lin_kv_error() {
         "the proposal may be in force"
     );
     assert_eq!(next_proposal(&mut broker, &mut now), first);
-    let in_force = first.from.with_in_sync(vec![member(0)]);
-    broker.on_decided(&first, in_force.clone(), now);
+    let current_record = first.from.with_in_sync(vec![member(0)]);
+    broker.on_decided(&first, current_record.clone(), now);
     assert!(broker.shards[0].pending.is_none());
-    assert_eq!(broker.shards[0].leadership, Some(in_force));
+    assert_eq!(broker.shards[0].leadership, Some(current_record));
 }
 
 /// The outcome of a superseded proposal does not apply to the next proposal.
 #[test]
 fn late_outcome_does_not_clear_a_later_proposal() {
     let mut now = Instant::now();
-    let mut broker = broker_outside(now);
+    let mut broker = out_of_sync_broker(now);
     let first = next_proposal(&mut broker, &mut now);
     let newer: Leadership = first.from.with_in_sync(vec![member(0), member(2)]);
     broker.adopt(0, newer.clone(), now);
