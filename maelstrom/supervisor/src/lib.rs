@@ -46,13 +46,14 @@ pub use error::{Error, Unavailable};
 
 /// The wall clock of every guest at virtual time zero, as time since the Unix epoch: 28 May 2026.
 ///
-/// The date is in the past, so a tool that deletes old files, as Go does in its build cache, finds
-/// none that are older than in real time. It is recent, because ID generators count from a recent
-/// epoch of their own.
+/// The date is in the past, so real files never look older to a guest than they are. That matters to
+/// tools that delete old files, as Go does in its build cache. The date is also recent, because ID
+/// generators count from a recent epoch of their own.
 pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
 
-/// The CPU time without a stop after which a thread is considered to be spinning. Compiling a node in a wrapper script
-/// stops far more often. The limit is on CPU time so that it also holds on a loaded machine.
+/// The CPU time without a stop after which a thread is considered to be spinning. Even a wrapper script
+/// that compiles its node stops far more often than this. The limit is on CPU time so that it also holds
+/// on a loaded machine.
 const MAX_COMPUTATION: Duration = Duration::from_secs(4);
 
 /// Checks that programs can be supervised on this machine.
@@ -111,8 +112,9 @@ impl Supervisor {
     /// Redirects the temporary files that guests create in `/tmp` to `directory`, which should be mounted. Their names
     /// come from the seed, so a replay would otherwise collide with the files of the previous run.
     ///
-    /// This is for programs that ignore `TMPDIR`, as Java does. It applies to new files and directories that are
-    /// created in the way of `mkstemp` or `mkdtemp`. Other files in `/tmp` are not redirected.
+    /// This is for programs that ignore `TMPDIR`, as Java does. It applies to new files and directories
+    /// that are created with the same flags that `mkstemp` or `mkdtemp` use. Other files in `/tmp` are
+    /// not redirected.
     pub fn divert_temporary_files(&self, directory: &Path) {
         self.0.divert_temporary_files(directory);
     }
@@ -200,8 +202,8 @@ impl Guest {
         self.0.set_clock_offset(offset_ms);
     }
 
-    /// Returns the names of the system calls that failed with `ENOSYS` because they are not
-    /// simulated. Runtimes fall back from these calls, but they may explain why a guest exited.
+    /// Returns the names of the system calls that failed with `ENOSYS` because they are not simulated.
+    /// Most runtimes have fallbacks for these calls, but a refused call may explain why a guest exited.
     pub fn refused_calls(&self) -> Vec<&'static str> {
         self.0.refused_calls()
     }

@@ -10,7 +10,7 @@ use super::guest::Guest;
 use super::watchdog::cpu_time;
 use crate::Error;
 
-// These are multiples of the CPU time that a thread may use without a stop, which is normally 4 s.
+// The following constants are multiples of the CPU time that a thread may use without a stop, which is normally 4 s.
 
 /// The CPU time that a guest may use in one virtual second. A program that needs this much could not keep up in real
 /// time either. A higher limit would only delay the error.
@@ -20,8 +20,8 @@ const MAX_PER_SECOND: f64 = 2.0;
 /// after one virtual second.
 const MAX_AT_START: f64 = 15.0;
 
-/// The real time after which counting starts. Reading the CPU time is slow, and nearly all virtual seconds take less
-/// real time than this.
+/// The real time that must pass before the CPU time is first read. Reading the CPU time is slow, and
+/// nearly all virtual seconds take less real time than this.
 const UNCOUNTED: f64 = 0.125;
 
 /// The CPU budget for the current virtual second.
@@ -72,7 +72,8 @@ impl Guest {
         let Some(left) = self.budget.limit.checked_sub(cpu_time) else {
             return Err(Error::Busy { cpu_time });
         };
-        // A guest runs on one core, so it cannot use up the rest any sooner.
+        // Postpone the next reading by the remaining budget. A guest runs on one core, so it cannot use
+        // up that budget any sooner.
         self.budget.next_reading = real_now() + left;
         Ok(())
     }

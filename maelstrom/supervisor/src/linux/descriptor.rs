@@ -17,8 +17,9 @@ pub struct Descriptor {
     _barrier: Option<ForkBarrier>,
 }
 
-/// A fork on another thread briefly inherits every copy. That would delay the end-of-file which the
-/// guest's own `close` causes, so the guest must not run before such a fork is done.
+/// Waits on drop until concurrent forks have finished. A child that another thread forks briefly
+/// inherits every copied descriptor, which would delay the end-of-file that the guest's own `close`
+/// causes.
 struct ForkBarrier;
 
 impl Drop for ForkBarrier {

@@ -32,7 +32,7 @@ impl Guest {
     pub(super) fn prepare_program(&mut self, tracee: Tracee) -> Result<(), Abort> {
         let path = path_for_guest(self.clock.memory.file()) + "\0";
         let mut injector = Injector::new(tracee)?;
-        // The stack below the stack pointer is unused so far.
+        // Store the path below the stack pointer, where the stack is still unused.
         let stack = injector.saved.stack_pointer();
         let path_address = stack - 256;
         tracee.write(path_address, path.as_bytes())?;

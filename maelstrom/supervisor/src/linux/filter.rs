@@ -108,7 +108,7 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
                 argument(1, Ne, libc::FIONBIO as i32)?,
             ],
         ),
-        // Java asks for the status of its input before each read.
+        // Do not trace `fstat` on the standard streams, because Java calls it before each read.
         (fstat, vec![argument(0, Le, 2)?]),
         (
             FSTATAT,
@@ -120,7 +120,7 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
     if filter == Filter::PolledStdin {
         harmless_fcntl.push(argument(0, Ne, 0)?);
         conditional.push((read, vec![argument(0, Eq, 0)?]));
-        // Go's runtime polls once without a timeout before each wait.
+        // Do not trace polls with a zero timeout, because Go's runtime makes one before each wait.
         conditional.push((epoll_pwait, vec![argument(3, Eq, 0)?]));
     }
     conditional.push((fcntl, harmless_fcntl));

@@ -160,7 +160,7 @@ impl Guest {
             return Ok(Outcome::PROCEED);
         }
         if exit_futex != 0 {
-            // The kernel ignores a bad address too.
+            // Ignore a bad address, as the kernel does.
             let _ = tracee.write_i32(exit_futex, 0);
             self.wake_futex(process, exit_futex, u32::MAX, 1);
         }
@@ -185,7 +185,8 @@ impl Guest {
             // This does not change the status of a process that is exiting.
             let _ = leader.tracee.signal_process(libc::SIGKILL);
         }
-        // The kernel reports the leader, which has the lowest ID, only after the other threads.
+        // Reap in descending ID order, because the kernel reports the leader, which has the lowest ID,
+        // only after the other threads.
         for id in self.threads_of(process).into_iter().rev() {
             let tracee = self.thread(id).tracee;
             if let Ok(status) = tracee.reap() {
@@ -237,7 +238,8 @@ impl Guest {
             .collect()
     }
 
-    /// Wakes the waiting threads for whose process and event `has_occurred` is true.
+    /// Wakes each waiting thread for which `has_occurred` returns true. It receives the thread's process
+    /// and the awaited event.
     fn wake_where(&mut self, has_occurred: impl Fn(Id, &Event) -> bool) {
         for thread in self.threads.values_mut() {
             if thread

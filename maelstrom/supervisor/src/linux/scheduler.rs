@@ -116,8 +116,9 @@ impl Guest {
             };
             runnable.extend(resume.map(|resume| (*id, resume)));
         }
-        // Linux gives a process's signal to its first thread if it can, and Python relies on that.
-        // The kernel hands it to whichever thread runs next.
+        // Linux gives a process's signal to its first thread if it can, and Python relies on that. Here
+        // the kernel delivers the signal to whichever thread runs next, so run the first thread before
+        // the others.
         for (id, process) in &mut self.processes {
             if std::mem::take(&mut process.has_new_signal)
                 && let Some(leader) = runnable.iter().find(|(thread, _)| thread == id)
@@ -152,7 +153,7 @@ impl Guest {
                 was_drained = true;
             }
         }
-        // Draining makes room for a thread that waits to write.
+        // Poll again, because draining may have unblocked a thread that waits to write.
         if was_drained
             && self
                 .threads
@@ -219,7 +220,7 @@ impl Guest {
                 return self.interrupt_sleep(id, end, address);
             }
             Resume::Interrupt => {
-                // The guest's own call could block, or name a virtual ID, so a harmless one runs.
+                // Run `getuid` instead of the guest's own call, which could block or contain a virtual ID.
                 self.perform(id, Sysno::getuid, &[])?;
                 return Ok(Outcome::Continue(Resume::InterruptPerformed));
             }
@@ -294,7 +295,7 @@ impl Guest {
     /// Returns an outcome if the turn ends before a write to a standard stream. The decision does not depend on the
     /// size of the pipes, because they are full long before [`MAX_OUTPUT`].
     fn before_write(&mut self, id: Id, stream: u64, turn: &mut Turn) -> Option<Outcome> {
-        // A write to a full pipe is restarted, which would give it a second chance of a pause.
+        // Drain the pipes first. A write to a full pipe is restarted, which would give it a second chance of a pause.
         if turn.floods || turn.chances.remain() {
             self.streams.drain();
         }

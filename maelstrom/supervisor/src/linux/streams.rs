@@ -113,7 +113,7 @@ impl Output {
         }
     }
 
-    /// Returns the bytes, and keeps the large buffer.
+    /// Removes and returns the buffered bytes. They are copied, so that the buffer's large allocation is reused.
     pub fn take(&mut self) -> Vec<u8> {
         let bytes = self.bytes.clone();
         self.bytes.clear();

@@ -46,7 +46,7 @@ pub struct Thread {
     pub exit_futex: u64,
     /// How often it has polled or yielded since it last waited.
     pub idle_polls: u32,
-    /// The bytes of its current `write` that are already written.
+    /// The number of bytes that its current `write` has already transferred.
     pub written: usize,
     /// Both ends of the named pipe that it is opening, once its peer has arrived.
     pub fifo: Option<Descriptor>,

@@ -75,11 +75,13 @@ fn tests_pass_without_privileges() {
     if !rustix::process::geteuid().is_root() {
         return;
     }
-    // That user may be unable to reach the build directory.
+    // Copy the programs to a world-readable directory, because the other user may have no access to the
+    // build directory.
     let directory = Directory::new();
     fs::set_permissions(&directory.0, fs::Permissions::from_mode(0o755)).unwrap();
     let tests = directory.0.join("tests");
-    // A copy made by this process could still be open in a child that another test has forked.
+    // Use `cp`, not `fs::copy`: a child forked by another test could inherit the open file, and exec
+    // would fail with ETXTBSY.
     let mut copy = Command::new("cp");
     real_output(copy.arg(std::env::current_exe().unwrap()).arg(&tests));
     let mut copy = Command::new("cp");

@@ -1,4 +1,4 @@
-//! The caller's side: input, clocks, endings and errors.
+//! Tests the interface that controls a guest: input, clocks, termination and errors.
 
 use std::io::ErrorKind;
 use std::os::unix::process::ExitStatusExt;

@@ -109,7 +109,7 @@ fn busy_goroutine_does_not_delay_input() {
         guest.write_stdin(b"line\n");
         guest.run(now).unwrap();
         let output = output_until(&mut guest, now + Duration::from_millis(3));
-        // When the first line arrives, the reader is still waiting in the poller.
+        // The first line may be late, because the reader is still waiting in the poller when it arrives.
         assert!(number == 1 || output == "line\n", "{number}: {output:?}");
     }
 }

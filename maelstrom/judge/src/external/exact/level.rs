@@ -10,18 +10,18 @@ use crate::check::txn::model;
 /// Each variant lists the transactions that must be visible to the reading transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Rule {
-    /// None, and a read may return uncommitted data.
+    /// No transaction has to be visible, and a read may return uncommitted data.
     Uncommitted,
-    /// None.
+    /// No transaction has to be visible, but a read must return committed data.
     Committed,
     /// All earlier writers of the key, if the reader later writes that key.
     CursorStability,
-    /// The transactions that the reader's earlier reads read from.
+    /// The transactions that the reader has read from so far.
     MonotonicAtomicView,
     /// The transactions that the reader's earlier steps depend on, through any chain of reads and
     /// overwrites.
     MonotonicView,
-    /// The commit order up to the last transaction that one of the reader's earlier reads read from.
+    /// The commit order up to the last transaction that the reader has read from so far.
     MonotonicSnapshot,
     /// Every transaction that the reader reads from.
     ReadAtomic,
@@ -141,8 +141,8 @@ impl Level {
         })
     }
 
-    /// Returns a stronger model whose commit order is easier to find, if the search for this model
-    /// has to make choices. The stronger model respects real time, which settles most of the
+    /// Returns a stronger model whose commit order is easier to find, because real time settles most
+    /// choices. Returns `None` if this model already respects real time, or if its search makes no
     /// choices.
     pub fn shortcut(self) -> Option<Level> {
         use Rule::*;

@@ -167,8 +167,8 @@ impl<'h> Lists<'_, 'h> {
         Ok(versions)
     }
 
-    /// Returns the last append by another transaction that a read shows. `appended` is the number
-    /// of elements that the reader itself has appended.
+    /// Returns the last append in a read's result that the reader did not make itself. `appended` is the
+    /// number of elements that the reader itself has appended.
     fn base(
         &self,
         reader: Node,

@@ -61,7 +61,7 @@ pub(in crate::external) struct Search<'h> {
     observed: Observed,
     precedence: Precedence,
     prefix: Prefix,
-    /// Every violation so far. The reasons in `precedence` are indices into this list.
+    /// Every violation so far. `precedence` refers to violations by their index in this list.
     violations: Vec<Violation>,
 }
 

@@ -24,7 +24,7 @@ pub(super) struct Read {
     pub step: u32,
     /// The writer; `None` for the initial state.
     pub source: Option<Node>,
-    /// The number of transactions whose appends a list shows; 0 for a register.
+    /// For a list, the number of transactions whose appends the read returned. It is 0 for a register.
     pub versions: u32,
 }
 
@@ -84,7 +84,7 @@ impl<T> PerTransaction<T> {
     }
 }
 
-/// The committed transactions of a history. The transactions are numbered first, followed by one
+/// The committed transactions of a history. The graph has one node for each transaction, followed by one
 /// node for each moment of [`RealTime`].
 pub(super) struct Observed {
     pub data: DataType,

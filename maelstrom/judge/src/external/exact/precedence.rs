@@ -1,8 +1,9 @@
 //! A total order that respects a growing set of precedence constraints, with backtracking.
 //!
-//! A constraint is an edge of an acyclic graph. It is fixed, chosen, or implied by other edges. When no pair of a
-//! violation can be swapped, the latest choice that contributed is reversed. Unrelated choices stay, so independent
-//! parts of a long history do not multiply each other's cost (Ginsberg, "Dynamic Backtracking", 1993).
+//! A constraint is an edge of an acyclic graph. It is fixed, chosen, or implied by other edges. When no
+//! pair of a violation can be swapped, the latest choice that contributed is reversed. Unrelated choices
+//! are kept, so independent parts of a long history do not multiply each other's cost (Ginsberg,
+//! "Dynamic Backtracking", 1993).
 
 use std::collections::BTreeSet;
 
@@ -53,8 +54,7 @@ pub(super) struct Precedence {
     edges: Vec<Edge>,
     /// The latest edge into each node.
     incoming: Vec<EdgeId>,
-    /// The number of fixed edges. The remaining edges follow them in `edges`, and `added` describes
-    /// them.
+    /// The number of fixed edges, which come first in `edges`. `added` describes the remaining edges.
     fixed: usize,
     added: Vec<Added>,
     /// The length of the prefix of the order that has not changed since the last call of

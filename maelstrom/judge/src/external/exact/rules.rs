@@ -39,7 +39,7 @@ enum Chain {
     Start,
     /// At a transaction that the reader need not see.
     Passing,
-    /// At an earlier transaction of the reader's session, which it must see.
+    /// At an earlier transaction of the reader's session. The reader must see that transaction.
     OwnSession,
     /// At another transaction that the reader must see.
     Seen,
@@ -75,7 +75,7 @@ struct Link {
     chain: Chain,
     /// The index of the previous link.
     from: usize,
-    /// The pair whose order this dependency rests on, if the search can change it.
+    /// The two transactions whose order creates this dependency, or `None` if that order is fixed.
     pair: Option<(Node, Node)>,
 }
 
@@ -86,8 +86,8 @@ pub(super) struct Prefix {
     positions: Vec<u32>,
     /// The writers of each key, in order.
     writers: Vec<Vec<Node>>,
-    /// For each key, the transactions that read it and write any key, in order, with the source of
-    /// the read.
+    /// For each key, the update transactions that read the key, in commit order. Each is paired with the
+    /// writer that it read from.
     readers: Vec<Vec<(Node, Option<Node>)>>,
     /// For each moment, the transaction that comes last in the order among all that had ended by then.
     latest: Vec<Node>,
@@ -310,8 +310,8 @@ impl Prefix {
         None
     }
 
-    /// Calls `add` with each transaction on which `node` has this kind of dependency, and with the
-    /// pair whose order the dependency rests on.
+    /// Calls `add` with each transaction on which `node` has this kind of dependency, and with the two
+    /// transactions whose order creates that dependency.
     fn each_dependency(
         &self,
         node: Node,
@@ -378,6 +378,6 @@ impl Prefix {
 struct Window {
     /// The position of the first write that the read missed.
     start: u32,
-    /// The number of steps of the dependent transaction to consider.
+    /// How many of the dependent transaction's micro-operations to consider.
     steps: u32,
 }

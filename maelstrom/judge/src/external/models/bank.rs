@@ -9,11 +9,10 @@ use super::operations::Attempt;
 use crate::check::Analysis;
 use crate::edn::{Float, Value};
 
-/// The number of parts per unit of money. Amounts are counted in whole parts, so that fractions add
-/// up exactly.
+/// The fixed-point scale of amounts. Amounts are stored as integer billionths, so that fractions add up exactly.
 const PARTS: i128 = 1_000_000_000;
 
-/// The usual field names for an account's number and, below, for its balance.
+/// The usual field names for an account's ID and for its balance.
 const NUMBERS: &str = "id account name key";
 const BALANCES: &str = "balance amount value total";
 
@@ -21,9 +20,9 @@ const BALANCES: &str = "balance amount value total";
 struct Balances<'h> {
     read: &'h Attempt,
     accounts: BTreeSet<Value>,
-    /// The sum of the balances, in parts.
+    /// The sum of the balances, in billionths.
     total: i128,
-    /// The maximum rounding error of the total, in parts.
+    /// The maximum rounding error of the total, in billionths.
     rounding: i128,
     /// The first account with a negative balance.
     overdrawn: Option<Value>,
@@ -129,8 +128,8 @@ fn account_of(number: usize, account: &Value) -> Option<(Value, &Value)> {
     ))
 }
 
-/// Converts an amount to parts. It can be an integer, a float (rounded to nine places) or an exact
-/// decimal.
+/// Converts an amount to billionths. The amount can be an integer, a float (rounded to nine places) or
+/// an exact decimal.
 fn parts(amount: &Value) -> Option<i128> {
     let text = match amount {
         Value::Int(amount) => return amount.get().checked_mul(PARTS),
@@ -152,7 +151,7 @@ fn parts(amount: &Value) -> Option<i128> {
     Some(sign * (whole.checked_mul(PARTS)? + fraction))
 }
 
-/// Formats an amount in parts as a decimal number.
+/// Formats an amount in billionths as a decimal number.
 fn money(parts: i128) -> String {
     let (whole, fraction) = (parts.abs() / PARTS, parts.abs() % PARTS);
     let text = format!("{}{whole}.{fraction:09}", if parts < 0 { "-" } else { "" });

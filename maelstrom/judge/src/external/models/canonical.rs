@@ -36,7 +36,7 @@ pub(super) struct Call {
     pub outcome: Kind,
 }
 
-/// A history can have millions of calls, so their size matters.
+/// Keeps `Call` small, because a history can have millions of calls.
 const _: () = assert!(size_of::<Call>() <= 32);
 
 /// Splits the operations of a file into key, argument and response.
@@ -147,8 +147,8 @@ impl Parts<'_> {
         }
     }
 
-    /// Returns the outcome of a compare-and-set that returned data, or `None` if it failed and only
-    /// read that value.
+    /// Returns the outcome of a compare-and-set that returned data. Returns `None` if the comparison
+    /// failed, in which case the operation counts as a read of that data.
     fn swapped(&self, answer: Cell, argument: Cell, returns: Option<CasReturns>) -> Option<Kind> {
         let [answer, argument] = [answer, argument].map(|it| self.transcript.cells.value(it));
         let argument = cas_arguments(argument);

@@ -131,7 +131,8 @@ impl Model for Collection {
 
     fn may_explain(&self, unanswered: &Access, op: &Access) -> bool {
         match (unanswered, op) {
-            // Additions and indeterminate removals need no explanation.
+            // Additions and indeterminate removals are possible in every state, so no other operation
+            // has to explain them.
             (_, Access::Put(_) | Access::Take(None)) => false,
             (Access::Put(element), Access::Take(Some(taken))) => taken == element,
             // In a bag, a removal can only explain an empty result, not the removal of another element.

@@ -1,7 +1,7 @@
 //! Tracks the lifetime of each element of a queue or stack, provided that no element is added twice.
 //!
-//! An operation without a response never ends. Such an addition counts if its element was observed,
-//! and is ignored otherwise. Such a removal can account for one missing element.
+//! An indeterminate operation has no end time. An indeterminate addition counts if its element was
+//! observed, and is ignored otherwise. An indeterminate removal can account for one missing element.
 
 use std::collections::BTreeMap;
 

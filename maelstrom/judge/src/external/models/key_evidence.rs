@@ -1,8 +1,8 @@
 //! Looks for evidence that a field is not part of the key.
 //!
-//! A value *crosses* a field if a client read it, but no operation with the same content in that
-//! field wrote it. If the field were part of the key, such a history would be invalid under every
-//! consistency model. This test answers most [questions](super::questions) about keys in one pass,
+//! A value *crosses* a field if a client read it, but only operations that differ from the read in that
+//! field, if any, wrote it. If the field were part of the key, such a history would be invalid under
+//! every consistency model. This test answers most [questions](super::questions) about keys in one pass,
 //! without a checker.
 
 use foldhash::HashSet;
@@ -25,7 +25,8 @@ const MODELS_OF_WRITTEN_VALUES: [&str; 6] = [
     "stack",
 ];
 
-/// Returns a cell unless it is a list, because equal lists may be in different cells.
+/// Returns the cell, or `None` for a list. Lists cannot be compared by cell, because equal lists may be
+/// in different cells.
 fn single(cell: Cell, cells: &Cells) -> Option<Cell> {
     cells.as_seq(cell).is_none().then_some(cell)
 }

@@ -13,8 +13,8 @@ use crate::edn::Value;
 /// The minimum number of entries for which objects are checked in parallel.
 const PARALLEL_MIN_ENTRIES: usize = 20_000;
 
-/// The maximum number of checker threads. More would have little to do while the file is still
-/// being read.
+/// The maximum number of checker threads. Additional threads would have little to do while the file is
+/// still being read.
 const THREADS: usize = 8;
 
 /// The stack size of a checker thread. Values in a history may be nested hundreds of levels deep.

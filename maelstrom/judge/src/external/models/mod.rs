@@ -145,7 +145,8 @@ pub struct Options<'a> {
     /// What a compare-and-set returns, if it is neither a flag nor its argument. `None` infers it
     /// from the history.
     pub cas_returns: Option<CasReturns>,
-    /// Whether a read may return the number 1 as the text `"1"`. Otherwise that is inferred for JSON.
+    /// Whether a read may return the number 1 as the text `"1"`. If this is false, the behavior is
+    /// inferred for JSON files.
     pub numbers_as_text: bool,
     /// Whether to return an unknown verdict instead of inferring an option that was not given.
     pub strict: bool,
@@ -228,7 +229,8 @@ impl NamedModel {
             }
         }
         let questions = questions::of(self, transcript, options);
-        // A result that depends on an open question must not be reported on a timeout.
+        // Disable the progress callbacks if an open question could change the result. Otherwise the
+        // caller could report that result on a timeout.
         let open = || questions.iter().filter(|it| it.impact != Impact::Remark);
         let options = &Options {
             on_key: options
@@ -303,7 +305,8 @@ impl NamedModel {
     fn run_checker(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let mut notes = transcript.notes().to_vec();
         let mut unresolved = transcript.unresolved.clone();
-        // A history with an uninterpreted response must not be reported as valid on a timeout.
+        // Disable `on_search` if a response could not be interpreted. Otherwise the caller could report
+        // the history as valid on a timeout.
         let options = &Options {
             on_search: options.on_search.filter(|_| unresolved.is_none()),
             ..options.clone()

@@ -13,7 +13,7 @@ use crate::edn::Value;
 /// and, with small states, a few hundred megabytes.
 const BUDGET: usize = 2_000_000;
 
-/// The budget per call for a history that is too long for [`BUDGET`].
+/// The number of configurations per call. It applies if the resulting total exceeds [`BUDGET`].
 const BUDGET_PER_CALL: usize = 10;
 
 /// The maximum length of the description of an object's states in an explanation, in characters.

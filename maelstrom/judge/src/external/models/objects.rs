@@ -204,7 +204,7 @@ impl<'t> Objects<'t> {
                 continue;
             }
             let number = match transcript.cells.as_seq(key) {
-                // Equal lists may be in different cells.
+                // Look up a list by value, because equal lists may be in different cells.
                 Some(_) => lists.entry(transcript.cells.value(key)).or_insert(next),
                 None => numbers.entry(key).or_insert(next),
             };

@@ -124,7 +124,7 @@ impl<'t> Column<'t> {
             let may_be_key = is_everywhere && options.keys != Some(Keys::None);
             Some((KEYS, may_be_key.then(|| self.impact_as_key())??))
         };
-        // Jepsen's histories give the outcome in `:type`.
+        // Jepsen's histories record the outcome in `:type`, so another outcome field only deserves a remark.
         let outcome_impact = |impact| {
             if self.transcript.is_jepsen_format() {
                 Impact::Remark
@@ -191,7 +191,7 @@ impl<'t> Column<'t> {
             )?;
             return Some(question);
         }
-        // The field would extend the existing keys.
+        // If the field is a key, it forms a composite key with the existing one.
         let objects = objects()?;
         match (objects.keys, self.key_field()) {
             (Keys::Field, Some(key)) if key == &**name => return None,
@@ -213,8 +213,8 @@ impl<'t> Column<'t> {
         Some(question)
     }
 
-    /// Returns whether the field is false for some update and for no read. Reads are excluded
-    /// because nearly any history is valid without them.
+    /// Returns whether the field is false for some update and for no read. A flag that rejects reads is
+    /// not considered, because nearly any history is valid without its reads.
     fn may_mark_rejections(&self) -> bool {
         let refused = || {
             self.returned()
@@ -300,9 +300,9 @@ impl<'t> Column<'t> {
         ascends && steps > 1
     }
 
-    /// Returns the verdicts that are in doubt if the field may be a key. It may be a key if its
-    /// values vary and repeat, or if a short history has names in it. Names that never repeat are
-    /// more likely to be request IDs.
+    /// Returns the verdicts that could change if the field is a key, or `None` if it does not look like
+    /// one. A field looks like a key if its values vary and repeat, or if they are names and the history
+    /// is short. Names that never repeat are more likely to be request IDs.
     fn impact_as_key(&self) -> Option<Impact> {
         let values = || self.operations().map(|(invocation, _)| self.of(invocation));
         let is_same_at_end = |(invocation, completion): (&Entry, &Entry)| {

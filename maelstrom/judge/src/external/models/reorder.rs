@@ -28,7 +28,7 @@ const BUDGET_PER_STEP: usize = 20;
 pub(super) enum Order {
     /// The order of each process: sequential consistency.
     Sessions,
-    /// Nothing: serializability.
+    /// No constraint, as in serializability.
     Any,
 }
 
@@ -97,9 +97,9 @@ struct Search<'a, M: Sequential> {
     model: &'a M,
     steps: &'a [Step<'a, M::Op>],
     order: Order,
-    /// The steps that wait for each step. Nothing waits for an indeterminate step.
+    /// For each step, the steps that must directly follow it. An indeterminate step has no successors.
     successors: Vec<Vec<usize>>,
-    /// The unplaced steps that wait for nothing, ordered by completion time.
+    /// The unplaced steps that have no unplaced predecessor, ordered by completion time.
     ready: BTreeSet<(usize, usize)>,
     /// The number of acknowledged steps that are not placed yet.
     missing: usize,

@@ -164,7 +164,7 @@ impl Replies {
             );
         }
         replies.read(transcript, &queries, &written, notes);
-        // A map is interpreted field by field.
+        // A map is interpreted field by field, so each of its fields needs its own option.
         for (cell, function) in queries.iter().filter(|_| options.strict) {
             let answer = transcript.cells.value(*cell);
             if answer.as_map().is_some() && replies.results.contains_key(cell) {
@@ -212,9 +212,9 @@ impl Replies {
 
     /// Infers whether a compare-and-set returns the previous or the resulting value.
     ///
-    /// Every response with data must be a value that was written. If one response equals its
-    /// operation's expected value, the previous value is returned. Otherwise, if one equals the new
-    /// value, the resulting value is returned.
+    /// Every response with data must be a value that was written. If some response equals its
+    /// operation's expected value, the store returns the previous value. Otherwise, if some response
+    /// equals the new value, the store returns the resulting value.
     fn infer_cas(&mut self, parts: &Parts<'_>, pairing: &Pairing, options: &Options<'_>) {
         let (transcript, mut returned, mut inferred) = (parts.transcript, Vec::new(), None);
         let value = |cell| transcript.cells.value(cell);
@@ -275,7 +275,7 @@ impl Replies {
             let answer = transcript.cells.value(cell);
             let given = transcript.dialect.answer_in(function.name, &answer);
             let Some(reply) = written.reply(&answer, given, function.takes(), transcript) else {
-                // A string store returns concatenations that no single client wrote.
+                // Exempt `get`, because a string store returns concatenations that no single client wrote.
                 let may_be_message = given.is_none() && function.name != "get";
                 if may_be_message && answer.as_name().and_then(mentions_outcome).is_some() {
                     self.results.insert(cell, None);
@@ -386,8 +386,8 @@ impl Written {
         transcript: &Transcript,
     ) -> Option<Reply> {
         let answer_kind = given.or_else(|| match answer {
-            // Programs return these values for an empty queue, but they can also be a register's
-            // initial value.
+            // Treat these values as "empty" only for removals from a collection. For a register, they
+            // can be the initial value.
             Value::Bool(false) => takes.then_some(AnswerKind::Empty),
             Value::Int(n) => (takes && matches!(n.get(), -1 | 0)).then_some(AnswerKind::Empty),
             Value::Str(text) if text.is_empty() => takes.then_some(AnswerKind::Empty),

@@ -133,8 +133,8 @@ struct Placed<'h> {
     is_repeated: bool,
 }
 
-/// Assigns operations to layers. Reads with the same elements share an even layer, and the
-/// additions that they are the first to show go on the odd layer below.
+/// Assigns operations to layers. Reads with the same elements share an even layer, and each addition
+/// goes on the odd layer just below the first read that returns its element.
 fn layers<'h>(
     reads: &[Read<'h>],
     adds: &[Vec<&'h Attempt>],

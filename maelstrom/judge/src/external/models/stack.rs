@@ -10,7 +10,7 @@ use super::check_result::CheckResult;
 use super::elements::{Element, invalid, split_where_empty};
 use crate::check::object::without_needless;
 
-/// The maximum number of elements in a counterexample that is minimized.
+/// Counterexamples with more elements than this are not minimized.
 const MINIMIZE_MAX: usize = 500;
 
 /// Returns the deadline for popping an element: the earliest time at which an element that was
@@ -27,7 +27,7 @@ pub(super) fn pop_deadline(element: &Element<'_>, all: &[Element<'_>]) -> usize 
 pub(super) fn nesting_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
     let mut smallest = unnestable(elements.to_vec())?;
     if smallest.len() <= MINIMIZE_MAX {
-        // Discarding an element never creates a violation.
+        // Greedy minimization is sound, because discarding an element never creates a violation.
         smallest = without_needless(smallest, |_| false, unnestable);
     }
     smallest.sort_by_key(Element::present_from);

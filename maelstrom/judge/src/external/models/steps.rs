@@ -95,7 +95,7 @@ pub(super) fn check(
     checker(&usual)
 }
 
-/// Returns the options that map step names other than Jepsen's, and status words in responses.
+/// Returns the options that define nonstandard step names and the status words in responses.
 pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
     let history = transcript.to_history_of_answers();
     let (mut names, mut words) = (BTreeSet::new(), Vec::new());

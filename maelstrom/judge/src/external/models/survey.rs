@@ -168,8 +168,8 @@ impl Survey {
         } else {
             Choice::standard(keys)
         }];
-        // A single object is the default. Printing `--keys none` would also rule out an unknown
-        // field as the key.
+        // Omit `--keys none` if it is only the default, because the option would also rule out an
+        // unknown field as the key.
         choices.retain(|_| self.keys != Keys::None || is_unusual || options.keys.is_some());
         let first = pairing.pairs(transcript).next();
         let label = first.and_then(|first| transcript.name_of(first.invocation, Field::Label));
@@ -376,7 +376,8 @@ fn returned_sum(
             notes.extend((least_answer == largest_answer).then(|| ASSUMED_SUMS_NOTE.to_owned()));
             true
         }
-        // Jepsen's clients echo the argument. In that case, some read exceeds every response.
+        // Jepsen's clients echo the argument. Such echoes are recognized by a read that exceeds every
+        // increment's response.
         None => {
             let is_sum = is_increment && largest_read <= largest_answer;
             notes.extend((is_sum && answered > 1).then(|| ASSUMED_SUMS_NOTE.to_owned()));

@@ -100,7 +100,8 @@ impl Checker<'_> {
         on_search: Option<&dyn Fn()>,
     ) -> Result<Decision, Box<TxnAnalysis>> {
         let quick = QUICK_STEPS * self.history.len();
-        // Lists reveal the order of their writes, which leaves the search few choices.
+        // Try the stronger model only for registers. Lists reveal the order of their writes, so their
+        // search is already fast.
         let shortcut = level.shortcut().filter(|_| self.data == DataType::Register);
         if shortcut.is_some_and(|stronger| self.is_proven(stronger, quick)) {
             return Ok(Decision::Holds);

@@ -57,8 +57,8 @@ impl Weaker<'_> {
                 is_eventual: true,
                 ..Settings::new(self.options)
             };
-            // On a timeout, a key that was already reported as valid must be valid under every
-            // requested model.
+            // Report keys early only if a single model was requested. After a timeout, a key that was
+            // reported as valid must be valid under every requested model.
             let on_key = self
                 .options
                 .on_key

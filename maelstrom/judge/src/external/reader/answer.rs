@@ -102,8 +102,8 @@ pub(super) enum Signal {
 }
 
 impl Signal {
-    /// Returns the first unknown word that would determine the outcome. It is either in a flag, or
-    /// in an error that looks like a rejection although no status confirms it.
+    /// Returns the first unknown word that would determine the outcome. The word is either in a flag, or
+    /// in an error that looks like a rejection but is not confirmed by a status.
     pub fn unknown_word(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
         let is_refused = (signals.clone())
             .any(|(it, _)| matches!(it, Signal::Status(AnswerKind::No | AnswerKind::Empty)));
@@ -147,7 +147,8 @@ impl Signal {
                 Signal::UnknownFlag => most = Some(AnswerKind::Open),
             }
         }
-        // An unknown error may have occurred after the operation took effect.
+        // An unknown error makes the operation indeterminate, because it may have occurred after the
+        // operation took effect.
         most.max((has_error && !is_refused).then_some(AnswerKind::Open))
     }
 }

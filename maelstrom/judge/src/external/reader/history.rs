@@ -44,8 +44,8 @@ impl Transcript {
         let mut history = History::default();
         for entry in &self.entries {
             let f = function(self.cells.named(entry.function));
-            // If the file has a separate answer field, that field now holds the file's original
-            // `value`.
+            // If the file has a separate answer field, `apply_answers` has swapped the two, so the
+            // answer field now holds the original `value`.
             let own = self.field(entry, Field::Answer);
             let has_separate_answer =
                 !uses_answers && !own.is_nothing() && entry.kind != Some(Kind::Invoke);

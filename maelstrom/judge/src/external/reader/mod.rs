@@ -113,7 +113,7 @@ pub(crate) struct Entry {
     pub found_nothing: bool,
 }
 
-/// A history can have millions of entries, so their size matters.
+/// Keeps `Entry` small, because a history can have millions of entries.
 const _: () = assert!(size_of::<Entry>() <= 48);
 
 /// An additional field, which not every entry has.

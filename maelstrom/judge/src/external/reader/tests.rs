@@ -265,7 +265,7 @@ fn named_processes_are_numbered() {
 fn shuffled_entries_are_sorted_by_index() {
     let mut shuffled: Vec<&str> = EDN.lines().rev().collect();
     assert_eq!(lines(&read(&shuffled.concat()).unwrap()), EDN);
-    // Two histories in one file have no common order.
+    // If a file contains two histories, its indices repeat, so the entries are numbered in file order.
     shuffled.extend(EDN.lines());
     let twice = read(&[EDN, EDN].concat()).unwrap();
     let indices: Vec<_> = twice.iter().map(|op| op.index).collect();
@@ -408,7 +408,7 @@ fn endless_entry_is_rejected_at_the_size_limit() {
 fn deep_nesting_and_runs_of_discards_are_rejected() {
     for unit in ["#_", "#_ [", "[", "{:a ", "#tag "] {
         let value = unit.repeat(100_000);
-        // Unoptimized stack frames are large, and test threads have small stacks.
+        // Use a thread with a large stack, because unoptimized frames would overflow a test thread's stack.
         let reader = std::thread::Builder::new().stack_size(64 << 20);
         let errors = reader.spawn(move || {
             [

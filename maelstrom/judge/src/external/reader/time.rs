@@ -21,8 +21,9 @@ const SECONDS_MAX: f64 = 4e9;
 /// Times at or above this value mean "never". Unix timestamps in nanoseconds reach it in the year 2115.
 const NEVER: f64 = 4.6e18;
 
-/// The time of an entry, in nanoseconds. While a file is being read, the lowest bit records whether
-/// the number had a fractional part. Such numbers determine the unit of the others.
+/// The time of an entry, in nanoseconds. While a file is being read, the lowest bit records whether the
+/// number had a fractional part. Fractional times determine the unit of the integer times in the same
+/// file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Moment(i64);
 

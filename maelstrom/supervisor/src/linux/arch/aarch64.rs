@@ -11,12 +11,13 @@ use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::aarch64;
 
-/// The address of the shared memory in every guest process. Go's code starts at 64 KiB, so there is
-/// no room below programs. This is above the JVM's compressed heap, below the shadow memory of
+/// The address of the shared memory in every guest process. Go's code starts at 64 KiB, so there is no
+/// room below programs. The address is above the JVM's compressed heap, below the shadow memory of
 /// AddressSanitizer and Go's heap, and valid with 39-bit addresses and with pages of any size.
 pub const SHARED_ADDRESS: u64 = 0xf_0000_0000;
 
-/// Whether every kernel can make a read of the processor's counter raise `SIGSEGV`. Here it needs Linux 6.12.
+/// Whether every kernel can make a read of the processor's counter raise `SIGSEGV`. On aarch64, that
+/// requires Linux 6.12.
 pub const CAN_ALWAYS_TRAP_COUNTER: bool = false;
 
 /// The bits of `AT_HWCAP2` that a guest must not see: `HWCAP2_RNG`, because `rndr` cannot be trapped.
@@ -33,7 +34,7 @@ pub const TRAP: [u8; 4] = [0, 0, 0x20, 0xd4];
 /// `svc #0; brk #0`: performs one system call and stops.
 pub const CALL_AND_TRAP: [u8; 8] = [0x01, 0, 0, 0xd4, 0, 0, 0x20, 0xd4];
 
-/// libstdc++ gets its random numbers from the kernel here, so nothing has to be replaced.
+/// On aarch64, libstdc++ gets its random numbers from the kernel, so nothing has to be replaced.
 pub const RANDOM_FUNCTION: Option<&[u8]> = None;
 
 /// The vDSO functions that the code below replaces, in the same order.
@@ -52,7 +53,7 @@ const NT_ARM_SYSTEM_CALL: i32 = 0x404;
 /// The size of every instruction, in bytes.
 const INSTRUCTION: u64 = 4;
 
-// The code is data here, and runs only in guests. `.org` fails if a function is too long.
+// The supervisor stores this code as data, and only guests execute it. `.org` fails if a function is too long.
 std::arch::global_asm!(
     ".pushsection .rodata",
     ".p2align 2",
@@ -111,7 +112,7 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
     instructions.map(u32::to_le_bytes).concat()
 }
 
-/// Go's `runtime.futex` has no stack frame here, so it cannot call a shortcut.
+/// Always returns `None`. On aarch64, Go's `runtime.futex` has no stack frame, so it cannot call a shortcut.
 pub fn shortcut(_code: &[u8], _end: u64) -> Option<(u64, Vec<u8>)> {
     None
 }
@@ -122,8 +123,8 @@ pub fn old_call(_: Sysno) -> Option<OldCall> {
 
 /// The registers of a stopped thread.
 ///
-/// At the entry and the exit of a system call, the kernel shows a flag in `x7` and ignores writes to
-/// it. Registers that were read there must not be written at any other kind of stop.
+/// At the entry and the exit of a system call, the kernel shows a flag in `x7` and ignores writes to it.
+/// Registers that were read at such a stop must not be written at any other kind of stop.
 #[derive(Clone, Copy)]
 pub struct Registers {
     /// The register set `NT_PRSTATUS`.

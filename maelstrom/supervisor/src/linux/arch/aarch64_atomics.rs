@@ -20,7 +20,7 @@ impl Pattern {
 /// release a lock. Returns `None` if the function does not consist of whole instructions.
 pub fn around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
-    // Go keeps constants at the end of a function, and a trap would change them.
+    // Stop before the constants that Go keeps at the end of a function, because a trap would corrupt them.
     let mut end = function.len();
     let mut offset = 0;
     while offset < end {
@@ -31,7 +31,7 @@ pub fn around_atomics(function: &[u8]) -> Option<Vec<usize>> {
         } else if is(COMPARE_AND_SWAP) || is(LOAD_EXCLUSIVE) {
             offsets.push(offset);
         } else if is(STORE_EXCLUSIVE) {
-            // The next instruction retries the sequence if the store has failed.
+            // Skip the next instruction too, because it is the branch that retries a failed store.
             offsets.push(offset + 8);
         } else if is(LOAD_LITERAL) {
             // A negative offset wraps to a large distance, which is harmless here.

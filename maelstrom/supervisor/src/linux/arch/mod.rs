@@ -31,7 +31,7 @@ pub enum OldCall {
     SetTimes(usize),
 }
 
-/// The bytes of code that [`shortcut`] needs.
+/// The number of code bytes that [`shortcut`] needs to recognize a call site.
 pub const CALL_SITE_SIZE: usize = 16;
 
 /// The distance between the functions of [`shared_code`], in bytes.

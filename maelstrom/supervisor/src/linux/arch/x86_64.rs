@@ -66,7 +66,7 @@ const GO_CALL_SITES: [&[u8]; 2] = [
 /// The number of functions in the code below.
 pub(super) const FUNCTIONS: usize = VDSO_FUNCTIONS.len() + GO_CALL_SITES.len();
 
-// The code is data here, and runs only in guests. `.org` fails if a function is too long.
+// The supervisor stores this code as data, and only guests execute it. `.org` fails if a function is too long.
 std::arch::global_asm!(
     ".pushsection .rodata",
     ".globl eddy_supervisor_code",
@@ -110,8 +110,8 @@ std::arch::global_asm!(
     // getrandom fails with ENOSYS, so that its callers use the system call.
     "mov rax, -38; ret",
     ".org eddy_supervisor_code + 5 * {size}",
-    // The shortcuts are called in place of `mov eax, number`. They return to the `syscall`, or
-    // past it. This one records a private FUTEX_WAKE of one thread.
+    // The shortcuts are called in place of `mov eax, number`. They return to the `syscall`, or past it.
+    // The first shortcut records a private FUTEX_WAKE of one thread.
     "cmp esi, 129; jne 2f",
     "cmp edx, 1; jne 2f",
     "mov rax, qword ptr [{wake_count}]; cmp rax, {max_wakes}; jae 2f",
@@ -119,7 +119,7 @@ std::arch::global_asm!(
     "xor eax, eax; add qword ptr [rsp], 2; ret",
     "2: mov eax, 202; ret",
     ".org eddy_supervisor_code + 6 * {size}",
-    // This one skips a short nanosleep, unless the thread has woken another one.
+    // The second shortcut skips a short nanosleep, unless the thread has woken another thread.
     "cmp qword ptr [{wake_count}], 0; jne 2f",
     "cmp qword ptr [rdi], 0; jne 2f",
     "mov rax, [rdi + 8]; cmp rax, {short_sleep}; ja 2f",
@@ -149,8 +149,9 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
     vec![0xb8, a, b, c, d, 0xff, 0xe0]
 }
 
-/// Returns the address and the bytes of a patch that calls a shortcut, if `code` is a known call site. `code` ends at
-/// the address `end`. Position-independent programs are out of range of the call.
+/// Returns the address and the bytes of a patch that calls a shortcut, if `code` is a known call site.
+/// `code` ends at the address `end`. Returns `None` for position-independent programs, which are loaded
+/// too far away for a relative call.
 pub fn shortcut(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
     let index = GO_CALL_SITES.iter().position(|site| code.ends_with(site))?;
     let target = SHARED_ADDRESS as usize + (VDSO_FUNCTIONS.len() + index) * FUNCTION_SIZE;

@@ -30,7 +30,8 @@ struct Instruction {
     atomic: Option<Atomic>,
 }
 
-/// The atomic instructions that return the old value. The others mostly count references.
+/// The atomic instructions that return the old value. Other atomic instructions are ignored, because
+/// they mostly update reference counts.
 enum Atomic {
     CompareAndSwap,
     AddOrSwap,

@@ -84,8 +84,8 @@ impl Guest {
         Outcome::PROCEED
     }
 
-    /// Handles `sendfile`. Between other kinds of files it could block, so it fails as it does for
-    /// a file that does not support it. Runtimes then copy the bytes themselves.
+    /// Handles `sendfile`. Unless both files are regular files, the call could block, so it fails with
+    /// `EINVAL` as it does for unsupported files. Runtimes then copy the bytes themselves.
     pub(super) fn send_file(&mut self, id: Id) -> Handled {
         let (_, [output, input, ..]) = self.call_of(id);
         for number in [output, input] {
@@ -99,7 +99,8 @@ impl Guest {
     /// Handles `fstat`, `fstatat` and `statx`.
     pub(super) fn stat(&mut self, id: Id, call: Sysno) -> Handled {
         let translated = self.translate(id, call)?;
-        // Interpreters look at hundreds of files when they start, and this saves a stop for each.
+        // Let the kernel handle absolute paths outside the mounts. That saves a stop for each of the
+        // hundreds of files that an interpreter examines at startup.
         if !translated.is_changed && translated.path(1).is_some_and(Path::is_absolute) {
             return Ok(Outcome::PROCEED);
         }
@@ -196,7 +197,7 @@ impl Guest {
 
         let (mut bytes, mut reached) = (Vec::new(), position);
         let unread = &entries[entries.partition_point(|entry| entry.end <= position)..];
-        // Names with the same hash cannot be split between two calls.
+        // Return names with the same hash in one call, because they share a directory position.
         for group in unread.chunk_by(|a, b| a.end == b.end) {
             let records: Vec<u8> = group.iter().flat_map(Entry::record).collect();
             if bytes.len() + records.len() > capacity as u32 as usize {
@@ -230,7 +231,7 @@ impl Entry {
         let mix =
             |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         Entry {
-            // Every file system accepts a position below 2³¹.
+            // Keep the position below 2³¹, so that every file system accepts it.
             end: 1 + (name.iter().fold(0, mix) >> 34),
             name,
             inode,

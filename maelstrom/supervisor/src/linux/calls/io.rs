@@ -14,7 +14,7 @@ use crate::platform::kernel::socket;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
 
-/// The most bytes that the supervisor copies for one call. Linux stops at about 2 GiB too.
+/// The maximum number of bytes that the supervisor copies for one call. Linux has a similar limit of about 2 GiB.
 const MAX_TRANSFER: usize = 1 << 30;
 
 /// The virtual time between attempts to take a file lock.
@@ -47,7 +47,7 @@ impl Guest {
         self.await_file(id, call, file, PollFlags::IN)
     }
 
-    /// Handles `FIONREAD`, on which a program may spin as it does on a poll.
+    /// Handles `FIONREAD`, which a program may call in a busy loop, like `poll`.
     pub(super) fn count_unread(&mut self, id: Id) -> Handled {
         let file = self.descriptor(id, self.call_of(id).1[0])?;
         if !file.poll(PollFlags::IN)?.is_empty() {
@@ -63,13 +63,13 @@ impl Guest {
             && (call != Sysno::sendto || arguments[4] == 0);
         if is_plain && let Some(output) = self.streams.output_of(&file) {
             let bytes = gather(tracee, &spans(tracee, call, arguments)?, 0, MAX_TRANSFER)?;
-            // Earlier untraced writes are still in the pipe.
+            // Drain the pipe first to preserve the order, because it may still hold earlier untraced writes.
             output.drain();
             output.bytes.extend(&bytes);
             return Ok(Outcome::Yield(Resume::Return(bytes.len() as i64)));
         }
         match file.file_type() {
-            // Such a socket cannot be connected, so only a call with an address could send.
+            // A guest cannot connect an Internet socket, so only calls that can carry an address have to be rejected.
             FileType::Socket if !is_plain && is_internet(&file)? => {
                 return Err(Abort::Errno(libc::ENETUNREACH));
             }
@@ -109,7 +109,7 @@ impl Guest {
             match result {
                 Some(count) if written + count < total => written += count,
                 Some(_) => return Ok(Outcome::Yield(Resume::Return(total as i64))),
-                // The guest's own call reports the error, and raises SIGPIPE.
+                // Let the kernel perform the guest's call, so that it reports the error and raises SIGPIPE.
                 None if written == 0 => return Ok(Outcome::PROCEED),
                 None => return Ok(Outcome::returning(written as i64)),
             }

@@ -19,7 +19,7 @@ const CORES: u64 = 4;
 const MEMORY: u64 = 8 << 30;
 const FREE_MEMORY: u64 = 6 << 30;
 
-/// The most random bytes that one call returns, as in Linux.
+/// The maximum number of random bytes that one call returns, as in Linux.
 const MAX_RANDOM: usize = (32 << 20) - 1;
 
 /// Guests cannot open paths with these prefixes. Control groups show the current memory use. The

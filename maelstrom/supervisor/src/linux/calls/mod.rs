@@ -25,7 +25,8 @@ const FIRST_UNIFIED_CALL: Sysno = pidfd_send_signal;
 
 impl Guest {
     /// Handles the system call that a thread is entering.
-    // A name that this architecture lacks would be a pattern that matches every call.
+    // Deny unreachable patterns, because a call name that this architecture lacks would become a binding
+    // that matches every call.
     #[deny(unreachable_patterns)]
     pub(super) fn handle_call(&mut self, id: Id) -> Handled {
         let registers = self.thread(id).registers;
@@ -101,22 +102,23 @@ impl Guest {
                 self.change_path(id, call)
             }
             _ if !paths::path_indices(call).is_empty() => self.use_path(id, call),
-            // Killing a guest does not lose the page cache, so flushing it would only cost time.
+            // Skip flushes. Killing a guest does not lose the page cache, so they would only cost time.
             fsync | fdatasync | sync | syncfs | sync_file_range => Ok(Outcome::returning(0)),
 
             mmap => self.map_code(id),
             getrandom => self.get_random(id),
             sched_getaffinity | sched_getparam | getcpu | getpriority | sysinfo | getrusage
             | times => self.describe_machine(id, call),
-            // The supervisor does the scheduling. The only traced `prctl` is PR_SET_DUMPABLE, which
-            // would lock the supervisor out of the process.
+            // Ignore these calls, because the supervisor does the scheduling. The only traced `prctl` is
+            // PR_SET_DUMPABLE, which would lock the supervisor out of the process.
             sched_setaffinity | sched_setscheduler | sched_getscheduler | sched_setparam
             | setpriority | ioprio_set | prctl => Ok(Outcome::returning(0)),
 
             // Libraries probe for these calls, and fall back to ones that are simulated.
             clone3 | rseq | openat2 | preadv2 | pwritev2 | splice | tee | copy_file_range
             | pidfd_open | sched_getattr | sched_setattr => Err(Abort::Errno(libc::ENOSYS)),
-            // A kernel can be built without these, or be too old for them.
+            // Refuse these calls. Programs must expect that, because a kernel can be too old for them or
+            // be built without them.
             io_setup | signalfd4 | perf_event_open | userfaultfd | bpf | seccomp | add_key
             | keyctl | kcmp | name_to_handle_at | fanotify_init | process_vm_readv
             | process_vm_writev | vmsplice | move_pages | migrate_pages => self.refuse(call.name()),

@@ -60,7 +60,7 @@ impl PathCall {
     /// starts at the directory in the argument before it, if there is one.
     pub fn locate(&self, index: usize) -> Option<PathBuf> {
         let (path, Tracee(id)) = (self.path(index)?, self.tracee);
-        // These would name the supervisor's own descriptors.
+        // Skip these paths, because they would refer to the supervisor's own descriptors.
         if [
             "/dev/fd",
             "/dev/stdin",
@@ -228,9 +228,9 @@ fn creates_temporary_file(call: Sysno, arguments: [u64; 6]) -> bool {
     }
 }
 
-/// Reads a path, unless the kernel will reject it.
+/// Reads a path. Returns `None` if it is unreadable or too long, in which case the kernel rejects the call.
 fn read_path(tracee: Tracee, address: u64) -> Option<PathBuf> {
-    // Nearly all paths are short.
+    // Try a small buffer first, because nearly all paths are short.
     [256, PATH_MAX].into_iter().find_map(|size| {
         let mut bytes = vec![0xff; size];
         // A path at the end of a mapping causes a partial read, which is enough if it includes the terminator.

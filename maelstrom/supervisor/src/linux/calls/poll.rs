@@ -11,7 +11,7 @@ use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
 
-/// The most descriptors in one call, which is Linux's default for `fs.nr_open`.
+/// The maximum number of descriptors in one call, which is Linux's default for `fs.nr_open`.
 const MAX_FILES: usize = 1 << 20;
 
 /// The events that the three sets of `select` ask for.
@@ -113,7 +113,8 @@ impl Guest {
             let files = guest
                 .selected(id)?
                 .into_iter()
-                // A hang-up that the set does not report would end the wait again and again.
+                // Leave out descriptors with a hang-up that their set does not report, because they
+                // would end every wait immediately.
                 .filter(|selected| selected.events.is_empty() || selected.is_ready())
                 .map(|selected| (selected.file, SELECT_EVENTS[selected.set]))
                 .collect();

@@ -50,7 +50,7 @@ impl Masks {
             u64::from_str_radix(digits.trim(), 16).ok()
         };
         Some(Masks {
-            // Only the watchdog sends `SIGSTOP`, which must not end a wait if it comes too late.
+            // Ignore `SIGSTOP`. Only the watchdog sends it, and a late one must not end a wait.
             pending: (mask("SigPnd:")? | mask("ShdPnd:")?) & !bit(libc::SIGSTOP),
             blocked: mask("SigBlk:")?,
             ignored: mask("SigIgn:")? | IGNORED_BY_DEFAULT & !mask("SigCgt:")?,
@@ -106,7 +106,8 @@ impl Guest {
         if matches!(call, Sysno::rt_sigqueueinfo | Sysno::rt_tgsigqueueinfo) {
             let mut info = read_info(tracee, arguments[skipped + 2])?;
             info[0] = signal;
-            // Only the kernel may use the other codes.
+            // Keep the payload only if its code is one that a process may send. The other codes are
+            // reserved for the kernel.
             payload =
                 Some(info).filter(|_| info[SIGNAL_CODE] < 0 && info[SIGNAL_CODE] != libc::SI_TKILL);
         }
@@ -127,7 +128,8 @@ impl Guest {
             Vec::from_iter(self.threads.get(&target).map(|thread| thread.process))
         };
         if receivers.is_empty() {
-            // A real process with this ID may exist, and programs delete the lock files of dead processes.
+            // Return `EPERM` for a real ID. That process may exist, and `ESRCH` would make programs
+            // delete its lock files.
             let is_real = (1..FIRST_IDS.start).contains(&target);
             return Err(Abort::Errno(if is_real {
                 libc::EPERM
@@ -225,7 +227,8 @@ impl Guest {
 
     fn virtualize(&self, id: Id, mut info: SignalInfo) -> SignalInfo {
         if matches!(info[SIGNAL_CODE], libc::SI_USER | libc::SI_TKILL) {
-            // The real sender is the supervisor. Runtimes check that they sent a signal themselves.
+            // Report the receiver as the sender, instead of the supervisor, because runtimes check that
+            // they sent a signal themselves.
             info[SIGNAL_SENDER] = self.threads[&id].process;
         } else if info[0] == libc::SIGCHLD {
             let child = self

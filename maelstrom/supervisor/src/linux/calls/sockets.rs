@@ -20,11 +20,13 @@ const AFTER_FAMILY: usize = size_of::<libc::sa_family_t>();
 const FIRST_EPHEMERAL_PORT: u16 = 32768;
 
 impl Guest {
-    /// Handles `connect`. A peer outside the guest would answer in real time.
+    /// Handles `connect`. Connections to peers outside the guest are rejected, because those peers would
+    /// answer in real time.
     pub(super) fn connect(&mut self, id: Id) -> Handled {
         let file = self.descriptor(id, self.call_of(id).1[0])?;
         let option = |name| socket::option(file.as_fd(), name);
-        // The C library tries a name service cache and DNS by itself, and copes without them.
+        // Unix and datagram sockets get an ordinary error. The C library uses them for its name service
+        // cache and for DNS, and works without either.
         match (option(libc::SO_DOMAIN)?, option(libc::SO_TYPE)?) {
             (libc::AF_UNIX, _) if self.has_listened => self.use_unix_address(id, Sysno::connect),
             (libc::AF_UNIX, _) => Err(Abort::Errno(libc::ECONNREFUSED)),

@@ -25,7 +25,7 @@ enum Name {
     /// The timer of `alarm` and `setitimer`.
     Alarm,
     Posix(i32),
-    /// A timerfd, by its descriptor. The guest holds an eventfd, which reads and polls the same.
+    /// A timerfd, by its descriptor. The guest actually holds an eventfd, which behaves the same for reads and polls.
     File(i32),
 }
 
@@ -185,7 +185,7 @@ impl Guest {
             let value = read_timeval(tracee, second + 16)?.unwrap_or_default();
             (setting, result) = (Some(Setting::relative(interval, value)), third);
         }
-        // The other two timers count CPU time, of which a guest uses none.
+        // Only `ITIMER_REAL` can fire. The other two timers count CPU time, and a guest uses no virtual CPU time.
         let mut old = [Duration::ZERO; 2];
         if first as i32 == libc::ITIMER_REAL {
             old = self.set_timer(key, setting)?;
@@ -260,7 +260,7 @@ impl Guest {
 
         let file = self.descriptor(id, first)?;
         let identity = eventfd_id(&file);
-        // The descriptor may be a duplicate, or inherited from another process.
+        // Find the timer by its kernel ID, because the descriptor may be a duplicate or inherited from another process.
         let key = self
             .timers
             .0

@@ -1,10 +1,10 @@
 //! Optimizations that reduce the number of stops in Go programs. They are not needed for correctness.
 //!
-//! Go's runtime treats a blocking read as a lost thread: its monitor thread notices the read, and
-//! wakes another thread to run the goroutines. That takes eight stops for each message.
-//! `poller` avoids the blocking read in most programs, and `monitor` then leaves the monitor thread
-//! asleep, so that one stop remains. For the others, such as a program behind a wrapper script,
-//! `shortcuts` saves more than half of the stops on x86-64.
+//! Go's runtime replaces a thread that blocks in a read: its monitor thread notices the read, and wakes
+//! another thread to run the goroutines. That takes eight stops for each message. `poller` avoids the
+//! blocking read in most programs, and `monitor` then leaves the monitor thread asleep, so that one stop
+//! remains. For other programs, such as one behind a wrapper script, `shortcuts` saves more than half of
+//! the stops on x86-64.
 //!
 //! `functions` serves another purpose: it finds the synchronization points that preemption uses.
 

@@ -45,7 +45,7 @@ impl Guest {
     }
 }
 
-/// Returns whether a thread's last call is one of the two in which the runtime waits for work.
+/// Returns whether a thread's last call is `epoll_pwait` or a futex wait, which the runtime uses to wait for work.
 fn is_parked(thread: &Thread) -> bool {
     let operation = thread.registers.arguments()[1] as i32;
     match thread.registers.call() {

@@ -61,8 +61,8 @@ impl Poller {
 }
 
 impl Guest {
-    /// Examines a call that a thread is entering. Returns whether it made the supervisor go back to
-    /// a blocking descriptor. The thread must then continue with `Restart`.
+    /// Examines a call that a thread is entering. Returns whether the call forced the supervisor to make
+    /// standard input blocking again. The thread must then continue with `Restart`.
     pub(in crate::platform) fn guard_stdin(
         &mut self,
         id: Id,
@@ -103,7 +103,8 @@ impl Guest {
             (Sysno::execve | Sysno::execveat, _) => true,
             _ => false,
         };
-        // A runtime that is never idle checks its poller only every 10 ms, which would delay input.
+        // Also stop using the poller in a busy loop. A runtime that is never idle checks its poller only
+        // every 10 ms, which would delay input.
         let has_to_leave = could_see_flag || is_busy;
         if has_to_leave {
             self.thread(id).registers = registers;
@@ -114,8 +115,9 @@ impl Guest {
 
     /// Returns the time that an `epoll_pwait` on the descriptor `epoll` waits.
     ///
-    /// The runtime rounds the time until its next timer down to milliseconds. It wakes too early,
-    /// and waits for one more millisecond. A single wait ends at the same time.
+    /// The runtime rounds the time until its next timer down to milliseconds. It therefore wakes too
+    /// early, and waits for one more millisecond. Adding that millisecond here replaces both waits with
+    /// one.
     pub(in crate::platform) fn poller_timeout(&self, epoll: u64, timeout: Duration) -> Duration {
         const ROUNDING: Duration = Duration::from_millis(1);
         let is_runtime = self
@@ -139,8 +141,8 @@ impl Guest {
             let error = io::Error::from_raw_os_error(-result as i32);
             return Err(failed("add a seccomp filter")(error).into());
         }
-        // The program may want to register the descriptor itself. After the first read, a goroutine
-        // may be waiting for the registration, so it has to stay.
+        // Remove standard input from the epoll set, because the program may want to register it itself.
+        // After the first read, keep the registration, because a goroutine may be waiting on it.
         if let Some(Poller {
             stage: Stage::Opened,
             epoll: Some(epoll),

@@ -46,7 +46,7 @@ impl Pin {
 impl Drop for Pin {
     fn drop(&mut self) {
         USERS.lock().unwrap_or_else(PoisonError::into_inner)[self.core] -= 1;
-        // A thread that stays pinned is only slower.
+        // Ignore errors, because a thread that stays pinned is only slower.
         let _ = set_affinity(&self.previous);
     }
 }

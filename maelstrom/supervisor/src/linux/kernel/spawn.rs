@@ -42,7 +42,7 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
     };
     let prepare = move || {
         rustix::process::setsid()?;
-        // This covers the time until PTRACE_O_EXITKILL is set.
+        // Kill the child if the supervisor dies before it has set PTRACE_O_EXITKILL.
         rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;
         if getppid() != Some(parent) {
             return Err(io::Error::from_raw_os_error(libc::ESRCH));

@@ -45,7 +45,7 @@ impl Breakpoints {
     fn arm(&mut self, tracee: Tracee) {
         for address in std::mem::take(&mut self.lifted) {
             if code_at(tracee, address) == Some(self.by_address[&address].original) {
-                // Without the trap, threads are merely not paused there.
+                // Ignore errors. A missing trap only means that threads are not paused at this address.
                 let _ = tracee.patch(address, &TRAP);
             }
         }

@@ -4,9 +4,9 @@
 //! pause keeps a thread stopped while time passes, as a busy operating system would. Any schedule
 //! that results is one that Linux could produce too.
 //!
-//! A thread may be paused before and after a write to a standard stream, at each system call at
-//! which it yields, and at the `breakpoints` that `points` finds around locks. Goroutines need
-//! nothing more, because Go runs the others on its remaining threads.
+//! A thread may be paused before and after a write to a standard stream, at each system call at which it
+//! yields, and at the `breakpoints` that `points` finds around locks. Goroutines need no special
+//! handling: while one thread is paused, Go runs the other goroutines on its remaining threads.
 
 pub mod breakpoints;
 pub mod points;
@@ -30,8 +30,9 @@ const MAX_LENGTHS: [Duration; 3] = [
     Duration::from_millis(20),
 ];
 
-/// A thread is paused at a location with probability 1/N. For each location and virtual second, the seed chooses N from
-/// these values. With equal odds, pauses early in a handler would leave no time for later ones.
+/// A thread is paused at a location with probability 1/N. For each location and virtual second, the seed
+/// chooses N from these values. N varies because, with the same probability everywhere, pauses early in
+/// a handler would leave no time for later ones.
 const ODDS: [u32; 3] = [2, 8, 32];
 
 /// Each pause adds this multiple of its length to the guest's debt, which virtual time pays off. Even if every paused
@@ -49,7 +50,8 @@ const CHANCES_PER_TURN: u32 = 64;
 /// The state of a guest whose threads may be paused.
 pub struct Preemption {
     seed: u64,
-    /// Whether the guest has written to standard output. Until then it may be compiling itself.
+    /// Whether the guest has written to standard output. Pauses begin only then, because the guest may
+    /// still be compiling its program before that.
     has_begun: bool,
     /// The virtual time at which all pauses so far are paid off.
     paid_off: Duration,
@@ -107,8 +109,8 @@ impl Guest {
         }
     }
 
-    /// Returns the chances of a pause in a turn that begins now. A turn that begins in a spin loop has none, because
-    /// the breakpoints that it passes differ between runs.
+    /// Returns the number of locations at which a turn that begins now may be paused. A turn that begins
+    /// in a spin loop is never paused, because the breakpoints that it passes differ between runs.
     pub(super) fn chances(&self, resume: Resume) -> Chances {
         let may_pause = self.preemption.as_ref().is_some_and(|preemption| {
             preemption.has_begun
@@ -129,7 +131,7 @@ impl Guest {
         resume: Resume,
     ) -> Option<Outcome> {
         let preemption = self.preemption.as_mut().filter(|_| chances.take())?;
-        // Addresses leave the highest bits free.
+        // Put the seconds in the highest bits, which addresses do not use.
         let key = preemption.seed ^ place ^ self.clock.now().as_secs().reverse_bits();
         let mut choice_for_place = Xoshiro256PlusPlus::seed_from_u64(key);
         let odds = ODDS[choice_for_place.random_range(0..ODDS.len())];

@@ -10,8 +10,8 @@ use crate::platform::clock::RESOLUTION;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Id, Outcome, Resume, State, Thread};
 
-/// A thread spins if this many of its last [`SAMPLES`] are equal. A spin loop has a few instructions.
-/// An interpreter's loop can repeat a state too, but has hundreds of them.
+/// A thread spins if this many of its last [`SAMPLES`] are equal. A spin loop has a few instructions. An
+/// interpreter's loop can repeat a state too, but it has hundreds of instructions.
 const EQUAL_SAMPLES: usize = 4;
 const SAMPLES: usize = 8;
 

@@ -245,7 +245,7 @@ fn set_checker_agrees_with_the_general_search() {
                     .expect("the order explains every read");
             }
         }
-        // Without a read there is nothing to check.
+        // The set checker gives no verdict without a read, so skip the comparison in that case.
         (
             if is_read { quick.verdict } else { searched },
             searched,

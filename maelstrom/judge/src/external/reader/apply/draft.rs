@@ -155,8 +155,8 @@ impl Draft {
         Ok(())
     }
 
-    /// Returns the fields that were not taken. If several have the same meaning, only one keeps it,
-    /// except for statuses, flags and errors.
+    /// Returns the fields that were not taken. If several fields have the same meaning, only one keeps
+    /// that meaning. Statuses, flags and errors always keep theirs.
     fn extra(&self) -> impl Iterator<Item = (Named, Cell)> {
         let fields = self.fields.iter().enumerate();
         let fields = fields.filter(|(_, (_, value))| !value.is_absent());

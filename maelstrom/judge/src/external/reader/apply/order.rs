@@ -113,15 +113,15 @@ pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
 /// Orders entries with equal times so that as many operations as possible overlap. An operation
 /// ends only when its client begins the next one.
 ///
-/// If several clients do that at the same time, their order is a guess. Returns the line of the
-/// first such entry.
+/// If several clients end one operation and begin another at the same time, their order is a guess.
+/// Returns the line of the first such entry.
 fn break_ties(entries: &mut [Entry]) -> Option<u32> {
     let mut guess = None;
     for tied in entries.chunk_by_mut(|a, b| a.moment == b.moment) {
         if tied.len() < 2 {
             continue;
         }
-        // Clients invoke operations in even rounds, and complete them in odd rounds.
+        // Assign each entry to a round: invocations get even rounds, and completions get odd rounds.
         let mut rounds: Vec<(usize, u64, Entry)> = Vec::with_capacity(tied.len());
         let mut latest: BTreeMap<u64, usize> = BTreeMap::new();
         for entry in tied.iter() {

@@ -64,7 +64,8 @@ impl Transcript {
                     Some(*numbers.entry(name).or_insert(next))
                 }
                 Who::Nemesis => None,
-                // This is a fault, or the completion of an operation that then stays open.
+                // An `info` entry without a process is either a fault or a completion. Assigning it to
+                // the nemesis leaves any such operation indeterminate.
                 Who::Nobody if entry.kind == Some(Kind::Info) => None,
                 Who::Nobody => {
                     let why = "an operation needs a :process, as others here have one";

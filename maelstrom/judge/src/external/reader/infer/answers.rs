@@ -165,7 +165,8 @@ impl Answers {
         let is_flag = matches!(self.payload, Payload::Token | Payload::Found);
         let Some(reading) = self.readings.get(&answer) else {
             return match (answer.as_int(), self.numbers) {
-                // If other operations got an explicit confirmation, `nil` may be a rejection.
+                // Do not treat `nil` as success if other operations got an explicit confirmation,
+                // because it may then be a rejection.
                 _ if answer.is_nothing() => (self.payload == Payload::Anything
                     || !self.has_success)
                     .then_some(AnswerKind::Yes),
@@ -261,7 +262,8 @@ impl Answers {
             Payload::Nothing => format!("in the field {:?}", self.scope),
             _ => format!("as the answer to {}", self.scope),
         };
-        // `null` and numbers can mean different things for different operations.
+        // Limit the suggested options to this operation for `null` and numbers, whose meanings can
+        // differ between operations.
         let is_general = value.as_name().is_some() || self.payload == Payload::Nothing;
         Some(ask_for_meaning(
             if is_general { "" } else { &self.scope },

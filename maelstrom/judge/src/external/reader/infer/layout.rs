@@ -37,7 +37,7 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     let Some(&name) = types.iter().find(|name| !holds_types(name)) else {
         return;
     };
-    // Other shapes, such as those of nemesis entries, do not matter.
+    // Consider only the shapes of operations that have this field, and not those of nemesis entries, for example.
     let siblings = || {
         let shapes = table.shapes.iter().zip(&shapes);
         shapes
@@ -66,8 +66,8 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     }
 }
 
-/// Reinterprets end fields such as `return`. They are not end times if invocations are separate
-/// entries that are not timed by a start field.
+/// Reinterprets end fields such as `return`. Such a field is not an end time if the file has separate
+/// invocation entries and does not use a start field for their times.
 pub(super) fn infer_ends(table: &Table, dialect: &mut Dialect) {
     let is_timed_by_start =
         |shape: &Vec<Field>| shape.contains(&Field::Start) && !shape.contains(&Field::Time);

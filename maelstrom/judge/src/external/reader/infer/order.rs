@@ -12,7 +12,8 @@ use crate::external::reader::{Entry, NO_INDEX, Transcript};
 
 impl Transcript {
     /// Decides whether to order the entries by index. Repeated indices are per-client counters and
-    /// cannot be used. Neither can the indices of whole operations, which do not show overlaps.
+    /// cannot be used. The indices of whole operations cannot be used either, because they do not show
+    /// overlaps.
     pub(in crate::external) fn infer_order_by_index(&mut self) {
         if self.dialect.order().is_some() || self.has_spans || !self.has_indices() {
             return;

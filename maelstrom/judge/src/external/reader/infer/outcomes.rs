@@ -172,8 +172,8 @@ impl Transcript {
             }
         }
         for (name, function) in blank {
-            // A compare-and-set can be rejected. If other operations have a status, its `nil` does
-            // not prove success.
+            // Always record a `nil` status for a compare-and-set. It can be rejected, so `nil` does not
+            // prove success if other operations have a status.
             let may_be_refused = is_swap(self.cells.named(function));
             if let Some(status) = statuses
                 .get_mut(&name)

@@ -28,8 +28,8 @@ const MARK: u64 = 8;
 /// lists are far shorter.
 pub const MAX_TEXT_BYTES: usize = 16 << 20;
 
-/// The maximum number of gzip layers. A download can add one, and the limit stops a file that
-/// decompresses to itself.
+/// The maximum number of gzip layers. A download can add a second layer. The limit prevents an endless
+/// loop on a file that decompresses to itself.
 const GZIP_LAYERS: usize = 3;
 
 /// The number of bytes of UTF-16 that are decoded at a time.
@@ -88,7 +88,7 @@ fn decode<'a>(mut from: Box<dyn Read + 'a>, gzip_layers: usize) -> Result<Box<dy
         }
         [0xff, 0xfe, ..] => (2, u16::from_le_bytes),
         [0xfe, 0xff, ..] => (2, u16::from_be_bytes),
-        // Every history begins with an ASCII character.
+        // Detect UTF-16 without a byte order mark from the first character, which is ASCII in every history.
         [1..=127, 0, ..] => (0, u16::from_le_bytes),
         [0, 1..=127, ..] => (0, u16::from_be_bytes),
         [0xef, 0xbb, 0xbf, text @ ..] => {

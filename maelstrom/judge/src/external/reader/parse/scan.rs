@@ -16,8 +16,8 @@ use crate::external::reader::infer::names::classify;
 #[derive(Debug, Default)]
 pub(super) struct FieldNames {
     known: HashMap<Cell, Name>,
-    /// For each position in an entry, the field that was last seen there, with the text between the
-    /// previous value and its value.
+    /// For each position in an entry, the field that was last seen there, and the raw text from the end
+    /// of the previous value to the start of this field's value.
     order: Vec<(Vec<u8>, Name)>,
     /// The names inside the field `edn`, which holds a nested entry.
     edn_names: Option<Box<FieldNames>>,

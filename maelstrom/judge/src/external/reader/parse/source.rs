@@ -122,7 +122,7 @@ impl Chunks {
                 })?;
                 return Ok((table, end));
             }
-            // The unparsed rest may continue in the next chunk.
+            // Keep the unparsed text, because its entry may continue in the next chunk.
             self.bytes.drain(..place.at);
             place.at = 0;
             if self.bytes.len() >= MAX_ENTRY_BYTES {

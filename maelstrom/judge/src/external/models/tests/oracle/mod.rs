@@ -144,7 +144,7 @@ fn respects(order: &[usize], precedes: impl Fn(usize, usize) -> bool) -> bool {
 struct Case {
     text: String,
     verdict: Verdict,
-    /// Whether the manual also allows the verdict unknown.
+    /// Whether the manual also allows an unknown verdict.
     may_be_unknown: bool,
 }
 

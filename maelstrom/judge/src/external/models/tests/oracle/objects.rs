@@ -100,7 +100,7 @@ impl Setting<'_> {
         )
     }
 
-    /// Generates operations that take effect in an order that real time may not allow. Some effects are lost.
+    /// Generates operations that take effect in an order that may violate real time. Some effects are lost.
     fn generate(&self, is_unique: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
         let spans = spans(rng, if self.model.ends_with("queue") { 4 } else { 5 });
         let has_keys = self.options.keys != Some(Keys::None) && rng.random_bool(0.5);
@@ -321,7 +321,7 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     if names.is_empty() {
         names.push("linearizable");
     }
-    // The transactional models are defined only for unique values.
+    // Generate unique values if a transactional model is checked, because those models require them.
     let as_transactions =
         setting.is_register() && names.iter().any(|name| !Definition::of(name).is_exact);
     let operations = setting.generate(as_transactions || rng.random_bool(0.6), rng);

@@ -67,7 +67,8 @@ pub(super) fn describe(options: &Options<'_>) -> String {
     )
 }
 
-/// Returns the default and every consistency model, each alone and with each option that the model accepts.
+/// Returns every consistency model, including the default, first combined with each supported option and
+/// then without options.
 pub(super) fn combinations(model: &NamedModel) -> Vec<Options<'static>> {
     let mut combinations = Vec::new();
     for name in NAMES.iter().map(Some).chain([None]) {
