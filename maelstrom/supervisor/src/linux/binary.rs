@@ -55,9 +55,9 @@ impl Binary {
             let description = index_address.wrapping_add_signed(i32_at(entry, 4)?.into());
             // A frame description begins with its length, its CIE pointer, and the function's start and size.
             let fields = frames.get(description.checked_sub(frames_address)? as usize..)?;
-            let own_start = (description + 8).wrapping_add_signed(i32_at(fields, 8)?.into());
+            let described_start = (description + 8).wrapping_add_signed(i32_at(fields, 8)?.into());
             let size = u64::try_from(i32_at(fields, 12)?).ok()?;
-            (own_start == start).then_some(start..start + size)
+            (described_start == start).then_some(start..start + size)
         };
         Some(table.chunks_exact(8).filter_map(function).collect())
     }

@@ -22,7 +22,7 @@ const MAX_AT_START: f64 = 15.0;
 
 /// The real time that must pass before the CPU time is first read. Reading the CPU time is slow, and
 /// nearly all virtual seconds take less real time than this.
-const UNCOUNTED: f64 = 0.125;
+const FIRST_READING_DELAY: f64 = 0.125;
 
 /// The CPU budget for the current virtual second.
 pub struct Budget {
@@ -51,7 +51,7 @@ impl Budget {
             end: now + Duration::from_secs(1),
             limit: max_computation.mul_f64(MAX_PER_SECOND),
             is_starting: false,
-            next_reading: real_now() + max_computation.mul_f64(UNCOUNTED),
+            next_reading: real_now() + max_computation.mul_f64(FIRST_READING_DELAY),
             baseline: None,
         }
     }
@@ -69,12 +69,12 @@ impl Guest {
         }
         let total = self.cpu_time();
         let cpu_time = total.saturating_sub(*self.budget.baseline.get_or_insert(total));
-        let Some(left) = self.budget.limit.checked_sub(cpu_time) else {
+        let Some(remaining) = self.budget.limit.checked_sub(cpu_time) else {
             return Err(Error::Busy { cpu_time });
         };
         // Postpone the next reading by the remaining budget. A guest runs on one core, so it cannot use
         // up that budget any sooner.
-        self.budget.next_reading = real_now() + left;
+        self.budget.next_reading = real_now() + remaining;
         Ok(())
     }
 

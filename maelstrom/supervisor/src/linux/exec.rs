@@ -78,9 +78,9 @@ impl Guest {
     pub(super) fn install_traps(&mut self, tracee: Tracee, filter: Filter) -> Result<(), Abort> {
         let mut injector = Injector::new(tracee)?;
         let trap_counter = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
-        let trapped = injector.call(Sysno::prctl, &trap_counter)?;
+        let trap_result = injector.call(Sysno::prctl, &trap_counter)?;
         if arch::CAN_ALWAYS_TRAP_COUNTER {
-            trapped.map_err(denied("prctl(PR_SET_TSC)"))?;
+            trap_result.map_err(denied("prctl(PR_SET_TSC)"))?;
         }
         injector
             .call(

@@ -43,8 +43,8 @@ impl Guest {
     /// Handles `clone`.
     pub(super) fn clone_thread(&mut self, id: Id) -> Handled {
         let (tracee, [flags, _, parent_word, child_word, ..]) = self.call_of(id);
-        let has = |flag: i32| flags as i32 & flag != 0;
-        if has(libc::CLONE_UNTRACED | libc::CLONE_PARENT | libc::CLONE_NEWPID) {
+        let has_flag = |flag: i32| flags as i32 & flag != 0;
+        if has_flag(libc::CLONE_UNTRACED | libc::CLONE_PARENT | libc::CLONE_NEWPID) {
             return Err(unsupported(format!("clone with the flags {flags:#x}")).into());
         }
         tracee.resume_to_call(0)?;
@@ -53,32 +53,33 @@ impl Guest {
             return Ok(Outcome::PROCEED);
         }
 
-        let (new, creator) = (tracee.created()?, self.thread(id).process);
+        let (new_tracee, creator) = (tracee.new_child()?, self.thread(id).process);
         self.last_id += 1;
         let new_id = self.last_id;
-        let process = if has(libc::CLONE_THREAD) {
+        let process = if has_flag(libc::CLONE_THREAD) {
             creator
         } else {
             new_id
         };
-        self.threads.insert(new_id, Thread::new(new, process));
-        new.wait()?;
+        self.threads
+            .insert(new_id, Thread::new(new_tracee, process));
+        new_tracee.wait()?;
         if process == new_id {
-            self.add_process(new_id, new, creator, self.processes[&creator].group)?;
+            self.add_process(new_id, new_tracee, creator, self.processes[&creator].group)?;
             *self.breakpoints(new_id) = self.breakpoints(id).clone();
         }
         // The kernel has stored the real ID at these addresses, so overwrite it.
-        if has(libc::CLONE_PARENT_SETTID) {
+        if has_flag(libc::CLONE_PARENT_SETTID) {
             tracee.write_i32(parent_word, new_id)?;
         }
-        if has(libc::CLONE_CHILD_SETTID) {
-            new.write_i32(child_word, new_id)?;
+        if has_flag(libc::CLONE_CHILD_SETTID) {
+            new_tracee.write_i32(child_word, new_id)?;
         }
-        if has(libc::CLONE_CHILD_CLEARTID) {
+        if has_flag(libc::CLONE_CHILD_CLEARTID) {
             self.thread(new_id).exit_futex = child_word;
         }
         let finish = Resume::FinishClone(new_id);
-        Ok(if has(libc::CLONE_VFORK) {
+        Ok(if has_flag(libc::CLONE_VFORK) {
             Outcome::Wait(Wait::new(Event::VforkDone(new_id), finish).on_signal(None))
         } else {
             Outcome::Yield(finish)

@@ -61,7 +61,7 @@ impl Times {
 }
 
 struct Mount {
-    shown: PathBuf,
+    guest_view: PathBuf,
     real: PathBuf,
 }
 
@@ -77,22 +77,22 @@ pub struct Mounts {
 }
 
 impl Mounts {
-    pub fn add(&mut self, real: &Path, shown: &Path) -> io::Result<()> {
+    pub fn add(&mut self, real: &Path, guest_view: &Path) -> io::Result<()> {
         let real = real.canonicalize()?;
-        self.adopt(&real)?;
-        let shown = shown.to_owned();
-        self.mounts.push(Mount { shown, real });
+        self.register_existing_files(&real)?;
+        let guest_view = guest_view.to_owned();
+        self.mounts.push(Mount { guest_view, real });
         Ok(())
     }
 
     /// Sets the timestamps of existing files to virtual time zero.
-    fn adopt(&mut self, path: &Path) -> io::Result<()> {
+    fn register_existing_files(&mut self, path: &Path) -> io::Result<()> {
         let file = path.symlink_metadata()?;
         self.files
             .insert(Inode::from(&file), Times::all(WALL_CLOCK_ORIGIN));
         if file.is_dir() {
             for entry in fs::read_dir(path)? {
-                self.adopt(&entry?.path())?;
+                self.register_existing_files(&entry?.path())?;
             }
         }
         Ok(())
@@ -116,14 +116,14 @@ impl Mounts {
         }
         self.mounts
             .iter()
-            .find_map(|mount| replace_prefix(path, &mount.shown, &mount.real))
+            .find_map(|mount| replace_prefix(path, &mount.guest_view, &mount.real))
     }
 
     /// Translates a real path to the path that a guest sees, if it is in a mounted directory.
-    pub fn shown_path(&self, path: &Path) -> Option<PathBuf> {
+    pub fn guest_path(&self, path: &Path) -> Option<PathBuf> {
         self.mounts
             .iter()
-            .find_map(|mount| replace_prefix(path, &mount.real, &mount.shown))
+            .find_map(|mount| replace_prefix(path, &mount.real, &mount.guest_view))
     }
 
     /// Returns the times of a file, if it is in a mounted directory.

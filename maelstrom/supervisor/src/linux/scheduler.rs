@@ -13,7 +13,7 @@ use super::failed;
 use super::go::poller::Poller;
 use super::guest::Guest;
 use super::kernel::tracee::{Stop, Tracee};
-use super::preempt::Chances;
+use super::preempt::PauseChances;
 use super::preempt::spins::Samples;
 use super::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, State, Thread, Wait};
 use super::watchdog::Alarm;
@@ -46,14 +46,14 @@ const ERESTARTSYS: i64 = 512;
 /// The state of one thread's turn.
 struct Turn {
     /// Whether the turn ends at the thread's next write to a standard stream.
-    preempts: bool,
+    yields_at_write: bool,
     /// Whether the thread has filled an output pipe. The pipes are then drained before each write.
-    floods: bool,
+    has_filled_pipe: bool,
     /// The bytes of output that were buffered when the turn began.
     buffered: usize,
-    chances: Chances,
+    chances: PauseChances,
     /// The standard stream that the kernel is writing to, if the thread may be paused afterwards.
-    writing: Option<u64>,
+    pending_write: Option<u64>,
     samples: Samples,
 }
 
@@ -84,7 +84,7 @@ impl Guest {
             self.let_others_overtake(&mut runnable);
             // Only a real choice consumes randomness, so that work without competition, such as
             // filling a cache, does not change later choices.
-            let ((id, resume), preempts) = match runnable[..] {
+            let ((id, resume), yields_at_write) = match runnable[..] {
                 [only] => (only, false),
                 _ => (
                     runnable[self.schedule.random_range(0..runnable.len())],
@@ -92,7 +92,7 @@ impl Guest {
                 ),
             };
             self.allow_shortcuts(is_alone);
-            self.run_thread(id, resume, preempts)?;
+            self.run_thread(id, resume, yields_at_write)?;
         }
         Ok(())
     }
@@ -166,7 +166,12 @@ impl Guest {
     }
 
     /// Runs a thread until it yields, waits or ends.
-    fn run_thread(&mut self, id: Id, mut resume: Resume, preempts: bool) -> Result<(), Error> {
+    fn run_thread(
+        &mut self,
+        id: Id,
+        mut resume: Resume,
+        yields_at_write: bool,
+    ) -> Result<(), Error> {
         let thread = self.thread(id);
         let process = thread.process;
         thread.state = State::Ready(Resume::Proceed);
@@ -174,23 +179,23 @@ impl Guest {
             thread.signals = Pending::Possible;
         }
         let mut turn = Turn {
-            preempts,
-            floods: false,
+            yields_at_write,
+            has_filled_pipe: false,
             buffered: self.streams.buffered(),
             chances: self.chances(resume),
-            writing: None,
+            pending_write: None,
             samples: Samples::default(),
         };
         self.watch_for_spins(id);
-        if turn.chances.remain() {
+        if turn.chances.any_remain() {
             self.arm_breakpoints(id);
         }
         loop {
             let mut handled = self.step(id, resume, &mut turn);
             if let Ok(Outcome::Yield(next)) = handled {
-                let place = self.thread(id).registers.instruction_pointer();
+                let location = self.thread(id).registers.instruction_pointer();
                 handled = self
-                    .pause_at(id, place, &mut turn.chances, next)
+                    .pause_at(id, location, &mut turn.chances, next)
                     .map_or(handled, Ok);
             }
             match handled {
@@ -237,9 +242,9 @@ impl Guest {
         }
         let mut signal = 0;
         loop {
-            if turn.preempts
-                || turn.floods
-                || turn.chances.remain()
+            if turn.yields_at_write
+                || turn.has_filled_pipe
+                || turn.chances.any_remain()
                 || self.poller.as_ref().is_some_and(Poller::needs_every_call)
             {
                 tracee.resume_to_call(signal)?;
@@ -249,7 +254,7 @@ impl Guest {
             signal = 0;
             match self.next_stop(tracee)? {
                 Stop::Seccomp => {
-                    turn.writing = None;
+                    turn.pending_write = None;
                     self.apply_recorded_wakes(process);
                     let registers = tracee.registers()?;
                     if self.guard_stdin(id, registers)? {
@@ -272,7 +277,7 @@ impl Guest {
                 }
                 Stop::Call => {
                     // The bitwise complement distinguishes this location from the one before the write.
-                    if let Some(stream) = turn.writing.take()
+                    if let Some(stream) = turn.pending_write.take()
                         && let Some(pause) =
                             self.pause_at(id, !stream, &mut turn.chances, Resume::Proceed)
                     {
@@ -296,13 +301,13 @@ impl Guest {
     /// size of the pipes, because they are full long before [`MAX_OUTPUT`].
     fn before_write(&mut self, id: Id, stream: u64, turn: &mut Turn) -> Option<Outcome> {
         // Drain the pipes first. A write to a full pipe is restarted, which would give it a second chance of a pause.
-        if turn.floods || turn.chances.remain() {
+        if turn.has_filled_pipe || turn.chances.any_remain() {
             self.streams.drain();
         }
-        if turn.preempts || self.streams.buffered() - turn.buffered > MAX_OUTPUT {
+        if turn.yields_at_write || self.streams.buffered() - turn.buffered > MAX_OUTPUT {
             return Some(Outcome::Yield(Resume::Proceed));
         }
-        turn.writing = turn.chances.remain().then_some(stream);
+        turn.pending_write = turn.chances.any_remain().then_some(stream);
         self.pause_at(id, stream, &mut turn.chances, Resume::Proceed)
     }
 
@@ -338,7 +343,7 @@ impl Guest {
                 let pipe = self.descriptor(id, registers.arguments()[0])?;
                 if let Some(output) = self.streams.output_of(&pipe) {
                     output.drain();
-                    turn.floods = true;
+                    turn.has_filled_pipe = true;
                     return Ok(Outcome::PROCEED);
                 }
                 let event = Event::Files(vec![(pipe, PollFlags::OUT)]);

@@ -15,7 +15,7 @@ use super::kernel::tracee::{Stop, Tracee};
 
 /// The limit on CPU time at one virtual instant, as a multiple of the limit without a stop. It catches a guest that
 /// spins even though it stops. It includes the supervisor's time, which dominates in a loop of system calls.
-const MAX_INSTANT: u32 = 2;
+const INSTANT_LIMIT_FACTOR: u32 = 2;
 
 /// The CPU time without a stop after which a thread is sampled, if sampling is enabled. The kernel counts CPU time in
 /// steps of 10 ms, and handlers take far less.
@@ -41,7 +41,7 @@ pub enum Alarm {
 }
 
 #[derive(Default)]
-struct Watched {
+struct WatchState {
     /// The thread that the supervisor waits for.
     running: Option<Tracee>,
     /// Counters of the supervisor's waits, and of its calls of `Guest::run`.
@@ -53,78 +53,78 @@ struct Watched {
 }
 
 pub struct Watchdog {
-    watched: Arc<Mutex<Watched>>,
+    state: Arc<Mutex<WatchState>>,
     thread: JoinHandle<()>,
 }
 
 impl Watchdog {
     /// Starts a watchdog for threads that may use `max_computation` of CPU time without a stop.
     pub fn start(max_computation: Duration) -> io::Result<Watchdog> {
-        let watched = Arc::default();
-        let shared = Arc::clone(&watched);
+        let state = Arc::default();
+        let shared = Arc::clone(&state);
         let supervisor = Path::new("/proc").join(fs::read_link("/proc/thread-self")?);
         let thread = std::thread::Builder::new()
             .name("watchdog".to_owned())
             .spawn(move || watch(&shared, &supervisor, max_computation))?;
-        Ok(Watchdog { watched, thread })
+        Ok(Watchdog { state, thread })
     }
 
     pub fn begin_instant(&self) {
-        let mut watched = lock(&self.watched);
-        watched.instant += 1;
-        watched.alarm = None;
-        watched.samples_computation = false;
+        let mut state = lock(&self.state);
+        state.instant += 1;
+        state.alarm = None;
+        state.samples_computation = false;
     }
 
     /// Sets whether [`Alarm::Computing`] is raised during the rest of this instant.
     pub fn sample_computation(&self, is_sampled: bool) {
-        lock(&self.watched).samples_computation = is_sampled;
+        lock(&self.state).samples_computation = is_sampled;
     }
 
     /// Waits for a resumed thread to stop.
     pub fn wait(&self, tracee: Tracee) -> io::Result<Stop> {
         {
-            let mut watched = lock(&self.watched);
-            watched.running = Some(tracee);
-            watched.step += 1;
+            let mut state = lock(&self.state);
+            state.running = Some(tracee);
+            state.step += 1;
         }
         let stop = tracee.wait();
-        lock(&self.watched).running = None;
+        lock(&self.state).running = None;
         stop
     }
 
     /// Returns the reason for the last `SIGSTOP`.
     pub fn take_alarm(&self) -> Option<Alarm> {
-        lock(&self.watched).alarm.take()
+        lock(&self.state).alarm.take()
     }
 }
 
 impl Drop for Watchdog {
     fn drop(&mut self) {
-        lock(&self.watched).is_finished = true;
+        lock(&self.state).is_finished = true;
         self.thread.thread().unpark();
     }
 }
 
-fn lock(watched: &Mutex<Watched>) -> MutexGuard<'_, Watched> {
-    watched.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(state: &Mutex<WatchState>) -> MutexGuard<'_, WatchState> {
+    state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Samples until the watchdog is dropped. `supervisor` is the `/proc` directory of its owner.
-fn watch(watched: &Mutex<Watched>, supervisor: &Path, max_computation: Duration) {
+fn watch(state: &Mutex<WatchState>, supervisor: &Path, max_computation: Duration) {
     let mut sampler = Sampler::default();
     let mut interval = MAX_INTERVAL;
     loop {
         std::thread::park_timeout(interval);
         // While the lock is held, the supervisor cannot reap the thread and free its ID.
-        let mut watched = lock(watched);
-        if watched.is_finished {
+        let mut state = lock(state);
+        if state.is_finished {
             return;
         }
-        let alarm = sampler.sample(&watched, supervisor, interval, max_computation);
+        let alarm = sampler.sample(&state, supervisor, interval, max_computation);
         interval = (interval * 2).min(MAX_INTERVAL);
-        if let (Some(alarm), Some(tracee)) = (alarm, watched.running) {
-            watched.alarm = Some(alarm);
+        if let (Some(alarm), Some(tracee)) = (alarm, state.running) {
+            state.alarm = Some(alarm);
             let _ = tracee.signal(libc::SIGSTOP);
             interval = MIN_INTERVAL;
         }
@@ -148,12 +148,12 @@ struct Sampler {
 impl Sampler {
     fn sample(
         &mut self,
-        watched: &Watched,
+        state: &WatchState,
         supervisor: &Path,
         interval: Duration,
         max_computation: Duration,
     ) -> Option<Alarm> {
-        let (step, instant) = (watched.step, watched.instant);
+        let (step, instant) = (state.step, state.instant);
         if instant != self.instant {
             *self = Sampler {
                 step,
@@ -162,28 +162,28 @@ impl Sampler {
             };
             return None;
         }
-        let tracee = watched.running?;
+        let tracee = state.running?;
         let usage = Usage::of(Path::new(&format!("/proc/{0}/task/{0}", tracee.0)))?;
         let supervisor_now = Usage::of(supervisor)?.cpu_time;
         let supervisor_cpu = supervisor_now - *self.supervisor_start.get_or_insert(supervisor_now);
-        let used = match self.last.replace((tracee, usage.cpu_time)) {
+        let cpu_delta = match self.last.replace((tracee, usage.cpu_time)) {
             Some((last, before)) if last == tracee => usage.cpu_time.saturating_sub(before),
             _ => Duration::ZERO,
         };
-        self.instant_cpu += used;
+        self.instant_cpu += cpu_delta;
         if step == std::mem::replace(&mut self.step, step) {
-            self.step_cpu += used;
+            self.step_cpu += cpu_delta;
         } else {
             (self.step_cpu, self.blocked) = (Duration::ZERO, Duration::ZERO);
         }
 
         if self.step_cpu >= max_computation {
             Some(Alarm::Spin(self.step_cpu))
-        } else if self.instant_cpu + supervisor_cpu >= MAX_INSTANT * max_computation {
+        } else if self.instant_cpu + supervisor_cpu >= INSTANT_LIMIT_FACTOR * max_computation {
             Some(Alarm::Spin(self.instant_cpu + supervisor_cpu))
         } else if !usage.is_sleeping {
             self.blocked = Duration::ZERO;
-            (watched.samples_computation && self.step_cpu >= SAMPLED_COMPUTATION)
+            (state.samples_computation && self.step_cpu >= SAMPLED_COMPUTATION)
                 .then_some(Alarm::Computing)
         } else if is_in_write(tracee) {
             Some(Alarm::FullPipe)

@@ -93,7 +93,7 @@ fn spinning_thread_is_an_error() {
 }
 
 #[test]
-fn loop_that_lets_time_crawl_is_an_error() {
+fn loop_that_barely_advances_time_is_an_error() {
     if !can_trace() {
         return;
     }

@@ -66,10 +66,10 @@ fn temporary_names_in_tmp_replay_and_leave_nothing() {
         "f=$(mktemp -p /tmp); d=$(mktemp -d -p /tmp); echo $f $d > $f; cp $f $d/copy; cat $d/copy";
     let [first, replay] = [1, 1].map(|seed| mounted_output(shell(script), &Directory::new(), seed));
     assert_eq!(first, replay);
-    let left = first
+    let still_exists = first
         .split_whitespace()
         .map(|path| Path::new(path).exists());
-    assert_eq!(Vec::from_iter(left), [false; 2]);
+    assert_eq!(Vec::from_iter(still_exists), [false; 2]);
 }
 
 #[test]
@@ -127,9 +127,9 @@ fn pipes_of_the_user_do_not_change_a_run() {
         return;
     }
     let runs = || ["pipes", "chatter"].map(|name| output(case(name), 1));
-    let alone = runs();
+    let baseline = runs();
     let limit = fs::read_to_string("/proc/sys/fs/pipe-user-pages-soft").unwrap();
     let count = limit.trim().parse::<usize>().unwrap() / 16;
     let _pipes = Vec::from_iter((0..count).map(|_| std::io::pipe().unwrap().0));
-    assert!(runs() == alone);
+    assert!(runs() == baseline);
 }

@@ -25,8 +25,8 @@ use eddy_supervisor::{Error, Guest, Supervisor};
 
 /// Reports a skipped test to `make test`, as `eddy_bench::skip` does. That crate depends on this
 /// one, and takes far longer to compile.
-fn skipped(why: &str) {
-    let report = format!("{}: {why}\n", std::thread::current().name().unwrap());
+fn report_skip(reason: &str) {
+    let report = format!("{}: {reason}\n", std::thread::current().name().unwrap());
     // The test harness captures `eprint`, but not a direct write.
     let _ = write!(std::io::stderr(), "skipped {report}");
     if let Some(path) = std::env::var_os("GLOMERS_SKIPS_FILE") {
@@ -42,7 +42,7 @@ fn skipped(why: &str) {
 /// Returns whether this machine lets the supervisor trace programs. Containers often do not.
 fn can_trace() -> bool {
     if let Err(error @ Error::Unavailable(_)) = eddy_supervisor::probe() {
-        skipped(&error.to_string());
+        report_skip(&error.to_string());
         return false;
     }
     true
@@ -51,7 +51,7 @@ fn can_trace() -> bool {
 fn is_installed(tool: &str) -> bool {
     let is_installed = Command::new(tool).arg("--help").output().is_ok();
     if !is_installed {
-        skipped(&format!("{tool} is not installed"));
+        report_skip(&format!("{tool} is not installed"));
     }
     is_installed
 }

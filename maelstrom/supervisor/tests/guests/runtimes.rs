@@ -47,7 +47,7 @@ fn python_replays() {
     if !can_trace() {
         return;
     }
-    // Without -B, the first run could fill a cold cache for the second.
+    // Pass -B so that the first run writes no bytecode cache, which would change the second run.
     assert_seed_decides_script("python3", &["-B", source("threads.py").to_str().unwrap()]);
 }
 

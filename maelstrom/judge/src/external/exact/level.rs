@@ -74,7 +74,7 @@ pub(in crate::external) struct Level {
     pub name: &'static str,
     /// The strongest Elle model that this model implies. An anomaly under that model also violates
     /// this one.
-    pub implied: &'static str,
+    pub implied_elle_model: &'static str,
     pub(super) rule: Rule,
     pub(super) order: Order,
 }
@@ -83,7 +83,7 @@ impl Level {
     /// Returns the model with this name or alias.
     pub fn named(name: &str) -> Option<Level> {
         let name = model::named(name)?.name;
-        let implied = match name {
+        let implied_elle_model = match name {
             "linearizable" => "strong-serializable",
             "sequential" | "session-serializable" => "strong-session-serializable",
             "view-serializable" | "1SR" => "serializable",
@@ -135,7 +135,7 @@ impl Level {
         };
         Some(Level {
             name,
-            implied,
+            implied_elle_model,
             rule,
             order,
         })
@@ -144,7 +144,7 @@ impl Level {
     /// Returns a stronger model whose commit order is easier to find, because real time settles most
     /// choices. Returns `None` if this model already respects real time, or if its search makes no
     /// choices.
-    pub fn shortcut(self) -> Option<Level> {
+    pub fn easier_stronger_level(self) -> Option<Level> {
         use Rule::*;
         Level::named(match self.rule {
             _ if self.has_real_time() => return None,

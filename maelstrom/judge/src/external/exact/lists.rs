@@ -11,7 +11,7 @@ use crate::edn::Value;
 
 /// The longest read of a list.
 #[derive(Clone, Default)]
-struct Longest<'h> {
+struct LongestRead<'h> {
     reader: Node,
     elements: Cow<'h, [Value]>,
     /// The append that wrote each element, and the number of transactions that have appended up to
@@ -49,17 +49,20 @@ pub(super) fn read(
     }
     let repeated = writes.repeated().min();
     observed.ambiguity = repeated.map(|(key, element)| writes.ambiguity(key, element));
-    let skipped: BTreeSet<Key> = writes.repeated().map(|(key, _)| key).collect();
+    let ambiguous_keys: BTreeSet<Key> = writes.repeated().map(|(key, _)| key).collect();
 
-    let mut longest = vec![Longest::default(); txns.keys.len()];
+    let mut longest = vec![LongestRead::default(); txns.keys.len()];
     for (reader, txn) in txns.ok() {
-        for (_, mop) in txn.reads().filter(|(_, mop)| !skipped.contains(&mop.key)) {
+        for (_, mop) in txn
+            .reads()
+            .filter(|(_, mop)| !ambiguous_keys.contains(&mop.key))
+        {
             let elements = lists.elements(reader, mop)?;
             let longest = &mut longest[mop.key as usize];
             if elements.iter().zip(&*longest.elements).any(|(a, b)| a != b) {
                 let other = txns.all[longest.reader].operation.index;
-                let what = format!("and disagrees with operation {other} about the order");
-                return Err(writes.anomaly("incompatible-order", reader, mop.key, &what));
+                let detail = format!("and disagrees with operation {other} about the order");
+                return Err(writes.anomaly("incompatible-order", reader, mop.key, &detail));
             }
             if elements.len() > longest.elements.len() {
                 (longest.reader, longest.elements) = (reader, elements);
@@ -76,24 +79,27 @@ pub(super) fn read(
 
     // For each key, the last transaction that appended to it, and that transaction's number of
     // appends so far.
-    let mut own: Vec<Option<(Node, u32)>> = vec![None; txns.keys.len()];
+    let mut own_appends: Vec<Option<(Node, u32)>> = vec![None; txns.keys.len()];
     let mut reads = Vec::new();
     for (node, txn) in txns.all.iter().enumerate() {
         let is_constrained = txn.is_ok() && rule != Rule::Uncommitted;
         for (step, mop) in (0..).zip(&txn.mops).filter(|_| is_constrained) {
-            let own = &mut own[mop.key as usize];
-            let appended = own.filter(|(txn, _)| *txn == node).map_or(0, |own| own.1);
+            let own_appends = &mut own_appends[mop.key as usize];
+            let appended = own_appends
+                .filter(|(txn, _)| *txn == node)
+                .map_or(0, |entry| entry.1);
             if !mop.is_read {
-                *own = Some((node, appended + 1));
-            } else if !skipped.contains(&mop.key) {
+                *own_appends = Some((node, appended + 1));
+            } else if !ambiguous_keys.contains(&mop.key) {
                 let length = as_list(mop.value).map_or(0, <[_]>::len) - lists.initial.len();
-                let shown = &longest[mop.key as usize].appends[..length];
-                let base = lists.base(node, mop.key, shown, appended)?;
+                let read_appends = &longest[mop.key as usize].appends[..length];
+                let last_foreign_append =
+                    lists.last_foreign_append(node, mop.key, read_appends, appended)?;
                 reads.push(Read {
                     key: mop.key,
                     step,
-                    source: base.map(|(append, _)| append.txn),
-                    versions: base.map_or(0, |(_, versions)| versions),
+                    source: last_foreign_append.map(|(append, _)| append.txn),
+                    versions: last_foreign_append.map_or(0, |(_, versions)| versions),
                 });
             }
         }
@@ -117,8 +123,8 @@ impl<'h> Lists<'_, 'h> {
             return Err(Obstacle::Malformed(reason));
         };
         let Some(elements) = elements.strip_prefix(self.initial) else {
-            let what = "and did not see its initial elements";
-            return Err(writes.anomaly("incompatible-order", reader, key, what));
+            let detail = "and did not see its initial elements";
+            return Err(writes.anomaly("incompatible-order", reader, key, detail));
         };
         if !self.may_be_dirty[key as usize] {
             return Ok(elements.into());
@@ -129,14 +135,14 @@ impl<'h> Lists<'_, 'h> {
             if !append.is_some_and(|append| writes.has_failed(append)) {
                 committed.push(element.clone());
             } else if !dirty.insert(element) {
-                return Err(self.duplicate(reader, key, element));
+                return Err(self.duplicate_anomaly(reader, key, element));
             }
         }
         Ok(committed.into())
     }
 
     /// Finds the append of each element, and returns the transactions in the order of their appends.
-    fn resolve(&self, key: Key, longest: &mut Longest<'_>) -> Result<Vec<Node>, Obstacle> {
+    fn resolve(&self, key: Key, longest: &mut LongestRead<'_>) -> Result<Vec<Node>, Obstacle> {
         let (writes, reader) = (self.writes, longest.reader);
         let (mut versions, mut seen) = (Vec::new(), BTreeSet::new());
         for element in &*longest.elements {
@@ -147,7 +153,7 @@ impl<'h> Lists<'_, 'h> {
                 writes.require_installed(reader, key, append)?;
             }
             if !seen.insert((append.txn, append.ordinal)) {
-                return Err(self.duplicate(reader, key, element));
+                return Err(self.duplicate_anomaly(reader, key, element));
             }
             let is_next = match longest.appends.last() {
                 Some((last, _)) if !last.is_final => {
@@ -156,10 +162,10 @@ impl<'h> Lists<'_, 'h> {
                 _ => append.ordinal == 0,
             };
             if !is_next {
-                let what = format!(
+                let detail = format!(
                     "and saw {element} out of place: the appends of a transaction must be adjacent and in order"
                 );
-                return Err(writes.anomaly("G0", reader, key, &what));
+                return Err(writes.anomaly("G0", reader, key, &detail));
             }
             versions.extend((append.ordinal == 0).then_some(append.txn));
             longest.appends.push((append, versions.len() as u32));
@@ -169,28 +175,31 @@ impl<'h> Lists<'_, 'h> {
 
     /// Returns the last append in a read's result that the reader did not make itself. `appended` is the
     /// number of elements that the reader itself has appended.
-    fn base(
+    fn last_foreign_append(
         &self,
         reader: Node,
         key: Key,
-        shown: &[(Write, u32)],
+        read_appends: &[(Write, u32)],
         appended: u32,
     ) -> Result<Option<(Write, u32)>, Obstacle> {
-        let is_own = |(last, _): &(Write, u32)| (last.txn, last.ordinal + 1) == (reader, appended);
-        if appended > 0 && !shown.last().is_some_and(is_own) {
-            let what = "and did not see its own appends at the end";
-            return Err(self.writes.anomaly("internal", reader, key, what));
+        let is_own_append =
+            |(last, _): &(Write, u32)| (last.txn, last.ordinal + 1) == (reader, appended);
+        if appended > 0 && !read_appends.last().is_some_and(is_own_append) {
+            let detail = "and did not see its own appends at the end";
+            return Err(self.writes.anomaly("internal", reader, key, detail));
         }
-        let base = shown[..shown.len() - appended as usize].last().copied();
-        if let Some((append, _)) = base {
+        let last_foreign_append = read_appends[..read_appends.len() - appended as usize]
+            .last()
+            .copied();
+        if let Some((append, _)) = last_foreign_append {
             self.writes.require_installed(reader, key, append)?;
         }
-        Ok(base)
+        Ok(last_foreign_append)
     }
 
-    fn duplicate(&self, reader: Node, key: Key, element: &Value) -> Obstacle {
-        let what = format!("and saw {element} twice");
+    fn duplicate_anomaly(&self, reader: Node, key: Key, element: &Value) -> Obstacle {
+        let detail = format!("and saw {element} twice");
         self.writes
-            .anomaly("duplicate-elements", reader, key, &what)
+            .anomaly("duplicate-elements", reader, key, &detail)
     }
 }

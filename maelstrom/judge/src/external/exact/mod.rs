@@ -39,7 +39,7 @@ use crate::history::History;
 pub(in crate::external) use self::level::Level;
 
 /// The maximum number of transactions, and of reads, that an explanation lists.
-const LISTED: usize = 12;
+const MAX_LISTED: usize = 12;
 
 /// The result of a search.
 #[derive(Debug)]
@@ -85,12 +85,13 @@ impl<'h> Search<'h> {
         if level.order == Order::Realtime && !txns.have_invocations() {
             level.order = Order::Process;
         }
-        let observed = Observed::of(&txns, data, level, initial).map_err(|why| match why {
-            Obstacle::Malformed(reason) => Decision::Unknown(reason),
-            Obstacle::Anomaly(finding) => Decision::Violated(finding),
-        })?;
+        let observed =
+            Observed::of(&txns, data, level, initial).map_err(|obstacle| match obstacle {
+                Obstacle::Malformed(reason) => Decision::Unknown(reason),
+                Obstacle::Anomaly(finding) => Decision::Violated(finding),
+            })?;
         let precedence = Precedence::new(observed.nodes(), &observed.fixed_edges(level))
-            .map_err(|cycle| Decision::Violated(no_order(&txns, level, cycle, &[])))?;
+            .map_err(|cycle| Decision::Violated(no_order_finding(&txns, level, cycle, &[])))?;
         Ok(Search {
             prefix: Prefix::new(&observed),
             txns,
@@ -150,7 +151,7 @@ impl<'h> Search<'h> {
             } = *violation;
             nodes.extend([reader, missed]);
             nodes.extend(read.source);
-            nodes.extend(&violation.through);
+            nodes.extend(&violation.intermediates);
             let source = match read.source {
                 Some(writer) => format!("as operation {} wrote it", index(writer)),
                 None => "in its initial state".to_owned(),
@@ -161,16 +162,21 @@ impl<'h> Search<'h> {
                 self.txns.keys[read.key as usize].words(),
                 index(missed),
             );
-            if reads.len() < LISTED && !reads.contains(&text) {
+            if reads.len() < MAX_LISTED && !reads.contains(&text) {
                 reads.push(text);
             }
         }
-        no_order(&self.txns, self.level, nodes, &reads)
+        no_order_finding(&self.txns, self.level, nodes, &reads)
     }
 }
 
 /// Describes transactions that have no valid order, with the reads that rule each order out.
-fn no_order(txns: &Transactions<'_>, level: Level, nodes: Vec<Node>, reads: &[String]) -> Finding {
+fn no_order_finding(
+    txns: &Transactions<'_>,
+    level: Level,
+    nodes: Vec<Node>,
+    reads: &[String],
+) -> Finding {
     let operations: Vec<_> = BTreeSet::from_iter(nodes)
         .into_iter()
         .filter_map(|node| Some(txns.all.get(node)?.operation))
@@ -183,11 +189,11 @@ fn no_order(txns: &Transactions<'_>, level: Level, nodes: Vec<Node>, reads: &[St
     let mut text = format!(
         "no order of these transactions satisfies {}:{}",
         level.name,
-        indented(lines, LISTED)
+        indented(lines, MAX_LISTED)
     );
     if !reads.is_empty() {
         text += "\nEvery order contradicts one of these reads:";
-        text += &indented(reads.iter(), LISTED);
+        text += &indented(reads.iter(), MAX_LISTED);
     }
     let indices: Vec<usize> = operations.iter().map(|operation| operation.index).collect();
     Finding::new("no-valid-order", text, indices)

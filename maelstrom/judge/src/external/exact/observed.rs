@@ -185,19 +185,20 @@ impl Observed {
             is_read.extend(versions.iter().map(|writer| (key, *writer as u32)));
         }
         for node in (0..count).filter(|node| self.is_committed[*node]) {
-            let mut follows = |first: Option<Node>| edges.extend(first.map(|first| (first, node)));
-            follows(self.moment_before(node));
-            follows(self.session_predecessor(node));
+            let mut add_predecessor =
+                |first: Option<Node>| edges.extend(first.map(|first| (first, node)));
+            add_predecessor(self.moment_before(node));
+            add_predecessor(self.session_predecessor(node));
             for read in self.reads.of(node) {
                 let is_overwritten = || self.update(node, read.key).is_some();
-                follows(
+                add_predecessor(
                     read.source
                         .filter(|_| level.rule != Rule::Uncommitted || is_overwritten()),
                 );
             }
             for update in self.updates(node) {
                 let last = self.versions[update.key as usize].last().copied();
-                follows(last.filter(|_| !is_read.contains(&(update.key, node as u32))));
+                add_predecessor(last.filter(|_| !is_read.contains(&(update.key, node as u32))));
             }
         }
         for moment in 0..self.time.moments() {
@@ -240,11 +241,11 @@ impl Observed {
                 let is_repeated = is_visible(earlier) && is_visible(write);
                 let is_overwrite = self.data == DataType::Register && earlier.txn == node;
                 self.has_unique_writes &= !is_repeated;
-                let kept = Write {
+                let merged_write = Write {
                     is_repeated: earlier.is_repeated || (is_repeated && !is_overwrite),
                     ..if is_visible(write) { write } else { earlier }
                 };
-                by_value.insert((key, mop.value), kept);
+                by_value.insert((key, mop.value), merged_write);
             }
         }
         Writes { txns, by_value }
@@ -259,17 +260,17 @@ impl Observed {
         let txns = writes.txns;
         let allows_dirty_reads = rule == Rule::Uncommitted;
         // For each key, the last transaction that wrote it, and the value.
-        let mut own: Vec<Option<(Node, &Value)>> = vec![None; txns.keys.len()];
+        let mut own_write: Vec<Option<(Node, &Value)>> = vec![None; txns.keys.len()];
         let mut reads = Vec::new();
         for (node, txn) in txns.all.iter().enumerate() {
             for (step, mop) in (0..).zip(&txn.mops).filter(|_| txn.is_ok()) {
-                let own = &mut own[mop.key as usize];
+                let own_write = &mut own_write[mop.key as usize];
                 if !mop.is_read {
-                    *own = Some((node, mop.value));
+                    *own_write = Some((node, mop.value));
                     continue;
                 }
-                let anomaly = |name, what: &str| writes.anomaly(name, node, mop.key, what);
-                if let Some((_, value)) = own.filter(|(writer, _)| *writer == node) {
+                let anomaly = |name, detail: &str| writes.anomaly(name, node, mop.key, detail);
+                if let Some((_, value)) = own_write.filter(|(writer, _)| *writer == node) {
                     if value == mop.value {
                         continue;
                     } else if !allows_dirty_reads {
@@ -316,8 +317,8 @@ impl Observed {
             for read in self.reads.of(node) {
                 let earlier = latest[read.key as usize].replace((node, read.source));
                 if earlier.is_some_and(|(reader, source)| reader == node && source != read.source) {
-                    let what = "twice and saw different versions";
-                    return Err(anomaly(txns, "internal", node, read.key, what));
+                    let detail = "twice and saw different versions";
+                    return Err(anomaly(txns, "internal", node, read.key, detail));
                 }
             }
         }
@@ -356,7 +357,7 @@ impl<'h> Writes<'_, 'h> {
 
     /// Requires a write that was read to be the committed, final write of another transaction.
     pub fn require_installed(&self, reader: Node, key: Key, write: Write) -> Result<(), Obstacle> {
-        let (name, what) = if self.has_failed(write) {
+        let (name, detail) = if self.has_failed(write) {
             ("G1a", "which failed")
         } else if write.txn == reader {
             ("future-read", "which is itself, before the write")
@@ -366,19 +367,19 @@ impl<'h> Writes<'_, 'h> {
             return Ok(());
         };
         let writer = self.txns.all[write.txn].operation.index;
-        let what = format!("from operation {writer}, {what}");
-        Err(self.anomaly(name, reader, key, &what))
+        let detail = format!("from operation {writer}, {detail}");
+        Err(self.anomaly(name, reader, key, &detail))
     }
 
-    pub fn anomaly(&self, name: &str, reader: Node, key: Key, what: &str) -> Obstacle {
-        anomaly(self.txns, name, reader, key, what)
+    pub fn anomaly(&self, name: &str, reader: Node, key: Key, detail: &str) -> Obstacle {
+        anomaly(self.txns, name, reader, key, detail)
     }
 
     pub fn unwritten(&self, reader: Node, key: Key, value: &Value) -> Obstacle {
-        let what = format!(
+        let detail = format!(
             "and saw {value}, which no transaction wrote and --initial does not give as the initial value"
         );
-        self.anomaly("unwritten-value", reader, key, &what)
+        self.anomaly("unwritten-value", reader, key, &detail)
     }
 
     pub fn ambiguity(&self, key: Key, value: &Value) -> String {
@@ -390,11 +391,11 @@ impl<'h> Writes<'_, 'h> {
     }
 }
 
-/// Describes an anomaly in a single read. `what` continues the sentence "operation 3 read key x".
-fn anomaly(txns: &Transactions<'_>, name: &str, reader: Node, key: Key, what: &str) -> Obstacle {
+/// Describes an anomaly in a single read. `detail` continues the sentence "operation 3 read key x".
+fn anomaly(txns: &Transactions<'_>, name: &str, reader: Node, key: Key, detail: &str) -> Obstacle {
     let operation = txns.all[reader].operation;
     let text = format!(
-        "{name}: operation {} read key {} {what}\n  {}",
+        "{name}: operation {} read key {} {detail}\n  {}",
         operation.index,
         txns.keys[key as usize].words(),
         in_words(&operation.value)

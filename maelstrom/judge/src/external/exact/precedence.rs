@@ -35,7 +35,7 @@ struct Proof {
 }
 
 /// An edge that the search added.
-struct Added {
+struct AddedEdge {
     proof: Proof,
     /// For a chosen edge, the edges that depend on the choice, including the edge itself.
     dependents: Vec<EdgeId>,
@@ -56,7 +56,7 @@ pub(super) struct Precedence {
     incoming: Vec<EdgeId>,
     /// The number of fixed edges, which come first in `edges`. `added` describes the remaining edges.
     fixed: usize,
-    added: Vec<Added>,
+    added: Vec<AddedEdge>,
     /// The length of the prefix of the order that has not changed since the last call of
     /// `take_unchanged`.
     unchanged: usize,
@@ -140,11 +140,11 @@ impl Precedence {
             reasons: vec![reason],
             ..Proof::default()
         };
-        for (tried, &(first, second)) in pairs.iter().enumerate() {
+        for (pair_index, &(first, second)) in pairs.iter().enumerate() {
             match self.move_before(second, first) {
                 Err(path) => self.extend(&mut proof, path),
                 Ok(()) => {
-                    if tried + 1 < pairs.len() {
+                    if pair_index + 1 < pairs.len() {
                         proof = Proof::default();
                         proof.choices.insert(self.edges.len() as EdgeId);
                     }
@@ -211,8 +211,9 @@ impl Precedence {
             id = self.reached_by[edge.second as usize];
         }
         if path.is_empty() {
-            let stays = |at: &u32| *at != node as u32 && self.reached_by[*at as usize] == NO_EDGE;
-            self.order[start..=end].sort_by_key(stays);
+            let stays_in_place =
+                |at: &u32| *at != node as u32 && self.reached_by[*at as usize] == NO_EDGE;
+            self.order[start..=end].sort_by_key(stays_in_place);
             for position in start..=end {
                 self.positions[self.order[position] as usize] = position as u32;
             }
@@ -242,7 +243,7 @@ impl Precedence {
         self.steps += STEPS_PER_EDGE + 4 * (proof.choices.len() + proof.edges.len());
         let id = self.link(first, second);
         let choices = proof.choices.clone();
-        self.added.push(Added {
+        self.added.push(AddedEdge {
             proof,
             dependents: Vec::new(),
             is_retracted: false,

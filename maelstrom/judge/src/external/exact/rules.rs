@@ -14,7 +14,7 @@ pub(super) struct Violation {
     pub read: Read,
     pub missed: Node,
     /// The transactions through which the reader depends on `missed`.
-    pub through: Vec<Node>,
+    pub intermediates: Vec<Node>,
     /// The violation remains as long as all of these pairs are in this order.
     pub pairs: Vec<(Node, Node)>,
 }
@@ -38,11 +38,11 @@ enum Chain {
     /// At the reader.
     Start,
     /// At a transaction that the reader need not see.
-    Passing,
+    Intermediate,
     /// At an earlier transaction of the reader's session. The reader must see that transaction.
     OwnSession,
     /// At another transaction that the reader must see.
-    Seen,
+    Visible,
 }
 
 /// Returns the state of a chain after a dependency, or `None` if the rule does not follow that
@@ -56,13 +56,13 @@ fn follow(rule: Rule, chain: Chain, dependency: Dependency) -> Option<Chain> {
         | (ParallelSnapshot | MonotonicView, _, Read | Write)
         | (UpdateSerial, _, Read | Write | Anti)
         | (ReadYourWrites, _, Session)
-        | (MonotonicReads, Passing, Read)
-        | (MonotonicWrites | Pram, Passing | Seen, Session)
-        | (WritesFollowReads, Passing | Seen, Read)
-        | (Pram, OwnSession, Read) => Seen,
-        (MonotonicReads, Start | Passing, Session)
+        | (MonotonicReads, Intermediate, Read)
+        | (MonotonicWrites | Pram, Intermediate | Visible, Session)
+        | (WritesFollowReads, Intermediate | Visible, Read)
+        | (Pram, OwnSession, Read) => Visible,
+        (MonotonicReads, Start | Intermediate, Session)
         | (MonotonicWrites | WritesFollowReads | Pram, Start, Read)
-        | (WritesFollowReads, Passing | Seen, Session) => Passing,
+        | (WritesFollowReads, Intermediate | Visible, Session) => Intermediate,
         (Pram, Start | OwnSession, Session) => OwnSession,
         _ => return None,
     })
@@ -129,10 +129,10 @@ impl Prefix {
         }
         if let Some(moment) = node.checked_sub(observed.is_committed.len()) {
             let earlier = moment.checked_sub(1).map(|moment| self.latest[moment]);
-            let ended = observed.time.ended_at(moment);
+            let ended_txn = observed.time.ended_at(moment);
             self.latest[moment] = self
-                .last(earlier.into_iter().chain([ended]))
-                .unwrap_or(ended);
+                .last(earlier.into_iter().chain([ended_txn]))
+                .unwrap_or(ended_txn);
         }
     }
 
@@ -177,7 +177,7 @@ impl Prefix {
                 reader,
                 read,
                 missed: writers[next],
-                through: Vec::new(),
+                intermediates: Vec::new(),
                 pairs: Vec::new(),
             };
             let Some(mut violation) = self.forbid(stale, observed, rule) else {
@@ -227,10 +227,10 @@ impl Prefix {
             .iter()
             .filter(|read| rule != Rule::MonotonicSnapshot || read.step < stale.read.step)
             .filter_map(|read| read.source);
-        let ended = observed.time.moment_before(reader);
+        let start_moment = observed.time.moment_before(reader);
         let required = sources
             .chain(observed.session_predecessor(reader))
-            .chain(ended.map(|moment| self.latest[moment]));
+            .chain(start_moment.map(|moment| self.latest[moment]));
         let includes_missed = |end: &Node| self.positions[*end] >= self.positions[missed];
         let end = match self.last(required).filter(includes_missed) {
             Some(end) => end,
@@ -245,7 +245,7 @@ impl Prefix {
             None => return None,
         };
         stale.pairs.extend((end != missed).then_some((missed, end)));
-        stale.through.push(end);
+        stale.intermediates.push(end);
         Some(stale)
     }
 
@@ -266,11 +266,11 @@ impl Prefix {
         let mut seen = HashSet::default();
         let mut at = 0;
         while let Some(&Link { node, chain, .. }) = links.get(at) {
-            let must_be_seen = matches!(chain, Chain::Seen | Chain::OwnSession);
-            if must_be_seen && observed.update(node, stale.read.key).is_some() {
+            let must_be_visible = matches!(chain, Chain::Visible | Chain::OwnSession);
+            if must_be_visible && observed.update(node, stale.read.key).is_some() {
                 stale.missed = node;
                 while at > 0 {
-                    stale.through.push(links[at].node);
+                    stale.intermediates.push(links[at].node);
                     stale.pairs.extend(links[at].pair);
                     at = links[at].from;
                 }
@@ -279,7 +279,7 @@ impl Prefix {
             let is_monotonic = matches!(rule, Rule::MonotonicAtomicView | Rule::MonotonicView);
             let window = Window {
                 start,
-                steps: if at == 0 && is_monotonic {
+                mop_limit: if at == 0 && is_monotonic {
                     stale.read.step
                 } else {
                     u32::MAX
@@ -302,7 +302,7 @@ impl Prefix {
                         });
                     }
                 };
-                self.each_dependency(node, dependency, window, observed, &mut add);
+                self.for_each_dependency(node, dependency, window, observed, &mut add);
             }
             self.steps += steps;
             at += 1;
@@ -312,7 +312,7 @@ impl Prefix {
 
     /// Calls `add` with each transaction on which `node` has this kind of dependency, and with the two
     /// transactions whose order creates that dependency.
-    fn each_dependency(
+    fn for_each_dependency(
         &self,
         node: Node,
         dependency: Dependency,
@@ -320,20 +320,22 @@ impl Prefix {
         observed: &Observed,
         add: &mut impl FnMut(Node, Option<(Node, Node)>),
     ) {
-        let is_inside = |node: &Node| self.positions[*node] >= window.start;
+        let is_in_window = |node: &Node| self.positions[*node] >= window.start;
         let updates = observed.updates(node).iter();
-        let updated = updates.filter_map(|it| (it.first < window.steps).then_some(it.key));
+        let updated_keys = updates.filter_map(|it| (it.first < window.mop_limit).then_some(it.key));
         match dependency {
             Dependency::Read => {
                 let reads = observed.reads.of(node).iter();
-                for read in reads.take_while(|read| read.step < window.steps) {
+                for read in reads.take_while(|read| read.step < window.mop_limit) {
                     // A list shows every transaction that appended to it, not just the last one.
-                    let shown = &observed.versions[read.key as usize][..read.versions as usize];
+                    let appenders = &observed.versions[read.key as usize][..read.versions as usize];
                     let sources = read
                         .source
                         .into_iter()
-                        .chain(shown.iter().rev().skip(1).copied());
-                    sources.take_while(is_inside).for_each(|it| add(it, None));
+                        .chain(appenders.iter().rev().skip(1).copied());
+                    sources
+                        .take_while(is_in_window)
+                        .for_each(|it| add(it, None));
                 }
             }
             Dependency::Session => {
@@ -341,20 +343,20 @@ impl Prefix {
                 previous.into_iter().for_each(|it| add(it, None));
             }
             Dependency::Write => {
-                for key in updated {
+                for key in updated_keys {
                     let earlier = self.writers_before(key, node).iter().rev().copied();
-                    for writer in earlier.take_while(is_inside) {
+                    for writer in earlier.take_while(is_in_window) {
                         add(writer, Some((writer, node)));
                     }
                 }
             }
             Dependency::Anti => {
-                for key in updated {
+                for key in updated_keys {
                     let readers = &self.readers[key as usize];
                     let end =
                         readers.partition_point(|it| self.positions[it.0] < self.positions[node]);
                     let earlier = readers[..end].iter().rev();
-                    for &(reader, source) in earlier.take_while(|it| is_inside(&it.0)) {
+                    for &(reader, source) in earlier.take_while(|it| is_in_window(&it.0)) {
                         add(reader, source.map(|source| (source, node)));
                     }
                 }
@@ -379,5 +381,5 @@ struct Window {
     /// The position of the first write that the read missed.
     start: u32,
     /// How many of the dependent transaction's micro-operations to consider.
-    steps: u32,
+    mop_limit: u32,
 }

@@ -23,23 +23,23 @@ pub(super) fn withhold_if_ambiguous(
         Verdict::Invalid => !question.implies_invalid,
         Verdict::Valid | Verdict::Unknown => question.impact == Impact::Any,
     });
-    let (remarks, open): (Vec<_>, Vec<_>) = (questions.iter())
+    let (remarks, open_questions): (Vec<_>, Vec<_>) = (questions.iter())
         .partition(|question| question.impact == Impact::Remark || verdict == Verdict::Unknown);
     let name = |question: &Question| transcript.cells.named(question.name);
     let condition = |it: &Question| format!("if the field {:?} {}", name(it), it.meaning.effect);
-    let ignore = |question: &Question| option("field", "ignore", name(question));
-    let unresolved = match open[..] {
+    let ignore_option = |question: &Question| option("field", "ignore", name(question));
+    let unresolved = match open_questions[..] {
         [] => None,
-        [only] => Some(verdict_if(only, model, transcript, options))
+        [only_question] => Some(verdict_if(only_question, model, transcript, options))
             .filter(|other| ![verdict, Verdict::Unknown].contains(other))
             .map(|other| {
                 format!(
                     "{}, the history is {}: use {}. If not, it is {}: use {}",
-                    condition(only),
+                    condition(only_question),
                     other.name(),
-                    only.options,
+                    only_question.options,
                     verdict.name(),
-                    ignore(only)
+                    ignore_option(only_question)
                 )
             }),
         _ => {
@@ -48,10 +48,10 @@ pub(super) fn withhold_if_ambiguous(
                     "\n{}, use {}. If not, use {}",
                     condition(it),
                     it.options,
-                    ignore(it)
+                    ignore_option(it)
                 )
             };
-            let lines: String = open.iter().map(line).collect();
+            let lines: String = open_questions.iter().map(line).collect();
             Some(format!(
                 "the result may depend on fields that are not known:{lines}"
             ))

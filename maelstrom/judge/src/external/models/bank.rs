@@ -10,11 +10,11 @@ use crate::check::Analysis;
 use crate::edn::{Float, Value};
 
 /// The fixed-point scale of amounts. Amounts are stored as integer billionths, so that fractions add up exactly.
-const PARTS: i128 = 1_000_000_000;
+const SCALE: i128 = 1_000_000_000;
 
 /// The usual field names for an account's ID and for its balance.
-const NUMBERS: &str = "id account name key";
-const BALANCES: &str = "balance amount value total";
+const ID_FIELDS: &str = "id account name key";
+const BALANCE_FIELDS: &str = "balance amount value total";
 
 /// The balances that one read returned.
 struct Balances<'h> {
@@ -36,10 +36,10 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     let attempts = object.attempts();
     let mut reads = Vec::new();
     for read in &attempts {
-        let Some(shown) = read.result.as_ref().filter(|_| read.f == "read") else {
+        let Some(result) = read.result.as_ref().filter(|_| read.f == "read") else {
             continue;
         };
-        let Some(balances) = balances(read, shown) else {
+        let Some(balances) = balances(read, result) else {
             let text = read.line();
             return Box::new(CheckResult::unknown(format!(
                 "a read must map accounts to balances, or list them: {text}"
@@ -52,18 +52,19 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
             "no read shows any balances, so nothing was tested",
         ));
     };
-    let total = settings.total.map_or(first.total, |total| total * PARTS);
+    let total = settings.total.map_or(first.total, |total| total * SCALE);
     for read in &reads {
-        let (anomaly, what) = if (read.total - total).abs() > read.rounding + first.rounding {
-            let [found, wanted] = [read.total, total].map(money);
-            let what = format!("the balances add up to {found} instead of {wanted}");
-            ("wrong-total", what)
+        let (anomaly, summary) = if (read.total - total).abs() > read.rounding + first.rounding {
+            let [found, expected] = [read.total, total].map(format_amount);
+            let summary = format!("the balances add up to {found} instead of {expected}");
+            ("wrong-total", summary)
         } else if let Some(account) = read.overdrawn.as_ref().filter(|_| !settings.overdrafts) {
-            let what = format!("account {account} is overdrawn; to allow that, use --overdrafts");
-            ("negative-balance", what)
+            let summary =
+                format!("account {account} is overdrawn; to allow that, use --overdrafts");
+            ("negative-balance", summary)
         } else if read.accounts != first.accounts {
-            let what = "two reads show different accounts".to_owned();
-            ("other-accounts", what)
+            let summary = "two reads show different accounts".to_owned();
+            ("other-accounts", summary)
         } else {
             continue;
         };
@@ -71,17 +72,19 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         if settings.total.is_none() && anomaly != "negative-balance" {
             proof.push((first.read, first.read.returned));
         }
-        return Box::new(CheckResult::with_proof(anomaly, &what, &proof));
+        return Box::new(CheckResult::with_proof(anomaly, &summary, &proof));
     }
     Box::new(CheckResult::default())
 }
 
 /// Parses the result of a read: a map from account to balance, a list of balances, or a list of
 /// accounts.
-fn balances<'h>(read: &'h Attempt, shown: &Value) -> Option<Balances<'h>> {
-    let inner = shown.fields("balances accounts").next();
-    let shown = inner.filter(|it| it.as_number().is_none()).unwrap_or(shown);
-    let accounts: Vec<(Value, &Value)> = match (shown.as_map(), shown.as_seq()) {
+fn balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>> {
+    let inner = result.fields("balances accounts").next();
+    let result = inner
+        .filter(|it| it.as_number().is_none())
+        .unwrap_or(result);
+    let accounts: Vec<(Value, &Value)> = match (result.as_map(), result.as_seq()) {
         (Some(accounts), _) => accounts
             .iter()
             .map(|(account, balance)| (account.clone(), balance))
@@ -103,7 +106,7 @@ fn balances<'h>(read: &'h Attempt, shown: &Value) -> Option<Balances<'h>> {
     };
     for (account, balance) in accounts {
         balances.rounding += i128::from(matches!(balance, Value::Float(_)));
-        let balance = parts(balance)?;
+        let balance = to_billionths(balance)?;
         balances.total += balance;
         if balance < 0 {
             balances.overdrawn.get_or_insert(account.clone());
@@ -121,18 +124,18 @@ fn account_of(number: usize, account: &Value) -> Option<(Value, &Value)> {
     if account.as_map().is_none() {
         return Some((number.into(), account));
     }
-    let name = account.fields(NUMBERS).next().cloned();
+    let name = account.fields(ID_FIELDS).next().cloned();
     Some((
         name.unwrap_or(number.into()),
-        account.fields(BALANCES).next()?,
+        account.fields(BALANCE_FIELDS).next()?,
     ))
 }
 
 /// Converts an amount to billionths. The amount can be an integer, a float (rounded to nine places) or
 /// an exact decimal.
-fn parts(amount: &Value) -> Option<i128> {
+fn to_billionths(amount: &Value) -> Option<i128> {
     let text = match amount {
-        Value::Int(amount) => return amount.get().checked_mul(PARTS),
+        Value::Int(amount) => return amount.get().checked_mul(SCALE),
         Value::Float(Float(x)) if x.is_finite() => format!("{x:.9}"),
         Value::Symbol(text) | Value::Str(text) => text.trim_end_matches('M').trim().to_owned(),
         _ => return None,
@@ -148,12 +151,15 @@ fn parts(amount: &Value) -> Option<i128> {
     }
     let fraction: i128 = format!("{fraction:0<9}").parse().ok()?;
     let whole: i128 = whole.parse().ok()?;
-    Some(sign * (whole.checked_mul(PARTS)? + fraction))
+    Some(sign * (whole.checked_mul(SCALE)? + fraction))
 }
 
 /// Formats an amount in billionths as a decimal number.
-fn money(parts: i128) -> String {
-    let (whole, fraction) = (parts.abs() / PARTS, parts.abs() % PARTS);
-    let text = format!("{}{whole}.{fraction:09}", if parts < 0 { "-" } else { "" });
+fn format_amount(billionths: i128) -> String {
+    let (whole, fraction) = (billionths.abs() / SCALE, billionths.abs() % SCALE);
+    let text = format!(
+        "{}{whole}.{fraction:09}",
+        if billionths < 0 { "-" } else { "" }
+    );
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }

@@ -40,12 +40,12 @@ pub(super) struct Call {
 const _: () = assert!(size_of::<Call>() <= 32);
 
 /// Splits the operations of a file into key, argument and response.
-pub(super) struct Parts<'a> {
+pub(super) struct OperationSplitter<'a> {
     pub transcript: &'a Transcript,
     pub survey: &'a Survey,
 }
 
-impl Parts<'_> {
+impl OperationSplitter<'_> {
     /// Returns the key of an operation: `Cell::ABSENT` if the file has no keys, or `None` if this
     /// operation lacks one. Some clients record the key only in the completion.
     pub fn key(&self, pair: &Pair<'_>) -> Option<Cell> {
@@ -53,13 +53,13 @@ impl Parts<'_> {
             Keys::None => return Some(Cell::ABSENT),
             Keys::Field => pair.field(self.survey.key_field, self.transcript),
             Keys::Value => {
-                let recorded = match pair.invocation.value.is_nothing() {
+                let recorded_value = match pair.invocation.value.is_nothing() {
                     true => pair.completion.value,
                     false => pair.invocation.value,
                 };
-                match self.transcript.cells.as_seq(recorded) {
+                match self.transcript.cells.as_seq(recorded_value) {
                     Some(parts) => *parts.first()?,
-                    None => recorded,
+                    None => recorded_value,
                 }
             }
         };
@@ -70,16 +70,16 @@ impl Parts<'_> {
     pub fn argument(&self, pair: &Pair<'_>) -> Cell {
         let is_recorded_late = matches!(pair.role, Role::Update | Role::Cas)
             && pair.invocation.value.is_nothing()
-            && self.survey.seen[pair.function].is_recorded_late();
-        let recorded = if is_recorded_late {
+            && self.survey.stats[pair.function].is_recorded_late();
+        let entry = if is_recorded_late {
             pair.completion
         } else {
             pair.invocation
         };
         match (pair.role, self.survey.keys) {
             (Role::Query | Role::Lock, _) => Cell::NIL,
-            (_, Keys::Value) => self.after_key(recorded.value),
-            _ => recorded.value,
+            (_, Keys::Value) => self.after_key(entry.value),
+            _ => entry.value,
         }
     }
 
@@ -130,7 +130,7 @@ impl Parts<'_> {
             (Some(Kind::Ok), Role::Cas) => {
                 let is_value = answer.is_nothing() && replies.cas_may_return_nil;
                 let outcome = outcome().filter(|_| !is_value);
-                match outcome.or_else(|| self.swapped(answer, argument, replies.cas_returns)) {
+                match outcome.or_else(|| self.cas_outcome(answer, argument, replies.cas_returns)) {
                     Some(outcome) => (outcome, argument),
                     None => return read(pair, answer),
                 }
@@ -149,7 +149,12 @@ impl Parts<'_> {
 
     /// Returns the outcome of a compare-and-set that returned data. Returns `None` if the comparison
     /// failed, in which case the operation counts as a read of that data.
-    fn swapped(&self, answer: Cell, argument: Cell, returns: Option<CasReturns>) -> Option<Kind> {
+    fn cas_outcome(
+        &self,
+        answer: Cell,
+        argument: Cell,
+        returns: Option<CasReturns>,
+    ) -> Option<Kind> {
         let [answer, argument] = [answer, argument].map(|it| self.transcript.cells.value(it));
         let argument = cas_arguments(argument);
         match (returns, argument.as_seq()) {

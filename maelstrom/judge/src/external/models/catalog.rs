@@ -7,11 +7,11 @@ use super::{
     transactions,
 };
 
-const fn function(name: &'static str, role: Role, spellings: &'static str) -> Function {
+const fn function(name: &'static str, role: Role, alternative_names: &'static str) -> Function {
     Function {
         name,
         role,
-        spellings,
+        alternative_names,
     }
 }
 

@@ -29,11 +29,11 @@ impl CheckResult {
     /// paired with the index of the entry to cite.
     pub(super) fn with_proof(
         anomaly: &str,
-        what: &str,
+        summary: &str,
         proof: &[(&Attempt, usize)],
     ) -> CheckResult {
         let lines = proof.iter().map(|(attempt, _)| attempt.line());
-        let text = format!("{what}:{}", list(lines));
+        let text = format!("{summary}:{}", list(lines));
         let mut operations: Vec<usize> = proof.iter().map(|(_, index)| *index).collect();
         operations.sort_unstable();
         CheckResult::invalid(anomaly, text, operations)
@@ -104,9 +104,9 @@ impl<A: Analysis + ?Sized> Analysis for WithRemarks<A> {
 }
 
 /// The maximum number of operations that an explanation lists.
-pub(super) const LISTED: usize = 12;
+pub(super) const MAX_LISTED: usize = 12;
 
 /// Formats operations as an indented list, one per line, to append to an explanation.
 pub(super) fn list(lines: impl ExactSizeIterator<Item = String>) -> String {
-    indented(lines, LISTED)
+    indented(lines, MAX_LISTED)
 }

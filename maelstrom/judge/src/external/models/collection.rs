@@ -46,40 +46,40 @@ impl Collection {
     /// Checks the history of a collection.
     pub(super) fn check(self, object: &Object<'_>) -> Box<dyn Analysis + Send> {
         let attempts = object.attempts();
-        let checked = self.steps(&attempts).map(|steps| {
+        let result = self.steps(&attempts).map(|steps| {
             let name = format!("the {}", self.name());
-            let checked = self.patterns(&steps);
-            let checked = checked.unwrap_or_else(|| check_steps(&self, &steps, &name));
-            if checked.verdict == Verdict::Valid && attempts.iter().any(|it| it.f == "drain") {
+            let result = self.check_patterns(&steps);
+            let result = result.unwrap_or_else(|| check_steps(&self, &steps, &name));
+            if result.verdict == Verdict::Valid && attempts.iter().any(|it| it.f == "drain") {
                 return drain::check_order(self, &steps, &name);
             }
-            Box::new(checked)
+            Box::new(result)
         });
-        checked.unwrap_or_else(|refused| Box::new(refused))
+        result.unwrap_or_else(|unknown| Box::new(unknown))
     }
 
     /// Checks the steps for violation patterns. Returns `None` if the patterns cannot decide the
     /// history.
-    fn patterns(self, steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
+    fn check_patterns(self, steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
         let mut elements = match Elements::of(steps) {
             Ok(elements) => elements?,
             Err(invalid) => return Some(invalid),
         };
         let all = elements.all.clone();
-        let is_accounted = match self {
+        let are_deadlines_met = match self {
             Collection::Queue => elements.account_for_missing(queue::removal_deadline(&all)),
             Collection::Bag => elements.account_for_missing(|_| usize::MAX),
             Collection::Stack => {
                 elements.account_for_missing(|element| stack::pop_deadline(element, &all))
             }
         };
-        let is_certain = elements.unknown.is_empty() || !is_accounted;
-        let misplaced = match self {
-            Collection::Queue => queue::overtaken(&elements.all),
+        let is_certain = elements.unknown.is_empty() || !are_deadlines_met;
+        let order_violation = match self {
+            Collection::Queue => queue::fifo_violation(&elements.all),
             Collection::Bag => None,
             Collection::Stack => stack::nesting_violation(&elements.all),
         };
-        match misplaced.or_else(|| elements.false_empty_result(self.name())) {
+        match order_violation.or_else(|| elements.false_empty_result(self.name())) {
             None => Some(CheckResult::default()),
             // The indeterminate removals may have removed different elements.
             Some(_) if !is_certain => None,
@@ -97,33 +97,36 @@ impl Model for Collection {
         Vec::new()
     }
 
-    fn step(&self, held: &Vec<Value>, op: &Access) -> Vec<Vec<Value>> {
+    fn step(&self, contents: &Vec<Value>, op: &Access) -> Vec<Vec<Value>> {
         let taken = match op {
             Access::Put(element) => {
                 let position = match self {
-                    Collection::Bag => held.partition_point(|other| other < element),
-                    _ => held.len(),
+                    Collection::Bag => contents.partition_point(|other| other < element),
+                    _ => contents.len(),
                 };
-                let mut next = held.clone();
+                let mut next = contents.clone();
                 next.insert(position, element.clone());
                 return vec![next];
             }
-            Access::Take(Some(Value::Nil)) if held.is_empty() => return vec![Vec::new()],
+            Access::Take(Some(Value::Nil)) if contents.is_empty() => return vec![Vec::new()],
             Access::Take(taken) => taken,
         };
         let positions = match self {
-            Collection::Queue => 0..held.len().min(1),
-            Collection::Bag => 0..held.len(),
-            Collection::Stack => held.len().saturating_sub(1)..held.len(),
+            Collection::Queue => 0..contents.len().min(1),
+            Collection::Bag => 0..contents.len(),
+            Collection::Stack => contents.len().saturating_sub(1)..contents.len(),
         };
-        let positions = positions
-            .filter(|&position| taken.as_ref().is_none_or(|taken| held[position] == *taken));
-        let without = |position| {
-            let mut next = held.clone();
+        let positions = positions.filter(|&position| {
+            taken
+                .as_ref()
+                .is_none_or(|taken| contents[position] == *taken)
+        });
+        let without_element = |position| {
+            let mut next = contents.clone();
             next.remove(position);
             next
         };
-        let mut next: Vec<_> = positions.map(without).collect();
+        let mut next: Vec<_> = positions.map(without_element).collect();
         // Removing any one of several equal elements gives the same state.
         next.dedup();
         next
@@ -174,12 +177,12 @@ impl Sequential for Collection {
         Ok(steps)
     }
 
-    fn size(&self, held: &Vec<Value>) -> usize {
-        1 + held.len()
+    fn size(&self, contents: &Vec<Value>) -> usize {
+        1 + contents.len()
     }
 
-    fn describe(&self, held: &Vec<Value>) -> String {
-        let elements: Vec<String> = held.iter().map(Value::to_string).collect();
+    fn describe(&self, contents: &Vec<Value>) -> String {
+        let elements: Vec<String> = contents.iter().map(Value::to_string).collect();
         match elements.is_empty() {
             true => format!("the {} was empty", self.name()),
             false => format!("the {} held {}", self.name(), elements.join(", ")),

@@ -14,11 +14,11 @@ pub fn consistency_names() -> Vec<&'static str> {
 
 /// Returns an error message if a model cannot honor these options.
 pub(super) fn unsupported(model: &NamedModel, options: &Options<'_>) -> Option<String> {
-    let is = |names: &[&str]| names.contains(&model.name);
-    let has_initial = is(&["register", "cas-register", "counter", "string-kv"])
+    let model_is = |names: &[&str]| names.contains(&model.name);
+    let has_initial = model_is(&["register", "cas-register", "counter", "string-kv"])
         || matches!(model.checker, Checker::Transactions(..));
     let has_keys = matches!(model.checker, Checker::Objects(..));
-    let has_consistency = !is(&["bank", "log"]);
+    let has_consistency = !model_is(&["bank", "log"]);
     let has_sums = options.increments_return_sums.is_some();
     let (option, ..) = [
         ("--initial", !options.initial.is_nil(), has_initial),
@@ -29,20 +29,20 @@ pub(super) fn unsupported(model: &NamedModel, options: &Options<'_>) -> Option<S
         ),
         ("--keys", options.keys.is_some(), has_keys),
         // The other models always treat `nil` as the absence of a value.
-        ("--strict-nil", options.strict_nil, !is(&["counter"])),
-        ("--increments-return", has_sums, is(&["counter"])),
+        ("--strict-nil", options.strict_nil, !model_is(&["counter"])),
+        ("--increments-return", has_sums, model_is(&["counter"])),
         (
             "--cas-returns",
             options.cas_returns.is_some(),
-            is(&["register", "cas-register"]),
+            model_is(&["register", "cas-register"]),
         ),
         (
             "--numbers-as-text",
             options.numbers_as_text,
-            has_keys && !is(&["bank", "mutex"]),
+            has_keys && !model_is(&["bank", "mutex"]),
         ),
-        ("--total", options.total.is_some(), is(&["bank"])),
-        ("--overdrafts", options.overdrafts, is(&["bank"])),
+        ("--total", options.total.is_some(), model_is(&["bank"])),
+        ("--overdrafts", options.overdrafts, model_is(&["bank"])),
     ]
     .into_iter()
     .find(|(_, is_given, applies)| *is_given && !applies)?;
@@ -60,8 +60,8 @@ pub(super) fn is_eventual(model: &NamedModel, consistency: &str) -> bool {
 /// Returns whether any requested consistency model depends on the real-time order of different
 /// clients' operations.
 pub(super) fn needs_real_time(options: &Options<'_>) -> bool {
-    let needs = |name: &String| Level::named(name).is_none_or(Level::has_real_time);
-    options.consistency.is_empty() || options.consistency.iter().any(needs)
+    let is_real_time = |name: &String| Level::named(name).is_none_or(Level::has_real_time);
+    options.consistency.is_empty() || options.consistency.iter().any(is_real_time)
 }
 
 /// Returns whether all requested consistency models are weaker than linearizability.

@@ -49,9 +49,9 @@ pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order
 /// Rewrites a history so that the counter starts at 0 and has only additions. Reads that began
 /// after the last addition are marked as final.
 fn with_final_reads(history: &History, initial: i128) -> History {
-    let changes = history.clients().filter(|op| op.f != "read");
-    let last = changes.map(|op| op.index).max();
-    let mut flagged = History::default();
+    let updates = history.clients().filter(|op| op.f != "read");
+    let last = updates.map(|op| op.index).max();
+    let mut rewritten = History::default();
     for operation in history.iter() {
         let mut operation = operation.clone();
         let invoked = history.invocation(&operation).unwrap_or(&operation).index;
@@ -65,9 +65,9 @@ fn with_final_reads(history: &History, initial: i128) -> History {
         if operation.f == "read" && Some(invoked) > last && !operation.value.is_nil() {
             operation.extra.push(("final?".into(), true.into()));
         }
-        flagged.push_numbered(operation);
+        rewritten.push_numbered(operation);
     }
-    flagged
+    rewritten
 }
 
 /// Returns the amount that an operation adds. The default amount is 1.
@@ -82,7 +82,7 @@ fn delta(f: &str, value: &Value) -> Option<i128> {
 
 /// An operation on a counter. A read has a delta of 0.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Count {
+struct CounterOp {
     delta: i128,
     /// The sum that was returned.
     sum: Option<i128>,
@@ -108,36 +108,36 @@ impl Counter {
 
 impl Model for Counter {
     type State = i128;
-    type Op = Count;
+    type Op = CounterOp;
 
     fn initial(&self) -> i128 {
         self.initial
     }
 
-    fn step(&self, sum: &i128, op: &Count) -> Vec<i128> {
+    fn step(&self, sum: &i128, op: &CounterOp) -> Vec<i128> {
         let next = sum + op.delta;
-        let fits = op.sum.is_none_or(|sum| sum == next);
-        fits.then_some(next).into_iter().collect()
+        let is_consistent = op.sum.is_none_or(|sum| sum == next);
+        is_consistent.then_some(next).into_iter().collect()
     }
 
-    fn is_read(&self, op: &Count) -> bool {
+    fn is_read(&self, op: &CounterOp) -> bool {
         op.delta == 0
     }
 
-    fn may_explain(&self, unanswered: &Count, op: &Count) -> bool {
+    fn may_explain(&self, unanswered: &CounterOp, op: &CounterOp) -> bool {
         op.sum.is_some() && unanswered.delta != 0
     }
 }
 
 impl Sequential for Counter {
-    fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Count> {
+    fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<CounterOp> {
         let sum = match result {
             Some(Value::Int(sum)) => Some(sum.get()),
             Some(other) if f == "read" && !other.is_nil() => return None,
             _ => None,
         };
         let delta = if f == "read" { 0 } else { delta(f, argument)? };
-        Some(Count { delta, sum })
+        Some(CounterOp { delta, sum })
     }
 
     fn describe(&self, sum: &i128) -> String {

@@ -16,7 +16,7 @@ use crate::edn::Value;
 
 /// The maximum number of steps for which a search is attempted. Each search state holds a copy of
 /// the queue.
-const SEARCHED_STEPS: usize = 60;
+const MAX_SEARCH_STEPS: usize = 60;
 
 /// Checks the order within each drain, given a history that is otherwise valid.
 pub(super) fn check_order(
@@ -24,19 +24,20 @@ pub(super) fn check_order(
     steps: &[CollectionStep<'_>],
     name: &str,
 ) -> Box<dyn Analysis + Send> {
-    let reordered = reordered(steps).filter(|_| collection == Collection::Queue);
-    let checked = reordered.or_else(|| {
-        let mut numbered = Vec::new();
+    let reordered_drain = reordered_drain(steps).filter(|_| collection == Collection::Queue);
+    let result = reordered_drain.or_else(|| {
+        let mut ranked_steps = Vec::new();
         for steps in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {
-            numbered.extend((0..).zip(steps).map(|(rank, (access, attempt))| {
-                let turn = (steps.len() > 1).then_some((attempt.invoked, rank));
-                ((access.clone(), turn), *attempt)
+            ranked_steps.extend((0..).zip(steps).map(|(rank, (access, attempt))| {
+                let drain_position = (steps.len() > 1).then_some((attempt.invoked, rank));
+                ((access.clone(), drain_position), *attempt)
             }));
         }
-        (steps.len() <= SEARCHED_STEPS).then(|| check_steps(&InOrder(collection), &numbered, name))
+        (steps.len() <= MAX_SEARCH_STEPS)
+            .then(|| check_steps(&OrderedDrains(collection), &ranked_steps, name))
     });
-    match checked.filter(|checked| checked.verdict != Verdict::Unknown) {
-        Some(checked) => Box::new(checked),
+    match result.filter(|result| result.verdict != Verdict::Unknown) {
+        Some(result) => Box::new(result),
         None => {
             let note =
                 format!("the order within each drain was checked only in part, so {NOT_RULED_OUT}");
@@ -46,7 +47,7 @@ pub(super) fn check_order(
 }
 
 /// Finds a drain that returned two elements in the opposite order to that in which they were enqueued.
-fn reordered(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
+fn reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
     let all = Elements::of(steps).ok()??.all;
     let elements: BTreeMap<&Value, _> = all.into_iter().map(|it| (it.value, it)).collect();
     for drain in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {
@@ -60,8 +61,8 @@ fn reordered(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
         for element in drained {
             if element.put.returned < newest.put.invoked {
                 let (first, second) = (element.value, newest.value);
-                let what = format!("{first} was enqueued before {second}, but drained after it");
-                return Some(invalid("reordered", what, None, [element, newest]));
+                let summary = format!("{first} was enqueued before {second}, but drained after it");
+                return Some(invalid("reordered", summary, None, [element, newest]));
             }
             if element.put.invoked > newest.put.invoked {
                 newest = element;
@@ -72,9 +73,9 @@ fn reordered(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
 }
 
 /// A collection that also counts the steps that each drain has taken.
-struct InOrder(Collection);
+struct OrderedDrains(Collection);
 
-impl Model for InOrder {
+impl Model for OrderedDrains {
     type State = (Vec<Value>, BTreeMap<usize, usize>);
     /// An access. A step of a drain also has the drain's invocation index and its own position in
     /// the drain.
@@ -84,24 +85,30 @@ impl Model for InOrder {
         Default::default()
     }
 
-    fn step(&self, (held, taken): &Self::State, (access, turn): &Self::Op) -> Vec<Self::State> {
-        let mut taken = taken.clone();
-        if let Some((drain, rank)) = *turn
-            && taken.insert(drain, rank + 1).unwrap_or(0) != rank
+    fn step(
+        &self,
+        (contents, drain_progress): &Self::State,
+        (access, drain_position): &Self::Op,
+    ) -> Vec<Self::State> {
+        let mut drain_progress = drain_progress.clone();
+        if let Some((drain, rank)) = *drain_position
+            && drain_progress.insert(drain, rank + 1).unwrap_or(0) != rank
         {
             return Vec::new();
         }
-        let states = self.0.step(held, access).into_iter();
-        states.map(|held| (held, taken.clone())).collect()
+        let states = self.0.step(contents, access).into_iter();
+        states
+            .map(|contents| (contents, drain_progress.clone()))
+            .collect()
     }
 }
 
-impl Sequential for InOrder {
+impl Sequential for OrderedDrains {
     fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Self::Op> {
         Some((self.0.operation(f, argument, result)?, None))
     }
 
-    fn describe(&self, (held, _): &Self::State) -> String {
-        self.0.describe(held)
+    fn describe(&self, (contents, _): &Self::State) -> String {
+        self.0.describe(contents)
     }
 }

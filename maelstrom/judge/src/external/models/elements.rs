@@ -18,7 +18,7 @@ pub(super) type CollectionStep<'a> = (Access, &'a Attempt);
 pub(super) struct Element<'a> {
     pub value: &'a Value,
     pub put: &'a Attempt,
-    pub taken: Option<&'a Attempt>,
+    pub removal: Option<&'a Attempt>,
 }
 
 impl Element<'_> {
@@ -29,12 +29,12 @@ impl Element<'_> {
 
     /// Returns the time until which the element was certainly present.
     pub(super) fn present_until(&self) -> usize {
-        self.taken.map_or(usize::MAX, |taken| taken.invoked)
+        self.removal.map_or(usize::MAX, |removal| removal.invoked)
     }
 
     /// Returns the time from which the element was certainly absent again.
     pub(super) fn absent_from(&self) -> usize {
-        self.taken.map_or(usize::MAX, |taken| taken.returned)
+        self.removal.map_or(usize::MAX, |removal| removal.returned)
     }
 }
 
@@ -60,25 +60,25 @@ impl<'a> Elements<'a> {
             let element = Element {
                 value,
                 put,
-                taken: None,
+                removal: None,
             };
             if value.is_nil() || elements.insert(value, element).is_some() {
                 return Ok(None);
             }
         }
         let (mut empty, mut unknown) = (Vec::new(), Vec::new());
-        for (access, taken) in steps {
+        for (access, removal) in steps {
             match access {
                 Access::Put(_) => {}
-                Access::Take(None) => unknown.push(*taken),
-                Access::Take(Some(Value::Nil)) => empty.push(*taken),
-                Access::Take(Some(value)) => take(&mut elements, value, taken)?,
+                Access::Take(None) => unknown.push(*removal),
+                Access::Take(Some(Value::Nil)) => empty.push(*removal),
+                Access::Take(Some(value)) => record_removal(&mut elements, value, removal)?,
             }
         }
-        let is_seen =
-            |element: &Element<'_>| element.taken.is_some() || element.put.result.is_some();
+        let took_effect =
+            |element: &Element<'_>| element.removal.is_some() || element.put.result.is_some();
         Ok(Some(Elements {
-            all: elements.into_values().filter(is_seen).collect(),
+            all: elements.into_values().filter(took_effect).collect(),
             empty,
             unknown,
         }))
@@ -92,7 +92,7 @@ impl<'a> Elements<'a> {
         if self.unknown.is_empty() {
             return true;
         }
-        let found_empty = |element: &Element<'_>| {
+        let first_empty_result_time = |element: &Element<'_>| {
             let is_later = |empty: &&&Attempt| empty.invoked > element.present_from();
             let returned = self
                 .empty
@@ -103,15 +103,18 @@ impl<'a> Elements<'a> {
         };
         let mut missing: Vec<(usize, usize)> = Vec::new();
         for (position, element) in self.all.iter().enumerate() {
-            if element.taken.is_none() {
-                missing.push((deadline(element).min(found_empty(element)), position));
+            if element.removal.is_none() {
+                missing.push((
+                    deadline(element).min(first_empty_result_time(element)),
+                    position,
+                ));
             }
         }
         missing.sort_unstable();
         self.unknown.sort_by_key(|unknown| unknown.invoked);
         let mut all_met = true;
         for (i, (deadline, position)) in missing.into_iter().enumerate() {
-            self.all[position].taken = self.unknown.get(i).copied();
+            self.all[position].removal = self.unknown.get(i).copied();
             all_met &= self.all[position].present_until() < deadline || deadline == usize::MAX;
         }
         all_met
@@ -121,11 +124,15 @@ impl<'a> Elements<'a> {
     /// whole duration.
     pub(super) fn false_empty_result(&self, name: &str) -> Option<CheckResult> {
         let is_present = |element: &&Element<'_>| element.present_from() < element.present_until();
-        let stretches = split_where_empty(self.all.iter().filter(is_present).copied().collect());
-        for &found_nothing in &self.empty {
-            let (start, returned) = (found_nothing.invoked, found_nothing.returned);
-            let after = stretches.partition_point(|(_, group)| group[0].present_from() < start);
-            let Some((until, group)) = after.checked_sub(1).map(|position| &stretches[position])
+        let nonempty_periods =
+            split_where_empty(self.all.iter().filter(is_present).copied().collect());
+        for &empty_removal in &self.empty {
+            let (start, returned) = (empty_removal.invoked, empty_removal.returned);
+            let after =
+                nonempty_periods.partition_point(|(_, group)| group[0].present_from() < start);
+            let Some((until, group)) = after
+                .checked_sub(1)
+                .map(|position| &nonempty_periods[position])
             else {
                 continue;
             };
@@ -140,10 +147,10 @@ impl<'a> Elements<'a> {
                         && element.present_until() > start
                         && element.present_from() < returned
                 });
-                let what = format!(
+                let summary = format!(
                     "the {name} was found empty, although it held an element the whole time"
                 );
-                return Some(invalid("not-empty", what, Some(found_nothing), proof));
+                return Some(invalid("not-empty", summary, Some(empty_removal), proof));
             }
         }
         None
@@ -169,40 +176,45 @@ pub(super) fn split_where_empty<'a>(
     parts
 }
 
-fn take<'a>(
+fn record_removal<'a>(
     elements: &mut BTreeMap<&Value, Element<'a>>,
     value: &Value,
-    taken: &'a Attempt,
+    removal: &'a Attempt,
 ) -> Result<(), CheckResult> {
     let Some(element) = elements.get_mut(value) else {
-        let what = format!("{value} was removed, but never added");
-        return Err(invalid("unexpected-element", what, Some(taken), []));
+        let summary = format!("{value} was removed, but never added");
+        return Err(invalid("unexpected-element", summary, Some(removal), []));
     };
-    if element.taken.is_some() {
-        let what = format!("{value} was added once and removed twice");
-        return Err(invalid("duplicate-element", what, Some(taken), [*element]));
+    if element.removal.is_some() {
+        let summary = format!("{value} was added once and removed twice");
+        return Err(invalid(
+            "duplicate-element",
+            summary,
+            Some(removal),
+            [*element],
+        ));
     }
-    if taken.returned < element.put.invoked {
-        let what = format!("{value} was removed before it was added");
-        return Err(invalid("early-element", what, Some(taken), [*element]));
+    if removal.returned < element.put.invoked {
+        let summary = format!("{value} was removed before it was added");
+        return Err(invalid("early-element", summary, Some(removal), [*element]));
     }
-    element.taken = Some(taken);
+    element.removal = Some(removal);
     Ok(())
 }
 
 /// Returns a violation, with the operation and the elements that prove it.
 pub(super) fn invalid<'a>(
     anomaly: &str,
-    what: String,
+    summary: String,
     operation: Option<&'a Attempt>,
     elements: impl IntoIterator<Item = Element<'a>>,
 ) -> CheckResult {
     let element_attempts = elements
         .into_iter()
-        .flat_map(|element| [Some(element.put), element.taken]);
+        .flat_map(|element| [Some(element.put), element.removal]);
     let mut attempts: Vec<&Attempt> = element_attempts.flatten().chain(operation).collect();
     attempts.sort_by_key(|attempt| attempt.invoked);
     attempts.dedup_by_key(|attempt| attempt.invoked);
     let proof = attempts.iter().map(|attempt| (*attempt, attempt.invoked));
-    CheckResult::with_proof(anomaly, &what, &proof.collect::<Vec<_>>())
+    CheckResult::with_proof(anomaly, &summary, &proof.collect::<Vec<_>>())
 }

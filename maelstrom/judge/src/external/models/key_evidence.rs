@@ -27,13 +27,13 @@ const MODELS_OF_WRITTEN_VALUES: [&str; 6] = [
 
 /// Returns the cell, or `None` for a list. Lists cannot be compared by cell, because equal lists may be
 /// in different cells.
-fn single(cell: Cell, cells: &Cells) -> Option<Cell> {
+fn unless_list(cell: Cell, cells: &Cells) -> Option<Cell> {
     cells.as_seq(cell).is_none().then_some(cell)
 }
 
 /// Returns whether any value of an object crosses the field `name`, or `None` if that cannot be
 /// determined.
-pub(super) fn in_object(
+pub(super) fn is_crossed_in_object(
     object: &Object<'_>,
     model: &str,
     name: u32,
@@ -44,33 +44,33 @@ pub(super) fn in_object(
     }
     let transcript = &object.objects.transcript;
     let cells = &transcript.cells;
-    let part = |call: &Call| {
+    let field_value = |call: &Call| {
         let invocation = &transcript.entries[call.positions[0] as usize];
-        single(transcript.named_field(invocation, name), cells)
+        unless_list(transcript.named_field(invocation, name), cells)
     };
-    let mut written = HashSet::default();
+    let mut written_values = HashSet::default();
     for call in object.calls {
         let value = match object.role(call) {
             Role::Query => continue,
             Role::Cas => *cells.as_seq(call.argument)?.last()?,
             _ => call.argument,
         };
-        written.insert((part(call)?, single(value, cells)?));
+        written_values.insert((field_value(call)?, unless_list(value, cells)?));
     }
     let initial = cells.find(initial);
     let is_read = |call: &&Call| object.role(call) == Role::Query && call.outcome == Kind::Ok;
     for call in object.calls.iter().filter(is_read) {
         let function = object.objects.functions[usize::from(call.function)];
-        let seen = if model == "set" || function.name == "drain" {
+        let read_values = if model == "set" || function.name == "drain" {
             cells.as_seq(call.result).unwrap_or_default()
         } else {
             std::slice::from_ref(&call.result)
         };
-        for &value in seen
+        for &value in read_values
             .iter()
             .filter(|it| !it.is_nothing() && Some(**it) != initial)
         {
-            if !written.contains(&(part(call)?, single(value, cells)?)) {
+            if !written_values.contains(&(field_value(call)?, unless_list(value, cells)?)) {
                 return Some(true);
             }
         }
@@ -80,7 +80,7 @@ pub(super) fn in_object(
 
 /// Returns whether any value that a transaction read crosses the field `name`, given the first and
 /// last entry of each transaction. Returns `None` unless the steps are lists such as `[:r k v]`.
-pub(super) fn in_transactions<'t>(
+pub(super) fn is_crossed_in_transactions<'t>(
     transcript: &Transcript,
     operations: impl Iterator<Item = (&'t Entry, &'t Entry)>,
     write: &str,
@@ -88,9 +88,9 @@ pub(super) fn in_transactions<'t>(
     initial: &Value,
 ) -> Option<bool> {
     let cells = &transcript.cells;
-    let (mut written, mut seen) = (HashSet::default(), Vec::new());
+    let (mut written_values, mut read_values) = (HashSet::default(), Vec::new());
     for (invocation, completion) in operations {
-        let part = single(transcript.named_field(invocation, name), cells)?;
+        let field_value = unless_list(transcript.named_field(invocation, name), cells)?;
         let is_ok = completion.kind == Some(Kind::Ok);
         for step in cells.as_seq(if is_ok {
             completion.value
@@ -100,16 +100,16 @@ pub(super) fn in_transactions<'t>(
             let &[function, key, value] = cells.as_seq(*step)? else {
                 return None;
             };
-            let key = single(key, cells)?;
+            let key = unless_list(key, cells)?;
             if step_name(
                 transcript.dialect.operation(cells.as_name(function)?),
                 write,
             )? == write
             {
-                written.insert([part, key, single(value, cells)?]);
+                written_values.insert([field_value, key, unless_list(value, cells)?]);
             } else if is_ok {
                 let last = cells.as_seq(value).map_or(Some(&value), <[Cell]>::last);
-                seen.extend(last.map(|value| [part, key, *value]));
+                read_values.extend(last.map(|value| [field_value, key, *value]));
             }
         }
     }
@@ -119,7 +119,7 @@ pub(super) fn in_transactions<'t>(
         .unwrap_or(initial);
     let initial = cells.find(initial);
     let is_crossed = |read @ [.., value]: [Cell; 3]| {
-        !value.is_nothing() && Some(value) != initial && !written.contains(&read)
+        !value.is_nothing() && Some(value) != initial && !written_values.contains(&read)
     };
-    Some(seen.into_iter().any(is_crossed))
+    Some(read_values.into_iter().any(is_crossed))
 }

@@ -15,7 +15,7 @@ const PARALLEL_MIN_ENTRIES: usize = 20_000;
 
 /// The maximum number of checker threads. Additional threads would have little to do while the file is
 /// still being read.
-const THREADS: usize = 8;
+const MAX_THREADS: usize = 8;
 
 /// The stack size of a checker thread. Values in a history may be nested hundreds of levels deep.
 const STACK_BYTES: usize = 64 << 20;
@@ -23,22 +23,22 @@ const STACK_BYTES: usize = 64 << 20;
 type KeyAnalysis = Box<dyn Analysis + Send>;
 
 /// Checks each object on its own.
-pub(super) fn each_object(
+pub(super) fn check_each_object(
     objects: &Objects<'_>,
     checker: CheckObject,
     settings: &Settings,
     on_key: Option<OnKey<'_>>,
 ) -> Box<dyn Analysis> {
-    let mut checked = check_all(objects, checker, settings, on_key);
+    let mut analyses = check_all(objects, checker, settings, on_key);
     if objects.len() == 1 && objects.get(0).key().is_none() {
-        return checked.remove(0).1;
+        return analyses.remove(0).1;
     }
     let unchecked = objects.without_key.map(|operation| {
         format!(
             "operation {operation} has no key although other operations do, so it was not checked"
         )
     });
-    let keys = checked.into_iter().map(|(number, analysis)| {
+    let keys = analyses.into_iter().map(|(number, analysis)| {
         let key = objects.get(number).key();
         (key.unwrap_or_default(), analysis)
     });
@@ -59,15 +59,15 @@ fn check_all(
     let next = AtomicUsize::new(0);
     let (sender, results) = mpsc::channel();
     thread::scope(|scope| {
-        for _ in 0..threads.min(THREADS).min(objects.len()) {
+        for _ in 0..threads.min(MAX_THREADS).min(objects.len()) {
             let (sender, next) = (sender.clone(), &next);
             let work = move || {
                 let numbers = || Some(next.fetch_add(1, Ordering::Relaxed));
                 let numbers = std::iter::from_fn(numbers).take_while(|next| *next < objects.len());
                 for number in numbers {
-                    let checked = checker(&objects.get(number), settings);
+                    let analysis = checker(&objects.get(number), settings);
                     // The receiver stays open until all workers have finished.
-                    let _ = sender.send((number, checked));
+                    let _ = sender.send((number, analysis));
                 }
             };
             let builder = thread::Builder::new().stack_size(STACK_BYTES);
@@ -75,9 +75,9 @@ fn check_all(
             worker.expect("spawning a checker thread succeeds");
         }
         drop(sender);
-        let report = |(number, checked): &(usize, KeyAnalysis)| {
+        let report = |(number, analysis): &(usize, KeyAnalysis)| {
             if let (Some(on_key), Some(key)) = (on_key, objects.get(*number).key()) {
-                on_key(&key, checked.verdict());
+                on_key(&key, analysis.verdict());
             }
         };
         results.iter().inspect(report).collect()

@@ -52,12 +52,12 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use self::check_result::{CheckResult, WithRemarks};
-use self::keyed::each_object;
+use self::keyed::check_each_object;
 use self::objects::{Object, Objects};
 use self::operations::Function;
 use self::questions::Impact;
 use self::reorder::Order;
-use self::weaker::Weaker;
+use self::weaker::WeakerModelCheck;
 use crate::check::{Analysis, OnKey, Verdict};
 use crate::edn::Value;
 use crate::external::reader::{Choice, Transcript, option};
@@ -231,14 +231,14 @@ impl NamedModel {
         let questions = questions::of(self, transcript, options);
         // Disable the progress callbacks if an open question could change the result. Otherwise the
         // caller could report that result on a timeout.
-        let open = || questions.iter().filter(|it| it.impact != Impact::Remark);
+        let open_questions = || questions.iter().filter(|it| it.impact != Impact::Remark);
         let options = &Options {
             on_key: options
                 .on_key
-                .filter(|_| open().all(|it| it.implies_invalid)),
+                .filter(|_| open_questions().all(|it| it.implies_invalid)),
             on_search: options
                 .on_search
-                .filter(|_| open().all(|it| it.impact == Impact::Invalid)),
+                .filter(|_| open_questions().all(|it| it.impact == Impact::Invalid)),
             ..options.clone()
         };
         let analysis = self.check_with_ties(transcript, options);
@@ -278,7 +278,7 @@ impl NamedModel {
     /// another begins.
     fn check_with_ties(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let Some(line) = transcript
-            .guess
+            .first_ambiguous_tie
             .filter(|_| consistency::needs_real_time(options))
         else {
             return self.run_checker(transcript, options);
@@ -289,12 +289,12 @@ impl NamedModel {
             on_search: None,
             ..options.clone()
         };
-        let checked = self.run_checker(transcript, &options);
-        let is_wrong = |checked: &dyn Analysis| checked.verdict() == Verdict::Invalid;
-        if !is_wrong(&*checked)
-            || is_wrong(&*self.run_checker(&transcript.without_guesses(), &options))
+        let analysis = self.run_checker(transcript, &options);
+        let is_invalid = |analysis: &dyn Analysis| analysis.verdict() == Verdict::Invalid;
+        if !is_invalid(&*analysis)
+            || is_invalid(&*self.run_checker(&transcript.with_concurrent_ties(), &options))
         {
-            return checked;
+            return analysis;
         }
         Box::new(CheckResult::unknown(format!(
             "the verdict depends on the order of operations that different clients ended and began at the same time, \
@@ -372,9 +372,9 @@ impl NamedModel {
             return Box::new(empty_history());
         }
         let Some(search) = search.filter(|_| consistency::is_weaker(options)) else {
-            return each_object(&objects, checker, &Settings::new(options), options.on_key);
+            return check_each_object(&objects, checker, &Settings::new(options), options.on_key);
         };
-        let weaker = Weaker {
+        let weaker = WeakerModelCheck {
             model: self,
             objects: &objects,
             checker,
@@ -392,12 +392,12 @@ const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was che
                                  start=NAME and --field end=NAME or duration=NAME";
 
 /// Returns the verdict for a history with an operation that the model lacks.
-fn unknown_operation(index: usize, name: &str, model: &str, known: &[&str]) -> CheckResult {
+fn unknown_operation(index: usize, name: &str, model: &str, known_names: &[&str]) -> CheckResult {
     CheckResult::unknown(format!(
         "operation {index} is called {name:?}, and the operations of {model} are {}: if it is one of these, map it \
          with an option such as {}",
-        known.join(", "),
-        option("operation", known[0], name)
+        known_names.join(", "),
+        option("operation", known_names[0], name)
     ))
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use super::check_result::{CheckResult, LISTED, list};
+use super::check_result::{CheckResult, MAX_LISTED, list};
 use super::objects::Object;
 use super::operations::Attempt;
 use crate::check::Analysis;
@@ -17,7 +17,7 @@ const BUDGET: usize = 2_000_000;
 const BUDGET_PER_CALL: usize = 10;
 
 /// The maximum length of the description of an object's states in an explanation, in characters.
-const STATES_SHOWN: usize = 200;
+const MAX_STATES_LENGTH: usize = 200;
 
 /// A sequential model whose operations can be read from a history.
 pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
@@ -93,7 +93,7 @@ pub(super) fn check_steps<M: Sequential>(
     });
     let calls: Vec<Call<M::Op>> = calls.collect();
     let budget = BUDGET.max(BUDGET_PER_CALL * calls.len());
-    match search(model, &calls, &mut |looked_at| looked_at < budget) {
+    match search(model, &calls, &mut |visited_count| visited_count < budget) {
         Answer::Order(order) => CheckResult {
             order: order.iter().map(|call| calls[*call].invoked).collect(),
             ..CheckResult::default()
@@ -103,31 +103,35 @@ pub(super) fn check_steps<M: Sequential>(
             calls.len()
         )),
         Answer::Contradiction {
-            calls: needed,
+            calls: conflicting_calls,
             stuck,
             states,
         } => {
-            let cited = |call: usize| steps[call].1.line();
+            let describe_call = |call: usize| steps[call].1.line();
             let mut text = format!(
                 "{name} is not linearizable: {} fits no order of the operations.",
-                cited(stuck)
+                describe_call(stuck)
             );
             let states: Vec<String> = states.iter().map(|state| model.describe(state)).collect();
             let states = states.join(", or ");
-            if states.len() <= STATES_SHOWN {
+            if states.len() <= MAX_STATES_LENGTH {
                 text += &format!(" Just before, {states}.");
             }
-            if needed.len() > 1 {
+            if conflicting_calls.len() > 1 {
                 text += "\nThese operations contradict each other, whatever others did:";
                 // If there are too many, list the latest ones, which are closest to the operation
                 // that does not fit.
-                let earlier = needed.len().saturating_sub(LISTED);
-                if earlier > 0 {
-                    text += &format!("\n  … {earlier} that began earlier");
+                let omitted_count = conflicting_calls.len().saturating_sub(MAX_LISTED);
+                if omitted_count > 0 {
+                    text += &format!("\n  … {omitted_count} that began earlier");
                 }
-                text += &list(needed[earlier..].iter().map(|&call| cited(call)));
+                text += &list(
+                    conflicting_calls[omitted_count..]
+                        .iter()
+                        .map(|&call| describe_call(call)),
+                );
             }
-            let operations = needed.iter().map(|&call| calls[call].invoked);
+            let operations = conflicting_calls.iter().map(|&call| calls[call].invoked);
             CheckResult::invalid("not-linearizable", text, operations.collect())
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 
-use super::canonical::{Call, Parts, cas_arguments};
+use super::canonical::{Call, OperationSplitter, cas_arguments};
 use super::check_result::CheckResult;
 use super::operations::{Attempt, Function, Role, find};
 use super::replies::Replies;
@@ -86,32 +86,35 @@ impl Pairing {
     fn of(transcript: &Transcript, model: &NamedModel) -> Result<Pairing, Box<dyn Analysis>> {
         let (counterparts, is_well_formed) = transcript.pairs();
         // A cache of the model's function for each interned operation name.
-        let mut known: Vec<Option<u8>> = Vec::new();
+        let mut function_cache: Vec<Option<u8>> = Vec::new();
         let mut function = |entry: &Entry| {
             let name = entry.function as usize;
-            if let Some(Some(function)) = known.get(name) {
+            if let Some(Some(function)) = function_cache.get(name) {
                 return Ok(*function);
             }
-            known.resize(known.len().max(name + 1), None);
-            function_of(entry, transcript, model).inspect(|function| known[name] = Some(*function))
+            function_cache.resize(function_cache.len().max(name + 1), None);
+            function_of(entry, transcript, model)
+                .inspect(|function| function_cache[name] = Some(*function))
         };
-        let (mut operations, mut fit) = (Vec::with_capacity(counterparts.len() / 2), true);
+        let (mut operations, mut do_functions_match) =
+            (Vec::with_capacity(counterparts.len() / 2), true);
         for ((invocation, position), completion) in
             transcript.entries.iter().zip(0..).zip(counterparts)
         {
             if invocation.kind == Some(Kind::Invoke) && invocation.client().is_some() {
-                let called = function(invocation)?;
-                fit &= called == function(&transcript.entries[completion as usize])?;
-                operations.push(([position, completion], called));
+                let function_index = function(invocation)?;
+                do_functions_match &=
+                    function_index == function(&transcript.entries[completion as usize])?;
+                operations.push(([position, completion], function_index));
             }
         }
-        if !is_well_formed || !fit {
+        if !is_well_formed || !do_functions_match {
             let well_formed = transcript.to_history().well_formed();
             return Err(Box::new(
                 well_formed.expect_err("some completion does not fit its invocation"),
             ));
         }
-        let choices = (0..).zip(known).filter_map(|(name, function)| {
+        let choices = (0..).zip(function_cache).filter_map(|(name, function)| {
             let (name, meaning) = (
                 transcript.cells.named(name),
                 model.functions[usize::from(function?)].name,
@@ -179,41 +182,44 @@ impl<'t> Objects<'t> {
             keys.is_some() || !notes.is_empty(),
         ));
         let replies = Replies::of(&mut transcript, &pairing, &survey, options, &mut notes);
-        let parts = Parts {
+        let splitter = OperationSplitter {
             transcript: &transcript,
             survey: &survey,
         };
         let (mut calls, mut without_key) = (Vec::new(), None);
         // The objects with a composite key, of which one part is in a field and the other in the value.
-        let mut joined = Vec::new();
-        let (mut numbers, mut lists) = (HashMap::default(), BTreeMap::new());
+        let mut composite_keys = Vec::new();
+        let (mut index_by_cell, mut index_by_value) = (HashMap::default(), BTreeMap::new());
         for pair in pairing.pairs(&transcript) {
-            let Some(key) = parts.key(&pair) else {
+            let Some(key) = splitter.key(&pair) else {
                 without_key.get_or_insert(pair.invocation.index as usize);
                 continue;
             };
             let next = calls.len();
             if let Some(outer) = survey.outer_key(&pair, &transcript) {
-                let both = Value::vector([outer, key].map(|it| transcript.cells.value(it)));
-                let number = *lists.entry(both.clone()).or_insert(next);
+                let composite_key =
+                    Value::vector([outer, key].map(|it| transcript.cells.value(it)));
+                let number = *index_by_value.entry(composite_key.clone()).or_insert(next);
                 if number == next {
                     calls.push((key, Vec::new()));
-                    joined.push((number, both));
+                    composite_keys.push((number, composite_key));
                 }
-                calls[number].1.push(parts.call(&pair, key, &replies));
+                calls[number].1.push(splitter.call(&pair, key, &replies));
                 continue;
             }
             let number = match transcript.cells.as_seq(key) {
                 // Look up a list by value, because equal lists may be in different cells.
-                Some(_) => lists.entry(transcript.cells.value(key)).or_insert(next),
-                None => numbers.entry(key).or_insert(next),
+                Some(_) => index_by_value
+                    .entry(transcript.cells.value(key))
+                    .or_insert(next),
+                None => index_by_cell.entry(key).or_insert(next),
             };
             if *number == next {
                 calls.push((key, Vec::new()));
             }
-            calls[*number].1.push(parts.call(&pair, key, &replies));
+            calls[*number].1.push(splitter.call(&pair, key, &replies));
         }
-        for (number, key) in joined {
+        for (number, key) in composite_keys {
             calls[number].0 = transcript.to_mut().cells.cell(&key);
         }
         choices.extend(replies.choices);
@@ -329,7 +335,11 @@ fn function_of(
 ) -> Result<u8, Box<dyn Analysis>> {
     let name = transcript.cells.named(entry.function);
     let Some(function) = find(model.functions, name) else {
-        let names: Vec<&str> = model.functions.iter().map(|known| known.name).collect();
+        let names: Vec<&str> = model
+            .functions
+            .iter()
+            .map(|candidate| candidate.name)
+            .collect();
         return Err(Box::new(unknown_operation(
             entry.index as usize,
             name,

@@ -11,12 +11,12 @@ pub struct Function {
     /// How its argument and response are interpreted.
     pub role: Role,
     /// Other common names, in lowercase without hyphens, separated by spaces.
-    pub spellings: &'static str,
+    pub alternative_names: &'static str,
 }
 
 impl Function {
     /// Returns whether the function removes an element from a collection, which may be empty.
-    pub fn takes(&self) -> bool {
+    pub fn is_removal(&self) -> bool {
         matches!(self.name, "dequeue" | "pop")
     }
 }
@@ -41,7 +41,11 @@ pub enum Role {
 pub(super) fn find(functions: &[Function], f: &str) -> Option<usize> {
     let plain = plain(f);
     functions.iter().position(|function| {
-        function.name == plain || function.spellings.split(' ').any(|name| name == plain)
+        function.name == plain
+            || function
+                .alternative_names
+                .split(' ')
+                .any(|name| name == plain)
     })
 }
 
@@ -64,11 +68,11 @@ pub(super) struct Attempt {
 }
 
 /// The maximum length of a value in an explanation, in characters.
-const VALUE_SHOWN: usize = 120;
+const MAX_VALUE_LENGTH: usize = 120;
 
 /// Truncates a text to the maximum length for an explanation.
 pub(super) fn shortened(mut text: String) -> String {
-    if let Some((end, _)) = text.char_indices().nth(VALUE_SHOWN) {
+    if let Some((end, _)) = text.char_indices().nth(MAX_VALUE_LENGTH) {
         text.truncate(end);
         text.push('…');
     }

@@ -19,7 +19,7 @@ use crate::history::Kind;
 
 /// The maximum size of a history in which every operation may plausibly have its own object. It
 /// also limits the number of distinct words in a status field.
-const FEW_MAX: usize = 8;
+const SMALL_COUNT_MAX: usize = 8;
 
 /// A meaning that a field may have.
 #[derive(Clone, Copy)]
@@ -135,10 +135,15 @@ impl<'t> Column<'t> {
         let name = self.transcript.cells.named(self.name);
         if self.transcript.dialect.field(name) == Some(Field::Label) {
             key()
-        } else if self.returned().all(|(_, completion)| is_flag(completion))
-            && self.returned().any(|(_, completion)| self.has(completion))
+        } else if self
+            .returned_operations()
+            .all(|(_, completion)| is_flag(completion))
+            && self
+                .returned_operations()
+                .any(|(_, completion)| self.has(completion))
         {
-            let varies = (self.returned()).any(|(_, completion)| self.of(completion) == Cell::TRUE);
+            let varies = (self.returned_operations())
+                .any(|(_, completion)| self.of(completion) == Cell::TRUE);
             let impact = if varies { Impact::Any } else { Impact::Invalid };
             self.may_mark_rejections()
                 .then(|| (FLAG, outcome_impact(impact)))
@@ -146,17 +151,17 @@ impl<'t> Column<'t> {
             Some((STATUS, outcome_impact(Impact::Any)))
         } else if self.lacks_all_values() {
             Some((VALUES, Impact::Any))
-        } else if self.may_answer() {
+        } else if self.may_hold_responses() {
             Some((ANSWERS, Impact::Any))
         } else if is_everywhere {
             key()
         } else {
-            let mut requested = self
+            let mut invocations_with_field = self
                 .operations()
                 .filter(|(invocation, _)| self.has(invocation))
                 .peekable();
-            let may_be_argument = requested.peek().is_some()
-                && requested.all(|(invocation, _)| invocation.value.is_nothing());
+            let may_be_argument = invocations_with_field.peek().is_some()
+                && invocations_with_field.all(|(invocation, _)| invocation.value.is_nothing());
             may_be_argument.then_some((VALUES, Impact::Invalid))
         }
     }
@@ -182,7 +187,7 @@ impl<'t> Column<'t> {
             return Some(question);
         }
         if let Checker::Transactions(write, _) = self.model.checker {
-            question.implies_invalid = key_evidence::in_transactions(
+            question.implies_invalid = key_evidence::is_crossed_in_transactions(
                 self.transcript,
                 self.operations(),
                 write,
@@ -203,7 +208,7 @@ impl<'t> Column<'t> {
         }
         question.keys = (objects.keys == Keys::Value).then_some(Keys::Value);
         question.implies_invalid = (0..objects.len()).any(|object| {
-            key_evidence::in_object(
+            key_evidence::is_crossed_in_object(
                 &objects.get(object),
                 self.model.name,
                 self.name,
@@ -216,12 +221,13 @@ impl<'t> Column<'t> {
     /// Returns whether the field is false for some update and for no read. A flag that rejects reads is
     /// not considered, because nearly any history is valid without its reads.
     fn may_mark_rejections(&self) -> bool {
-        let refused = || {
-            self.returned()
+        let rejected_operations = || {
+            self.returned_operations()
                 .filter(|(_, completion)| self.of(completion) == Cell::FALSE)
         };
-        refused().next().is_some()
-            && refused().all(|(_, completion)| self.role(completion) != Some(Role::Query))
+        rejected_operations().next().is_some()
+            && rejected_operations()
+                .all(|(_, completion)| self.role(completion) != Some(Role::Query))
     }
 
     /// Returns whether no operation has a value, although the model's operations need one.
@@ -236,7 +242,7 @@ impl<'t> Column<'t> {
 
     /// Returns whether the field appears only in completions that have no other response, including
     /// at least one read.
-    fn may_answer(&self) -> bool {
+    fn may_hold_responses(&self) -> bool {
         let cells = &self.transcript.cells;
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
         let lacks_response = |(invocation, completion): (&Entry, &Entry)| {
@@ -251,12 +257,12 @@ impl<'t> Column<'t> {
                 completion.value.is_nothing()
             }
         };
-        let answered = || {
-            self.returned()
+        let operations_with_field = || {
+            self.returned_operations()
                 .filter(|(_, completion)| self.has(completion))
         };
-        answered().all(lacks_response)
-            && answered()
+        operations_with_field().all(lacks_response)
+            && operations_with_field()
                 .any(|(_, completion)| self.role(completion).is_none_or(|role| role == Role::Query))
     }
 
@@ -268,10 +274,10 @@ impl<'t> Column<'t> {
             cell.is_nothing()
                 || cells.as_name(cell).is_some_and(|it| {
                     words.insert(it);
-                    it.len() > 1 && words.len() <= FEW_MAX
+                    it.len() > 1 && words.len() <= SMALL_COUNT_MAX
                 })
         };
-        self.returned()
+        self.returned_operations()
             .map(|(_, completion)| self.of(completion))
             .all(is_word)
             && words
@@ -289,15 +295,15 @@ impl<'t> Column<'t> {
 
     /// Returns whether each client's values increase, like sequence numbers or clocks. At least two
     /// increases are required, because one can happen by chance.
-    fn counts_operations(&self) -> bool {
+    fn is_sequence_number(&self) -> bool {
         let (mut latest, mut steps) = (BTreeMap::new(), 0);
-        let ascends = self.operations().all(|(invocation, _)| {
+        let is_ascending = self.operations().all(|(invocation, _)| {
             let number = self.of(invocation).as_int();
             let earlier = latest.insert(invocation.client(), number).flatten();
             steps += usize::from(earlier.is_some());
             earlier < number
         });
-        ascends && steps > 1
+        is_ascending && steps > 1
     }
 
     /// Returns the verdicts that could change if the field is a key, or `None` if it does not look like
@@ -305,7 +311,7 @@ impl<'t> Column<'t> {
     /// is short. Names that never repeat are more likely to be request IDs.
     fn impact_as_key(&self) -> Option<Impact> {
         let values = || self.operations().map(|(invocation, _)| self.of(invocation));
-        let is_same_at_end = |(invocation, completion): (&Entry, &Entry)| {
+        let is_same_in_completion = |(invocation, completion): (&Entry, &Entry)| {
             !self.has(completion)
                 || self
                     .transcript
@@ -315,17 +321,17 @@ impl<'t> Column<'t> {
         let is_name =
             |(invocation, _)| self.transcript.cells.as_name(self.of(invocation)).is_some();
         let are_few_names =
-            || self.operations().count() <= FEW_MAX && self.operations().all(is_name);
+            || self.operations().count() <= SMALL_COUNT_MAX && self.operations().all(is_name);
         let varies = !matches!(self.model.checker, Checker::Whole(_))
             && !values().is_sorted_by(|a, b| a == b)
-            && self.operations().all(is_same_at_end);
-        if !varies || !self.repeats() {
+            && self.operations().all(is_same_in_completion);
+        if !varies || !self.has_repeated_values() {
             return (varies && are_few_names()).then_some(Impact::Remark);
         }
         // Transactions have their own keys, and increasing numbers are usually sequence numbers.
         // Such a field is suspected only if it would explain a violation.
         let is_unlikely =
-            matches!(self.model.checker, Checker::Transactions(..)) || self.counts_operations();
+            matches!(self.model.checker, Checker::Transactions(..)) || self.is_sequence_number();
         Some(if is_unlikely {
             Impact::Invalid
         } else {
@@ -343,7 +349,7 @@ impl<'t> Column<'t> {
         !self.of(entry).is_nothing()
     }
 
-    fn returned(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
+    fn returned_operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
         self.operations()
             .filter(|(_, completion)| completion.kind == Some(Kind::Ok))
     }
@@ -363,7 +369,7 @@ impl<'t> Column<'t> {
     }
 
     /// Returns whether two operations have the same value in the field.
-    fn repeats(&self) -> bool {
+    fn has_repeated_values(&self) -> bool {
         let mut seen = HashSet::default();
         self.operations()
             .any(|(invocation, _)| !seen.insert(self.of(invocation).bits()))

@@ -17,30 +17,32 @@ pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>
     }
     move |element| {
         let next = moments.partition_point(|(put, _)| *put < element.present_from());
-        moments.get(next).map_or(usize::MAX, |(_, gone)| *gone)
+        moments
+            .get(next)
+            .map_or(usize::MAX, |(_, removal_time)| *removal_time)
     }
 }
 
 /// Finds two elements that were removed in the opposite order to that in which they were added.
-pub(super) fn overtaken(elements: &[Element<'_>]) -> Option<CheckResult> {
+pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
     let (mut by_end, mut by_start): (Vec<_>, Vec<_>) = (elements.to_vec(), elements.to_vec());
     by_end.sort_by_key(Element::present_from);
     by_start.sort_by_key(|element| element.put.invoked);
     let mut by_end = by_end.into_iter().peekable();
-    let mut slowest: Option<Element<'_>> = None;
+    let mut last_removed: Option<Element<'_>> = None;
     for later in by_start {
         let put = later.put.invoked;
         while let Some(earlier) = by_end.next_if(|earlier| earlier.present_from() < put) {
-            slowest = slowest
+            last_removed = last_removed
                 .into_iter()
                 .chain([earlier])
                 .max_by_key(Element::present_until);
         }
-        if let Some(slowest) = slowest
-            && slowest.present_until() > later.absent_from()
+        if let Some(last_removed) = last_removed
+            && last_removed.present_until() > later.absent_from()
         {
-            let (first, second) = (slowest.value, later.value);
-            let (anomaly, what) = match slowest.taken {
+            let (first, second) = (last_removed.value, later.value);
+            let (anomaly, summary) = match last_removed.removal {
                 Some(_) => (
                     "reordered",
                     format!("{first} was added before {second}, and removed after it"),
@@ -50,7 +52,7 @@ pub(super) fn overtaken(elements: &[Element<'_>]) -> Option<CheckResult> {
                     format!("{first} was added before {second}, but only {second} was removed"),
                 ),
             };
-            return Some(invalid(anomaly, what, None, [slowest, later]));
+            return Some(invalid(anomaly, summary, None, [last_removed, later]));
         }
     }
     None

@@ -21,34 +21,34 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     if settings.verdicts_only && settings.initial.is_nil() && is_linearizable(object, strict_nil) {
         return Box::new(CheckResult::default());
     }
-    let is_whole = |swap: &Attempt| {
-        cas_arguments(swap.argument.clone())
+    let has_both_values = |cas: &Attempt| {
+        cas_arguments(cas.argument.clone())
             .as_seq()
             .is_some_and(|parts| parts.len() == 2)
     };
-    let mut swaps = object
+    let mut cas_attempts = object
         .attempts()
         .into_iter()
         .filter(|it| it.role == Role::Cas);
-    if let Some(swap) = swaps.find(|swap| !is_whole(swap)) {
+    if let Some(cas) = cas_attempts.find(|cas| !has_both_values(cas)) {
         return Box::new(CheckResult::unknown(format!(
             "a cas needs an expected and a new value, as [from to] or in the fields named by --field from=NAME and \
              --field to=NAME: {}",
-            swap.line()
+            cas.line()
         )));
     }
     // The checker expects a key-value store, so add the register's key to each value.
     let key = object.key().unwrap_or_else(|| Value::keyword("register"));
     let history = object.history_with(|value| Value::vector([key.clone(), value]));
     let analysis = check_with_initial(&history, strict_nil, settings.initial.clone());
-    let unwritten = match analysis.verdict() {
+    let unwritten_value = match analysis.verdict() {
         Verdict::Invalid if settings.initial.is_nil() => first_unwritten(&history),
         _ => None,
     };
-    let explains = |initial: &Value| {
+    let explains_history = |initial: &Value| {
         check_with_initial(&history, strict_nil, initial.clone()).verdict() == Verdict::Valid
     };
-    let Some(initial) = unwritten.filter(explains) else {
+    let Some(initial) = unwritten_value.filter(explains_history) else {
         return Box::new(analysis);
     };
     let note = format!(
@@ -77,18 +77,18 @@ fn check_with_initial(history: &History, strict_nil: bool, initial: Value) -> Li
 
 /// Returns the first value that was observed before any operation had begun to write it.
 fn first_unwritten(history: &History) -> Option<Value> {
-    let mut set = HashSet::default();
+    let mut written_values = HashSet::default();
     for operation in history.iter() {
         let [_, value] = operation.value.as_seq()? else {
             return None;
         };
         match (&*operation.f, operation.kind, value.as_seq()) {
-            ("write", Kind::Invoke, _) => _ = set.insert(value),
-            ("cas", Kind::Invoke, Some([_, to])) => _ = set.insert(to),
-            ("read", Kind::Ok, _) if !value.is_nil() && !set.contains(&value) => {
+            ("write", Kind::Invoke, _) => _ = written_values.insert(value),
+            ("cas", Kind::Invoke, Some([_, to])) => _ = written_values.insert(to),
+            ("read", Kind::Ok, _) if !value.is_nil() && !written_values.contains(&value) => {
                 return Some(value.clone());
             }
-            ("cas", Kind::Ok, Some([from, _])) if !set.contains(&from) => {
+            ("cas", Kind::Ok, Some([from, _])) if !written_values.contains(&from) => {
                 return Some(from.clone());
             }
             _ => {}

@@ -46,13 +46,14 @@ pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
         .collect();
     let mut steps = Vec::new();
     for (object, attempts) in attempts.iter().enumerate() {
-        let own = match model.steps(attempts) {
-            Ok(own) => own,
+        let object_steps = match model.steps(attempts) {
+            Ok(object_steps) => object_steps,
             Err(unknown) => return unknown,
         };
-        let own = own.into_iter();
-        let own = own.filter(|(op, attempt)| attempt.result.is_some() || !model.is_read(op));
-        steps.extend(own.map(|(op, attempt)| Step {
+        let object_steps = object_steps.into_iter();
+        let object_steps =
+            object_steps.filter(|(op, attempt)| attempt.result.is_some() || !model.is_read(op));
+        steps.extend(object_steps.map(|(op, attempt)| Step {
             object,
             op,
             attempt,
@@ -60,21 +61,21 @@ pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
     }
     let budget = BUDGET + BUDGET_PER_STEP * steps.len();
     // Each object is searched alone first. That finds most violations, and explains them with fewer operations.
-    let (mut left, mut undecided) = (budget, None);
-    for own in steps.chunk_by(|a, b| a.object == b.object) {
-        let checked = Search::new(model, own, order).run(objects, &mut left);
-        match checked.verdict {
+    let (mut remaining_budget, mut undecided) = (budget, None);
+    for object_steps in steps.chunk_by(|a, b| a.object == b.object) {
+        let result = Search::new(model, object_steps, order).run(objects, &mut remaining_budget);
+        match result.verdict {
             Verdict::Valid => {}
-            Verdict::Invalid => return checked,
-            Verdict::Unknown => undecided = undecided.or(Some(checked)),
+            Verdict::Invalid => return result,
+            Verdict::Unknown => undecided = undecided.or(Some(result)),
         }
     }
     if order == Order::Any || objects.len() == 1 {
         return undecided.unwrap_or_default();
     }
     steps.sort_by_key(|step| step.attempt.invoked);
-    left = budget;
-    Search::new(model, &steps, order).run(objects, &mut left)
+    remaining_budget = budget;
+    Search::new(model, &steps, order).run(objects, &mut remaining_budget)
 }
 
 /// A step that can come next, with the index of the resulting state.
@@ -85,10 +86,10 @@ struct Move {
 }
 
 /// A step in the current order.
-struct Placed {
+struct PlacedStep {
     step: usize,
     /// The index of its object's state before the step.
-    before: usize,
+    previous_state: usize,
     /// The untried moves for this position, with the most likely move last.
     alternatives: Vec<Move>,
 }
@@ -102,11 +103,11 @@ struct Search<'a, M: Sequential> {
     /// The unplaced steps that have no unplaced predecessor, ordered by completion time.
     ready: BTreeSet<(usize, usize)>,
     /// The number of acknowledged steps that are not placed yet.
-    missing: usize,
-    path: Vec<Placed>,
-    /// Every state seen so far. `numbers` maps each state back to its index.
+    unplaced_count: usize,
+    path: Vec<PlacedStep>,
+    /// Every state seen so far. `state_indices` maps each state back to its index.
     states: Vec<M::State>,
-    numbers: BTreeMap<M::State, usize>,
+    state_indices: BTreeMap<M::State, usize>,
     /// The index of each object's current state. An absent object is in the initial state, which
     /// has index 0.
     current: BTreeMap<usize, usize>,
@@ -118,7 +119,7 @@ struct Search<'a, M: Sequential> {
 /// The furthest point that the search reached: no step could be placed, and the fewest acknowledged
 /// steps were missing.
 struct DeadEnd {
-    missing: usize,
+    unplaced_count: usize,
     /// The steps that were ready, each with the index of its object's state.
     blocked: Vec<Move>,
 }
@@ -147,12 +148,12 @@ impl<'a, M: Sequential> Search<'a, M> {
             order,
             successors,
             ready,
-            missing: (steps.iter())
+            unplaced_count: (steps.iter())
                 .filter(|step| step.attempt.result.is_some())
                 .count(),
             path: Vec::new(),
             states: vec![model.initial()],
-            numbers: BTreeMap::from([(model.initial(), 0)]),
+            state_indices: BTreeMap::from([(model.initial(), 0)]),
             current: BTreeMap::new(),
             fingerprint: 0,
             visited: HashSet::default(),
@@ -161,10 +162,10 @@ impl<'a, M: Sequential> Search<'a, M> {
 
     fn run(mut self, objects: &Objects<'_>, budget: &mut usize) -> CheckResult {
         let mut deepest = DeadEnd {
-            missing: usize::MAX,
+            unplaced_count: usize::MAX,
             blocked: Vec::new(),
         };
-        while self.missing > 0 {
+        while self.unplaced_count > 0 {
             if *budget == 0 {
                 return CheckResult::unknown(format!(
                     "the history is not linearizable, and the search for another order of {} operations stopped before \
@@ -175,7 +176,7 @@ impl<'a, M: Sequential> Search<'a, M> {
             let mut moves = Vec::new();
             if self.visited.insert(self.fingerprint) {
                 moves = self.moves(budget);
-                if moves.is_empty() && self.missing < deepest.missing {
+                if moves.is_empty() && self.unplaced_count < deepest.unplaced_count {
                     deepest = self.dead_end();
                 }
             }
@@ -201,7 +202,7 @@ impl<'a, M: Sequential> Search<'a, M> {
     fn moves(&mut self, budget: &mut usize) -> Vec<Move> {
         // A read that matches the state changes nothing and only unblocks other steps, so no
         // alternative needs to be tried.
-        let (reads, changes): (Vec<usize>, Vec<usize>) = (self.ready.iter().rev())
+        let (reads, updates): (Vec<usize>, Vec<usize>) = (self.ready.iter().rev())
             .map(|(_, step)| *step)
             .partition(|step| self.model.is_read(&self.steps[*step].op));
         *budget = budget.saturating_sub(self.ready.len());
@@ -212,11 +213,11 @@ impl<'a, M: Sequential> Search<'a, M> {
             }
         }
         let mut moves = Vec::new();
-        for step in changes {
-            let before = &self.states[self.state_of(step)];
-            for next in self.model.step(before, &self.steps[step].op) {
+        for step in updates {
+            let previous_state = &self.states[self.state_of(step)];
+            for next in self.model.step(previous_state, &self.steps[step].op) {
                 *budget = budget.saturating_sub(self.model.size(&next));
-                let state = *self.numbers.entry(next).or_insert_with_key(|next| {
+                let state = *self.state_indices.entry(next).or_insert_with_key(|next| {
                     self.states.push(next.clone());
                     self.states.len() - 1
                 });
@@ -227,19 +228,19 @@ impl<'a, M: Sequential> Search<'a, M> {
     }
 
     fn place(&mut self, Move { step, state }: Move, alternatives: Vec<Move>) {
-        let before = self.state_of(step);
+        let previous_state = self.state_of(step);
         self.toggle(step, state);
-        self.missing -= usize::from(self.steps[step].attempt.result.is_some());
-        self.path.push(Placed {
+        self.unplaced_count -= usize::from(self.steps[step].attempt.result.is_some());
+        self.path.push(PlacedStep {
             step,
-            before,
+            previous_state,
             alternatives,
         });
     }
 
-    fn undo(&mut self, placed: &Placed) {
-        self.toggle(placed.step, placed.before);
-        self.missing += usize::from(self.steps[placed.step].attempt.result.is_some());
+    fn undo(&mut self, placed: &PlacedStep) {
+        self.toggle(placed.step, placed.previous_state);
+        self.unplaced_count += usize::from(self.steps[placed.step].attempt.result.is_some());
     }
 
     /// Places a step or undoes it, and sets the state of its object.
@@ -251,8 +252,8 @@ impl<'a, M: Sequential> Search<'a, M> {
             }
         }
         let object = self.steps[step].object;
-        let before = self.current.insert(object, state).unwrap_or(0);
-        self.fingerprint ^= hash(step) ^ hash([object, before]) ^ hash([object, state]);
+        let previous_state = self.current.insert(object, state).unwrap_or(0);
+        self.fingerprint ^= hash(step) ^ hash([object, previous_state]) ^ hash([object, state]);
     }
 
     fn dead_end(&self) -> DeadEnd {
@@ -261,7 +262,7 @@ impl<'a, M: Sequential> Search<'a, M> {
             state: self.state_of(step),
         });
         DeadEnd {
-            missing: self.missing,
+            unplaced_count: self.unplaced_count,
             blocked: ready
                 .filter(|it| self.steps[it.step].attempt.result.is_some())
                 .collect(),

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 
 use foldhash::{HashMap, HashSet};
 
-use super::canonical::{Parts, cas_arguments};
+use super::canonical::{OperationSplitter, cas_arguments};
 use super::objects::Pairing;
 use super::operations::{Function, Role, shortened};
 use super::survey::Survey;
@@ -46,7 +46,7 @@ pub(super) struct Replies {
 
 /// The written values that could be mistaken for status messages.
 #[derive(Debug, Default)]
-struct Written {
+struct WrittenValues {
     /// All written values except positive integers.
     values: HashSet<Cell>,
     has_texts: bool,
@@ -95,12 +95,12 @@ impl Replies {
         if survey.is_plain && !transcript.dialect.has_answers() {
             return replies;
         }
-        let parts = Parts { transcript, survey };
-        let written = Written {
+        let splitter = OperationSplitter { transcript, survey };
+        let written = WrittenValues {
             numbers_as_text: options.numbers_as_text,
-            ..Written::of(&parts, pairing, &options.initial)
+            ..WrittenValues::of(&splitter, pairing, &options.initial)
         };
-        let is_given = |answer| {
+        let is_declared = |answer| {
             let answer = transcript.cells.value(answer);
             transcript.dialect.answer_in("cas", &answer).is_some()
         };
@@ -110,7 +110,7 @@ impl Replies {
             .pairs(transcript)
             .filter(|pair| pair.completion.kind == Some(Kind::Ok))
         {
-            let answer = parts.answer(&pair, parts.key(&pair).unwrap_or(Cell::ABSENT));
+            let answer = splitter.answer(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
             let answers = &mut replies.answers[pair.function];
             let is_number = answer.as_int().is_some();
             match pair.role {
@@ -122,10 +122,10 @@ impl Replies {
                         queries.push((answer, pairing.functions[pair.function]));
                     }
                 }
-                _ if parts.is_echo(&pair, answer) => answers.add_echo(),
+                _ if splitter.is_echo(&pair, answer) => answers.add_echo(),
                 Role::Increment if is_number => {}
                 // 0 and 1 are not flags if the user specified what a compare-and-set returns.
-                Role::Cas if is_number && options.cas_returns.is_some() && !is_given(answer) => {
+                Role::Cas if is_number && options.cas_returns.is_some() && !is_declared(answer) => {
                     answers.add_echo()
                 }
                 _ if is_number || answer.is_nothing() || !written.values.contains(&answer) => {
@@ -140,9 +140,9 @@ impl Replies {
                 answers.expect_confirmation();
             }
         }
-        notes.extend(replies.unchecked(&parts, pairing));
-        replies.infer_cas(&parts, pairing, options);
-        replies.cas_may_return_nil = !is_given(Cell::NIL)
+        notes.extend(replies.unchecked_data_note(&splitter, pairing));
+        replies.infer_cas(&splitter, pairing, options);
+        replies.cas_may_return_nil = !is_declared(Cell::NIL)
             && matches!(
                 replies.cas_returns,
                 Some(CasReturns::Found | CasReturns::Left)
@@ -183,16 +183,20 @@ impl Replies {
 
     /// Returns a note about the first response to an update that contains data, such as the old
     /// value of an append. No model checks such data.
-    fn unchecked(&self, parts: &Parts<'_>, pairing: &Pairing) -> Option<String> {
-        let transcript = parts.transcript;
-        let mut changes = pairing
+    fn unchecked_data_note(
+        &self,
+        splitter: &OperationSplitter<'_>,
+        pairing: &Pairing,
+    ) -> Option<String> {
+        let transcript = splitter.transcript;
+        let mut updates = pairing
             .pairs(transcript)
             .filter(|pair| pair.role == Role::Update && pair.completion.kind == Some(Kind::Ok));
-        changes.find_map(|pair| {
-            let answer = parts.answer(&pair, parts.key(&pair).unwrap_or(Cell::ABSENT));
+        updates.find_map(|pair| {
+            let answer = splitter.answer(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
             if answer.is_nothing()
-                || parts.is_echo(&pair, answer)
-                || parts.argument(&pair).is_nothing()
+                || splitter.is_echo(&pair, answer)
+                || splitter.argument(&pair).is_nothing()
             {
                 return None;
             }
@@ -215,29 +219,37 @@ impl Replies {
     /// Every response with data must be a value that was written. If some response equals its
     /// operation's expected value, the store returns the previous value. Otherwise, if some response
     /// equals the new value, the store returns the resulting value.
-    fn infer_cas(&mut self, parts: &Parts<'_>, pairing: &Pairing, options: &Options<'_>) {
-        let (transcript, mut returned, mut inferred) = (parts.transcript, Vec::new(), None);
+    fn infer_cas(
+        &mut self,
+        splitter: &OperationSplitter<'_>,
+        pairing: &Pairing,
+        options: &Options<'_>,
+    ) {
+        let (transcript, mut returned_values, mut inferred) =
+            (splitter.transcript, Vec::new(), None);
         let value = |cell| transcript.cells.value(cell);
         for pair in pairing
             .pairs(transcript)
             .filter(|pair| pair.role == Role::Cas)
         {
-            let answer = parts.answer(&pair, parts.key(&pair).unwrap_or(Cell::ABSENT));
+            let answer = splitter.answer(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
             let is_data = pair.completion.kind == Some(Kind::Ok)
-                && !parts.is_echo(&pair, answer)
+                && !splitter.is_echo(&pair, answer)
                 && self.answers[pair.function].outcome(answer).is_none();
             if is_data {
-                let (answer, argument) =
-                    (value(answer), cas_arguments(value(parts.argument(&pair))));
+                let (answer, argument) = (
+                    value(answer),
+                    cas_arguments(value(splitter.argument(&pair))),
+                );
                 match argument.as_seq() {
                     Some([from, _]) if *from == answer => inferred = Some(CasReturns::Found),
                     Some([_, to]) if *to == answer => _ = inferred.get_or_insert(CasReturns::Left),
                     _ => {}
                 }
-                returned.push(answer);
+                returned_values.push(answer);
             }
         }
-        let Some(first) = returned.first() else {
+        let Some(first) = returned_values.first() else {
             return;
         };
         if self.cas_returns.is_some() {
@@ -245,13 +257,14 @@ impl Replies {
         }
         let mut written: HashSet<Value> = HashSet::from_iter([options.initial.clone()]);
         for pair in pairing.pairs(transcript) {
-            let argument = value(parts.argument(&pair));
+            let argument = value(splitter.argument(&pair));
             match (pair.role, cas_arguments(argument.clone()).as_seq()) {
                 (Role::Cas, Some(values)) => written.extend(values.iter().cloned()),
                 _ => _ = written.insert(argument),
             }
         }
-        self.cas_returns = inferred.filter(|_| returned.iter().all(|it| written.contains(it)));
+        self.cas_returns =
+            inferred.filter(|_| returned_values.iter().all(|it| written.contains(it)));
         if let Some(inferred) = self.cas_returns {
             self.choices.push(Choice::inferred(inferred.option()));
         } else {
@@ -267,16 +280,18 @@ impl Replies {
         &mut self,
         transcript: &mut Cow<'_, Transcript>,
         queries: &[(Cell, Function)],
-        written: &Written,
+        written: &WrittenValues,
         notes: &mut Vec<String>,
     ) {
-        let mut taken: Vec<&str> = Vec::new();
+        let mut noted_meanings: Vec<&str> = Vec::new();
         for &(cell, function) in queries {
             let answer = transcript.cells.value(cell);
-            let given = transcript.dialect.answer_in(function.name, &answer);
-            let Some(reply) = written.reply(&answer, given, function.takes(), transcript) else {
+            let declared_kind = transcript.dialect.answer_in(function.name, &answer);
+            let Some(reply) =
+                written.reply(&answer, declared_kind, function.is_removal(), transcript)
+            else {
                 // Exempt `get`, because a string store returns concatenations that no single client wrote.
-                let may_be_message = given.is_none() && function.name != "get";
+                let may_be_message = declared_kind.is_none() && function.name != "get";
                 if may_be_message && answer.as_name().and_then(mentions_outcome).is_some() {
                     self.results.insert(cell, None);
                     self.unresolved.get_or_insert_with(|| {
@@ -291,7 +306,7 @@ impl Replies {
                 continue;
             };
             let choice = match reply {
-                _ if given.is_some() || answer.as_map().is_some() => None,
+                _ if declared_kind.is_some() || answer.as_map().is_some() => None,
                 Reply::Value(_) => Some("--numbers-as-text".to_owned()),
                 Reply::Nothing => Some(scoped_answer(function.name, AnswerKind::Empty, &answer)),
                 Reply::Unknown => Some(scoped_answer(function.name, AnswerKind::Open, &answer)),
@@ -299,8 +314,8 @@ impl Replies {
             if let Some(option) =
                 choice.filter(|it| self.choices.last().is_none_or(|last| last.option != *it))
             {
-                let is_given = written.numbers_as_text && matches!(reply, Reply::Value(_));
-                self.choices.push(if is_given {
+                let is_declared = written.numbers_as_text && matches!(reply, Reply::Value(_));
+                self.choices.push(if is_declared {
                     Choice::standard(option)
                 } else {
                     Choice::inferred(option)
@@ -320,9 +335,10 @@ impl Replies {
             self.results.insert(cell, result);
             self.marks_not_found |=
                 is_not_found || (result == Some(Cell::NIL) && answer.as_map().is_none());
-            let is_certain = (answer.as_map().is_some() && result.is_some()) || given.is_some();
-            if !is_certain && !taken.contains(&meaning) {
-                taken.push(meaning);
+            let is_certain =
+                (answer.as_map().is_some() && result.is_some()) || declared_kind.is_some();
+            if !is_certain && !noted_meanings.contains(&meaning) {
+                noted_meanings.push(meaning);
                 let option = option("answer", "value", &answer.words());
                 notes.push(format!(
                     "the answer {answer}, which no client wrote, was read as {meaning}; if it is a value, use {option}"
@@ -351,12 +367,12 @@ impl CasReturns {
     }
 }
 
-impl Written {
-    fn of(parts: &Parts<'_>, pairing: &Pairing, initial: &Value) -> Written {
-        let (mut written, cells) = (Written::default(), &parts.transcript.cells);
+impl WrittenValues {
+    fn of(splitter: &OperationSplitter<'_>, pairing: &Pairing, initial: &Value) -> WrittenValues {
+        let (mut written, cells) = (WrittenValues::default(), &splitter.transcript.cells);
         written.values.extend(cells.find(initial));
-        for pair in pairing.pairs(parts.transcript) {
-            let argument = parts.argument(&pair);
+        for pair in pairing.pairs(splitter.transcript) {
+            let argument = splitter.argument(&pair);
             let values = match (pair.role, cells.as_seq(argument)) {
                 (Role::Cas, Some(values)) => values,
                 (Role::Update, _) => std::slice::from_ref(&argument),
@@ -381,18 +397,18 @@ impl Written {
     fn reply(
         &self,
         answer: &Value,
-        given: Option<AnswerKind>,
-        takes: bool,
+        declared_kind: Option<AnswerKind>,
+        is_removal: bool,
         transcript: &Transcript,
     ) -> Option<Reply> {
-        let answer_kind = given.or_else(|| match answer {
+        let answer_kind = declared_kind.or_else(|| match answer {
             // Treat these values as "empty" only for removals from a collection. For a register, they
             // can be the initial value.
-            Value::Bool(false) => takes.then_some(AnswerKind::Empty),
-            Value::Int(n) => (takes && matches!(n.get(), -1 | 0)).then_some(AnswerKind::Empty),
-            Value::Str(text) if text.is_empty() => takes.then_some(AnswerKind::Empty),
+            Value::Bool(false) => is_removal.then_some(AnswerKind::Empty),
+            Value::Int(n) => (is_removal && matches!(n.get(), -1 | 0)).then_some(AnswerKind::Empty),
+            Value::Str(text) if text.is_empty() => is_removal.then_some(AnswerKind::Empty),
             Value::Vector(items) if items.is_empty() => {
-                (takes && !self.has_lists).then_some(AnswerKind::Empty)
+                (is_removal && !self.has_lists).then_some(AnswerKind::Empty)
             }
             Value::Str(text) | Value::Keyword(text) if text.len() > 1 => {
                 transcript.answer_kind(answer)
@@ -410,22 +426,25 @@ impl Written {
             (Some(AnswerKind::No | AnswerKind::Open), _) => Some(Reply::Unknown),
             // Wrappers can be nested, as in `{"result": {"value": 5, "err": ""}}`.
             (_, Some(inner)) if field(inner, Field::Value, transcript).is_some() => {
-                self.reply(inner, None, takes, transcript)
+                self.reply(inner, None, is_removal, transcript)
             }
             (_, Some(inner)) => Some(Reply::Value(
-                self.as_written(inner, transcript).unwrap_or(inner.clone()),
+                self.parse_numeric_strings(inner, transcript)
+                    .unwrap_or(inner.clone()),
             )),
             _ if answer.as_map().is_some_and(|map| map.is_empty()) && !self.has_maps => {
                 Some(Reply::Nothing)
             }
             (Some(AnswerKind::Yes), None) => Some(Reply::Unknown),
-            _ => self.as_written(answer, transcript).map(Reply::Value),
+            _ => self
+                .parse_numeric_strings(answer, transcript)
+                .map(Reply::Value),
         }
     }
 
     /// Parses strings as numbers if no client wrote a string. Stores such as Redis return
     /// everything as a string.
-    fn as_written(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
+    fn parse_numeric_strings(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
         let number = |text: &Value| Value::integer(text.as_str()?);
         match answer.as_seq() {
             _ if !self.numbers_as_text

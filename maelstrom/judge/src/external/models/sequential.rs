@@ -20,10 +20,10 @@ impl Model for Mutex {
         false
     }
 
-    fn step(&self, held: &bool, acquires: &bool) -> Vec<bool> {
-        match held == acquires {
+    fn step(&self, held: &bool, is_acquire: &bool) -> Vec<bool> {
+        match held == is_acquire {
             true => Vec::new(),
-            false => vec![*acquires],
+            false => vec![*is_acquire],
         }
     }
 }
@@ -41,7 +41,7 @@ impl Sequential for Mutex {
 
 /// An operation on one key of a string store.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Edit {
+pub(super) enum StringOp {
     /// A read that returned this string. A missing key reads as the empty string.
     Get(String),
     /// Replaces the string.
@@ -73,28 +73,30 @@ fn text(value: &Value) -> String {
 
 impl Model for Strings {
     type State = String;
-    type Op = Edit;
+    type Op = StringOp;
 
     fn initial(&self) -> String {
         self.initial.clone()
     }
 
-    fn step(&self, state: &String, op: &Edit) -> Vec<String> {
+    fn step(&self, state: &String, op: &StringOp) -> Vec<String> {
         match op {
-            Edit::Get(seen) if seen != state => Vec::new(),
-            Edit::Get(seen) => vec![seen.clone()],
-            Edit::Put(text) => vec![text.clone()],
-            Edit::Append(text) => vec![[state.as_str(), text].concat()],
+            StringOp::Get(result) if result != state => Vec::new(),
+            StringOp::Get(result) => vec![result.clone()],
+            StringOp::Put(text) => vec![text.clone()],
+            StringOp::Append(text) => vec![[state.as_str(), text].concat()],
         }
     }
 
-    fn is_read(&self, op: &Edit) -> bool {
-        matches!(op, Edit::Get(_))
+    fn is_read(&self, op: &StringOp) -> bool {
+        matches!(op, StringOp::Get(_))
     }
 
-    fn may_explain(&self, unanswered: &Edit, op: &Edit) -> bool {
+    fn may_explain(&self, unanswered: &StringOp, op: &StringOp) -> bool {
         match (unanswered, op) {
-            (Edit::Put(text) | Edit::Append(text), Edit::Get(seen)) => seen.contains(text.as_str()),
+            (StringOp::Put(text) | StringOp::Append(text), StringOp::Get(result)) => {
+                result.contains(text.as_str())
+            }
             // Only a get can observe the effect of an indeterminate operation.
             _ => false,
         }
@@ -102,14 +104,14 @@ impl Model for Strings {
 }
 
 impl Sequential for Strings {
-    fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Edit> {
+    fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<StringOp> {
         Some(match f {
-            "put" => Edit::Put(text(argument)),
-            "append" => Edit::Append(text(argument)),
+            "put" => StringOp::Put(text(argument)),
+            "append" => StringOp::Append(text(argument)),
             _ => match result {
-                Some(seen) => Edit::Get(text(seen)),
+                Some(result) => StringOp::Get(text(result)),
                 // A get without a response constrains nothing, and the search skips it.
-                None => Edit::Get(String::new()),
+                None => StringOp::Get(String::new()),
             },
         })
     }
@@ -132,7 +134,7 @@ pub(super) struct Register {
 
 /// An operation on a register.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Update {
+pub(super) struct RegisterAccess {
     /// The value that the operation observed, if known.
     found: Option<Value>,
     written: Option<Value>,
@@ -140,24 +142,29 @@ pub(super) struct Update {
 
 impl Model for Register {
     type State = Value;
-    type Op = Update;
+    type Op = RegisterAccess;
 
     fn initial(&self) -> Value {
         self.initial.clone()
     }
 
-    fn step(&self, held: &Value, op: &Update) -> Vec<Value> {
-        let fits = op.found.as_ref().is_none_or(|found| found == held);
-        Vec::from_iter(fits.then(|| op.written.as_ref().unwrap_or(held).clone()))
+    fn step(&self, held: &Value, op: &RegisterAccess) -> Vec<Value> {
+        let is_consistent = op.found.as_ref().is_none_or(|found| found == held);
+        Vec::from_iter(is_consistent.then(|| op.written.as_ref().unwrap_or(held).clone()))
     }
 
-    fn is_read(&self, op: &Update) -> bool {
+    fn is_read(&self, op: &RegisterAccess) -> bool {
         op.written.is_none()
     }
 }
 
 impl Sequential for Register {
-    fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Update> {
+    fn operation(
+        &self,
+        f: &str,
+        argument: &Value,
+        result: Option<&Value>,
+    ) -> Option<RegisterAccess> {
         let (found, written) = match (f, cas_arguments(argument.clone()).as_seq()) {
             ("read", _) => (
                 result.filter(|it| self.strict_nil || !it.is_nil()).cloned(),
@@ -167,7 +174,7 @@ impl Sequential for Register {
             (_, Some([from, to])) => (Some(from.clone()), Some(to.clone())),
             _ => return None,
         };
-        Some(Update { found, written })
+        Some(RegisterAccess { found, written })
     }
 
     fn describe(&self, held: &Value) -> String {
@@ -196,7 +203,7 @@ impl Model for Set {
 
     fn step(&self, held: &BTreeSet<Value>, op: &SetAccess) -> Vec<BTreeSet<Value>> {
         match op {
-            SetAccess::Read(Some(shown)) if shown != held => Vec::new(),
+            SetAccess::Read(Some(result)) if result != held => Vec::new(),
             SetAccess::Read(_) => vec![held.clone()],
             SetAccess::Add(element) => vec![held.iter().chain([element]).cloned().collect()],
         }
@@ -211,8 +218,8 @@ impl Sequential for Set {
     fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<SetAccess> {
         Some(match (f, result) {
             ("add", _) => SetAccess::Add(argument.clone()),
-            (_, Some(shown)) => {
-                SetAccess::Read(Some(elements(shown)?.into_iter().cloned().collect()))
+            (_, Some(result)) => {
+                SetAccess::Read(Some(elements(result)?.into_iter().cloned().collect()))
             }
             (_, None) => SetAccess::Read(None),
         })

@@ -22,8 +22,8 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     if !settings.is_eventual {
         return Box::new(linearizable(&attempts));
     }
-    if let Some(checked) = unexpected_element(&attempts) {
-        return Box::new(checked);
+    if let Some(violation) = unexpected_element(&attempts) {
+        return Box::new(violation);
     }
     // The `set_full` checker expects lists, not sets.
     let history = object.history_with(|value| match value {
@@ -47,10 +47,10 @@ fn unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
                 |element: &Value| added.get(element).is_some_and(|at| *at < read.returned);
             let shown = elements(read.result.as_ref()?)?;
             let element = shown.into_iter().find(|element| !is_added(element))?;
-            let what = format!("a read shows {element}, which had not been added");
+            let summary = format!("a read shows {element}, which had not been added");
             Some(CheckResult::with_proof(
                 "unexpected-element",
-                &what,
+                &summary,
                 &[(read, read.returned)],
             ))
         })
@@ -66,10 +66,10 @@ struct Read<'h> {
 }
 
 pub(super) fn linearizable(attempts: &[Attempt]) -> CheckResult {
-    let of = |f: &'static str| attempts.iter().filter(move |attempt| attempt.f == f);
+    let attempts_of = |f: &'static str| attempts.iter().filter(move |attempt| attempt.f == f);
     let mut numbers: BTreeMap<&Value, Element> = BTreeMap::new();
     let mut adds: Vec<Vec<&Attempt>> = Vec::new();
-    for add in of("add") {
+    for add in attempts_of("add") {
         let next = adds.len() as Element;
         let number = *numbers.entry(&add.argument).or_insert(next);
         if number == next {
@@ -78,7 +78,7 @@ pub(super) fn linearizable(attempts: &[Attempt]) -> CheckResult {
         adds[number as usize].push(add);
     }
     let mut reads = Vec::new();
-    for read in of("read") {
+    for read in attempts_of("read") {
         let Some(result) = read.result.as_ref() else {
             continue;
         };
@@ -91,10 +91,10 @@ pub(super) fn linearizable(attempts: &[Attempt]) -> CheckResult {
         let mut shown = Vec::with_capacity(elements.len());
         for element in elements {
             let Some(number) = numbers.get(element) else {
-                let what = format!("a read shows {element}, which was never added");
+                let summary = format!("a read shows {element}, which was never added");
                 return CheckResult::with_proof(
                     "unexpected-element",
-                    &what,
+                    &summary,
                     &[(read, read.returned)],
                 );
             };
@@ -112,8 +112,8 @@ pub(super) fn linearizable(attempts: &[Attempt]) -> CheckResult {
     }
     reads.sort_by_key(|read| read.shown.len());
     match layers(&reads, &adds) {
-        Ok(layers) => in_order(layers),
-        Err(checked) => checked,
+        Ok(layers) => check_real_time_order(layers),
+        Err(violation) => violation,
     }
 }
 
@@ -126,7 +126,7 @@ pub(super) fn elements(shown: &Value) -> Option<Vec<&Value>> {
 }
 
 /// An operation and its layer.
-struct Placed<'h> {
+struct LayeredOperation<'h> {
     layer: usize,
     attempt: &'h Attempt,
     /// Whether this is a repeated addition of an element, which need not precede the higher layers.
@@ -138,66 +138,63 @@ struct Placed<'h> {
 fn layers<'h>(
     reads: &[Read<'h>],
     adds: &[Vec<&'h Attempt>],
-) -> Result<Vec<Placed<'h>>, CheckResult> {
+) -> Result<Vec<LayeredOperation<'h>>, CheckResult> {
     let mut placed = Vec::new();
-    let mut first_shown = vec![None; adds.len()];
+    let mut first_read_layer = vec![None; adds.len()];
     let mut layer = 0;
-    let mut before: Option<&Read<'_>> = None;
-    for equal in reads.chunk_by(|a, b| a.shown == b.shown) {
-        let shown = &equal[0].shown;
-        let is_missing = |element: &&Element| shown.binary_search(element).is_err();
-        if let Some(before) = before
-            && let Some(missing) = before.shown.iter().find(is_missing)
+    let mut previous_read: Option<&Read<'_>> = None;
+    for equal_reads in reads.chunk_by(|a, b| a.shown == b.shown) {
+        let shown_elements = &equal_reads[0].shown;
+        let is_missing = |element: &&Element| shown_elements.binary_search(element).is_err();
+        if let Some(previous_read) = previous_read
+            && let Some(missing) = previous_read.shown.iter().find(is_missing)
         {
             let missing = &adds[*missing as usize][0].argument;
-            return Err(incomparable(before, &equal[0], missing));
+            return Err(incomparable(previous_read, &equal_reads[0], missing));
         }
-        before = equal.last();
+        previous_read = equal_reads.last();
         layer += 2;
-        for element in shown {
-            first_shown[*element as usize].get_or_insert(layer);
+        for element in shown_elements {
+            first_read_layer[*element as usize].get_or_insert(layer);
         }
-        placed.extend(equal.iter().map(|read| Placed {
+        placed.extend(equal_reads.iter().map(|read| LayeredOperation {
             layer,
             attempt: read.attempt,
             is_repeated: false,
         }));
     }
-    for (adds, shown) in adds.iter().zip(first_shown) {
+    for (adds, read_layer) in adds.iter().zip(first_read_layer) {
         // Skip an indeterminate addition that no read shows, because it may not have taken effect.
-        let counts = |add: &&&Attempt| shown.is_some() || add.result.is_some();
-        placed.extend(
-            adds.iter()
-                .filter(counts)
-                .enumerate()
-                .map(|(i, add)| Placed {
-                    layer: shown.unwrap_or(layer + 2) - 1,
-                    attempt: add,
-                    is_repeated: i > 0,
-                }),
-        );
+        let took_effect = |add: &&&Attempt| read_layer.is_some() || add.result.is_some();
+        placed.extend(adds.iter().filter(took_effect).enumerate().map(|(i, add)| {
+            LayeredOperation {
+                layer: read_layer.unwrap_or(layer + 2) - 1,
+                attempt: add,
+                is_repeated: i > 0,
+            }
+        }));
     }
     placed.sort_by_key(|placed| placed.layer);
     Ok(placed)
 }
 
 fn incomparable(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> CheckResult {
-    let cited = |read: &Read<'_>| read.attempt.line();
+    let describe_read = |read: &Read<'_>| read.attempt.line();
     let mut operations = vec![first.attempt.returned, second.attempt.returned];
     operations.sort_unstable();
     let text = format!(
         "two reads contradict each other: each shows an element that the other misses, such as {missing}\n  {}\n  {}",
-        cited(first),
-        cited(second)
+        describe_read(first),
+        describe_read(second)
     );
     CheckResult::invalid("incomparable-reads", text, operations)
 }
 
 /// Checks that no operation ended before an operation of a lower layer began, and returns a
 /// linearization.
-fn in_order(layers: Vec<Placed<'_>>) -> CheckResult {
-    let start_of = |placed: &Placed<'_>| placed.attempt.invoked;
-    let mut latest: Option<&Placed<'_>> = None;
+fn check_real_time_order(layers: Vec<LayeredOperation<'_>>) -> CheckResult {
+    let start_of = |placed: &LayeredOperation<'_>| placed.attempt.invoked;
+    let mut latest: Option<&LayeredOperation<'_>> = None;
     // Each operation takes effect as soon as it has begun and all lower layers have taken effect.
     let mut points = Vec::with_capacity(layers.len());
     for layer in layers.chunk_by(|a, b| a.layer == b.layer) {
@@ -212,8 +209,10 @@ fn in_order(layers: Vec<Placed<'_>>) -> CheckResult {
                 start_of(placed),
             ));
         }
-        let binding = layer.iter().filter(|placed| !placed.is_repeated);
-        latest = binding.chain(latest).max_by_key(|placed| start_of(placed));
+        let first_occurrences = layer.iter().filter(|placed| !placed.is_repeated);
+        latest = first_occurrences
+            .chain(latest)
+            .max_by_key(|placed| start_of(placed));
     }
     points.sort_unstable();
     CheckResult {
@@ -226,9 +225,9 @@ fn in_order(layers: Vec<Placed<'_>>) -> CheckResult {
 }
 
 /// Explains a violation: `lower` must come first, but began after `upper` had ended.
-fn contradiction(lower: &Placed<'_>, upper: &Placed<'_>) -> CheckResult {
-    let is_read = |placed: &Placed<'_>| placed.attempt.f == "read";
-    let (anomaly, what) = match (is_read(lower), is_read(upper)) {
+fn contradiction(lower: &LayeredOperation<'_>, upper: &LayeredOperation<'_>) -> CheckResult {
+    let is_read = |placed: &LayeredOperation<'_>| placed.attempt.f == "read";
+    let (anomaly, summary) = match (is_read(lower), is_read(upper)) {
         (true, false) => (
             "lost-element",
             "a read misses an element that had been added before it began",
@@ -248,5 +247,5 @@ fn contradiction(lower: &Placed<'_>, upper: &Placed<'_>) -> CheckResult {
     };
     let (upper, lower) = (upper.attempt, lower.attempt);
     let proof = [(upper, upper.returned), (lower, lower.invoked)];
-    CheckResult::with_proof(anomaly, what, &proof)
+    CheckResult::with_proof(anomaly, summary, &proof)
 }

@@ -19,8 +19,8 @@ pub(super) fn pop_deadline(element: &Element<'_>, all: &[Element<'_>]) -> usize 
     let is_below = |other: &&Element<'_>| {
         other.present_from() < element.put.invoked && other.present_until() > element.present_from()
     };
-    let gone = all.iter().filter(is_below).map(Element::absent_from);
-    gone.min().unwrap_or(usize::MAX)
+    let removal_times = all.iter().filter(is_below).map(Element::absent_from);
+    removal_times.min().unwrap_or(usize::MAX)
 }
 
 /// Finds a minimal set of elements whose lifetimes cannot be nested.
@@ -31,14 +31,14 @@ pub(super) fn nesting_violation(elements: &[Element<'_>]) -> Option<CheckResult>
         smallest = without_needless(smallest, |_| false, unnestable);
     }
     smallest.sort_by_key(Element::present_from);
-    let what = match &smallest[..] {
+    let summary = match &smallest[..] {
         [below, above] => format!("{} was removed from below {}", below.value, above.value),
-        more => format!(
+        larger_set => format!(
             "no order of the operations on these {} elements explains them",
-            more.len()
+            larger_set.len()
         ),
     };
-    Some(invalid("not-nested", what, None, smallest))
+    Some(invalid("not-nested", summary, None, smallest))
 }
 
 /// Returns elements whose lifetimes cannot be nested, or `None` if there are none.
@@ -64,14 +64,17 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
         order.sort_by_key(|&position| key(&elements[position]));
         order
     };
-    let by_push = order_by(&|element| element.put.invoked);
-    let by_pushed = order_by(&|element| element.present_from());
+    let by_push_start = order_by(&|element| element.put.invoked);
+    let by_push_end = order_by(&|element| element.present_from());
     let mut by_pop = order_by(&|element| element.present_until());
     by_pop.reverse();
     // In each of the three orders, the elements before this position have been discarded.
     let mut starts = [0; 3];
     loop {
-        for (start, order) in starts.iter_mut().zip([&by_push, &by_pushed, &by_pop]) {
+        for (start, order) in starts
+            .iter_mut()
+            .zip([&by_push_start, &by_push_end, &by_pop])
+        {
             while order
                 .get(*start)
                 .is_some_and(|&position| !remains[position])
@@ -87,20 +90,20 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
         };
         let is_outermost = |position: usize| {
             let element = &elements[position];
-            let first_pushed = first_except(&by_pushed[starts[1]..], position);
+            let first_pushed = first_except(&by_push_end[starts[1]..], position);
             let last_popped = first_except(&by_pop[starts[2]..], position);
             first_pushed.is_none_or(|other| element.put.invoked < elements[other].present_from())
                 && last_popped.is_none_or(|other| {
                     // An element that is never popped can stay at the bottom.
-                    element.taken.is_none()
+                    element.removal.is_none()
                         || element.absent_from() > elements[other].present_until()
                 })
         };
-        let Some(&first) = by_pushed.get(starts[1]) else {
+        let Some(&first) = by_push_end.get(starts[1]) else {
             break;
         };
         // An element cannot be first if its push began after another push had ended.
-        let candidates = by_push[starts[0]..]
+        let candidates = by_push_start[starts[0]..]
             .iter()
             .copied()
             .filter(|&position| remains[position]);
@@ -112,8 +115,9 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
         };
         remains[outermost] = false;
     }
-    let left = elements.into_iter().zip(remains);
-    left.filter(|(_, remains)| *remains)
+    let flagged_elements = elements.into_iter().zip(remains);
+    flagged_elements
+        .filter(|(_, remains)| *remains)
         .map(|(element, _)| element)
         .collect()
 }

@@ -13,7 +13,7 @@ use crate::external::reader::{AnswerKind, Choice, Field, Transcript, mentions_ou
 use crate::history::{History, Kind, Operation};
 
 /// A function that classifies a response.
-type KindOf<'a> = &'a mut dyn FnMut(&Value) -> Option<AnswerKind>;
+type ClassifyAnswer<'a> = &'a mut dyn FnMut(&Value) -> Option<AnswerKind>;
 
 /// The field that holds the key of an operation.
 #[derive(Clone, Copy)]
@@ -51,23 +51,23 @@ pub(super) fn check(
     transcript: &Transcript,
     checker: impl Fn(&History) -> Box<dyn Analysis>,
 ) -> Box<dyn Analysis> {
-    let is_usual_step = |step: &Value| match step.as_seq() {
+    let is_canonical_step = |step: &Value| match step.as_seq() {
         Some([Value::Keyword(name), _, value]) => {
             &**name == "r" || &**name == write && value.as_name().is_none()
         }
         _ => false,
     };
-    let is_usual = |operation: &Operation| {
+    let is_canonical = |operation: &Operation| {
         let steps = operation.value.as_seq().filter(|_| operation.f == "txn");
-        steps.is_some_and(|steps| steps.iter().all(is_usual_step))
+        steps.is_some_and(|steps| steps.iter().all(is_canonical_step))
             && KeyField::of(operation, transcript).is_none_or(|key| !key.is_given)
     };
-    if history.clients().all(is_usual)
+    if history.clients().all(is_canonical)
         || history.well_formed().is_err() && history.pairs().next().is_some()
     {
         return checker(history);
     }
-    let mut usual = History::default();
+    let mut canonical = History::default();
     for operation in history.iter() {
         let mut operation = operation.clone();
         if operation.is_client() {
@@ -90,9 +90,9 @@ pub(super) fn check(
                 operation.kind = outcome;
             }
         }
-        usual.push_numbered(operation);
+        canonical.push_numbered(operation);
     }
-    checker(&usual)
+    checker(&canonical)
 }
 
 /// Returns the options that define nonstandard step names and the status words in responses.
@@ -108,12 +108,16 @@ pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
             });
         }
         let steps = operation.value.as_seq().unwrap_or_default().iter();
-        let listed = steps.filter_map(|step| {
+        let listed_steps = steps.filter_map(|step| {
             step.as_seq()
                 .and_then(<[Value]>::first)
                 .or(step.fields("f op type action").next())
         });
-        names.extend(listed.filter_map(Value::as_name).chain([&*operation.f]));
+        names.extend(
+            listed_steps
+                .filter_map(Value::as_name)
+                .chain([&*operation.f]),
+        );
     }
     let choice = |name: &str| {
         let name = name.trim_start_matches(':');
@@ -129,57 +133,69 @@ fn transaction(
     completion: &Operation,
     write: &str,
     transcript: &Transcript,
-    answer_kind: KindOf<'_>,
+    answer_kind: ClassifyAnswer<'_>,
 ) -> Option<(Kind, Vec<Value>)> {
     let key = KeyField::of(invocation, transcript).or_else(|| KeyField::of(completion, transcript));
-    let (requested, answered) = (steps(invocation, write, key), steps(completion, write, key));
-    let Some(requested) = requested else {
+    let (requested_steps, answered_steps) =
+        (steps(invocation, write, key), steps(completion, write, key));
+    let Some(requested_steps) = requested_steps else {
         // Some clients record the steps only in the completion.
-        return match (answered, completion.kind) {
-            (Some(answered), _) if invocation.value.is_nil() => Some((Kind::Ok, answered)),
+        return match (answered_steps, completion.kind) {
+            (Some(answered_steps), _) if invocation.value.is_nil() => {
+                Some((Kind::Ok, answered_steps))
+            }
             (_, Kind::Fail) if invocation.value.is_nil() => Some((Kind::Fail, Vec::new())),
             _ => None,
         };
     };
     if completion.kind != Kind::Ok {
-        return Some((completion.kind, requested));
+        return Some((completion.kind, requested_steps));
     }
     let is_read = |step: &Value| parts(step)[0].as_keyword() == Some("r");
-    let results: Vec<Value> = match (answered, completion.value.as_seq()) {
+    let results: Vec<Value> = match (answered_steps, completion.value.as_seq()) {
         // The response to a single write may be a status.
-        (Some(answered), _)
-            if matches!(&requested[..], [only] if !is_read(only)) && answered != requested =>
+        (Some(answered_steps), _)
+            if matches!(&requested_steps[..], [only] if !is_read(only))
+                && answered_steps != requested_steps =>
         {
-            let answer = answered.first().map(|step| &parts(step)[2]);
+            let answer = answered_steps.first().map(|step| &parts(step)[2]);
             return Some((
                 answer.map_or(Some(Kind::Ok), |it| outcome(it, answer_kind))?,
-                requested,
+                requested_steps,
             ));
         }
-        (Some(answered), _) => {
-            let same = |(a, b): (&Value, &Value)| parts(a)[..2] == parts(b)[..2];
-            if answered.len() != requested.len() || !answered.iter().zip(&requested).all(same) {
+        (Some(answered_steps), _) => {
+            let is_same_access = |(a, b): (&Value, &Value)| parts(a)[..2] == parts(b)[..2];
+            if answered_steps.len() != requested_steps.len()
+                || !answered_steps
+                    .iter()
+                    .zip(&requested_steps)
+                    .all(is_same_access)
+            {
                 return None;
             }
-            answered.iter().map(|step| parts(step)[2].clone()).collect()
+            answered_steps
+                .iter()
+                .map(|step| parts(step)[2].clone())
+                .collect()
         }
-        (None, Some(results)) if results.len() == requested.len() => results.to_vec(),
+        (None, Some(results)) if results.len() == requested_steps.len() => results.to_vec(),
         // If the response is only a status, the values that were read are unknown.
         (None, _) => {
-            let has_reads = requested.iter().any(is_read);
+            let has_reads = requested_steps.iter().any(is_read);
             let is_understood =
                 completion.value.is_nil() || !has_reads || answer_kind(&completion.value).is_some();
             let outcome = outcome(&completion.value, answer_kind).filter(|_| is_understood)?;
             return Some((
                 outcome,
-                requested
+                requested_steps
                     .into_iter()
                     .filter(|step| !is_read(step))
                     .collect(),
             ));
         }
     };
-    let steps = requested
+    let steps = requested_steps
         .iter()
         .zip(results)
         .map(|(step, result)| match is_read(step) {
@@ -190,7 +206,7 @@ fn transaction(
 }
 
 /// Returns the outcome of a write with this response, or `None` if the response is an unknown word.
-fn outcome(answer: &Value, answer_kind: KindOf<'_>) -> Option<Kind> {
+fn outcome(answer: &Value, answer_kind: ClassifyAnswer<'_>) -> Option<Kind> {
     let is_data = answer.as_name().is_none_or(|text| {
         text.contains(|c: char| c.is_ascii_digit()) && mentions_outcome(text).is_none()
     });
@@ -209,15 +225,21 @@ fn steps(operation: &Operation, write: &str, key: Option<KeyField<'_>>) -> Optio
     let value = &operation.value;
     let name = step_name(&operation.f, write);
     // An empty list is either a transaction without steps, or the result of a single read.
-    let listed = value
+    let listed_steps = value
         .as_seq()
         .filter(|steps| !steps.is_empty() || name.is_none());
-    let listed: Option<Vec<Value>> =
-        listed.and_then(|steps| steps.iter().map(|step| usual_step(step, write)).collect());
-    if let Some(listed) = listed {
+    let listed_steps: Option<Vec<Value>> = listed_steps.and_then(|steps| {
+        steps
+            .iter()
+            .map(|step| canonical_step(step, write))
+            .collect()
+    });
+    if let Some(listed_steps) = listed_steps {
         return Some(match key {
-            Some(key) if key.is_given => listed.iter().map(|step| key.qualify(step)).collect(),
-            _ => listed,
+            Some(key) if key.is_given => {
+                listed_steps.iter().map(|step| key.qualify(step)).collect()
+            }
+            _ => listed_steps,
         });
     }
     let name = Value::keyword(name?);
@@ -233,7 +255,7 @@ fn steps(operation: &Operation, write: &str, key: Option<KeyField<'_>>) -> Optio
 }
 
 /// Converts a step to `[:r k v]` or `[:w k v]`. Returns `None` if the value is not a step.
-fn usual_step(step: &Value, write: &str) -> Option<Value> {
+fn canonical_step(step: &Value, write: &str) -> Option<Value> {
     let field = |names| step.fields(names).next();
     let (function, key, value) = match step.as_seq() {
         Some([function, key, value]) => (function, key, Some(value)),

@@ -20,7 +20,7 @@ pub(super) struct Survey {
     /// Which sum increments return, or `None` if they return their argument.
     pub returns_sums: Option<Sum>,
     /// Statistics about the operations of each function.
-    pub seen: Vec<Seen>,
+    pub stats: Vec<FunctionStats>,
     /// Whether the file follows Jepsen's conventions: reads return numbers or `nil`, and updates
     /// echo their argument.
     pub is_plain: bool,
@@ -74,14 +74,14 @@ impl Form {
 
 /// The forms of the arguments and responses of one function.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Seen {
+pub(super) struct FunctionStats {
     arguments: Forms,
     answers: Forms,
     /// The number of operations whose entry has a single value for both argument and response.
     whole: usize,
 }
 
-impl Seen {
+impl FunctionStats {
     /// Returns whether the arguments are recorded only in completions.
     pub fn is_recorded_late(&self) -> bool {
         let [_, _, arguments @ ..] = self.arguments;
@@ -101,38 +101,38 @@ impl Survey {
         notes: &mut Vec<String>,
     ) -> Survey {
         let (cells, functions) = (&transcript.cells, pairing.functions);
-        let mut seen = vec![Seen::default(); functions.len()];
-        let mut is_plain = !functions.iter().any(Function::takes);
+        let mut stats = vec![FunctionStats::default(); functions.len()];
+        let mut is_plain = !functions.iter().any(Function::is_removal);
         let is_number = |cell: &Cell| cell.is_nothing() || cell.as_int().is_some();
         for pair in pairing.pairs(transcript) {
-            let seen = &mut seen[pair.function];
+            let stats = &mut stats[pair.function];
             let is_answer = pair.is_answer(transcript);
-            seen.whole += usize::from(is_answer);
-            let requested = if is_answer {
+            stats.whole += usize::from(is_answer);
+            let argument = if is_answer {
                 Cell::NIL
             } else {
                 pair.invocation.value
             };
-            seen.arguments[Form::of(requested, cells) as usize] += 1;
+            stats.arguments[Form::of(argument, cells) as usize] += 1;
             if pair.completion.kind != Some(Kind::Ok) {
                 continue;
             }
             let answer = pair.completion.value;
-            seen.answers[Form::of(answer, cells) as usize] += 1;
+            stats.answers[Form::of(answer, cells) as usize] += 1;
             is_plain &= match (pair.role, cells.as_seq(answer)) {
                 (Role::Query, Some(parts)) => parts.last().is_none_or(is_number),
                 (Role::Query, None) => is_number(&answer),
-                _ => cells.are_equal(answer, requested),
+                _ => cells.are_equal(answer, argument),
             };
         }
-        let has = |field| {
+        let has_field = |field| {
             let mut pairs = pairing.pairs(transcript);
             transcript.has(&[field]) && pairs.any(|pair| !pair.field(field, transcript).is_absent())
         };
         let (keys, key_field) = match keys {
-            _ if has(Field::Key) => (keys.unwrap_or(Keys::Field), Field::Key),
+            _ if has_field(Field::Key) => (keys.unwrap_or(Keys::Field), Field::Key),
             Some(keys) => (keys, Field::Label),
-            None => match keys_in_values(functions, &seen, notes) {
+            None => match keys_in_values(functions, &stats, notes) {
                 Keys::None if are_labels_keys(transcript, pairing, notes) => {
                     (Keys::Field, Field::Label)
                 }
@@ -143,7 +143,7 @@ impl Survey {
             keys,
             key_field,
             returns_sums: returned_sum(transcript, pairing, options, notes),
-            seen,
+            stats,
             is_plain,
         }
     }
@@ -231,18 +231,23 @@ fn are_labels_keys(transcript: &Transcript, pairing: &Pairing, notes: &mut Vec<S
 }
 
 /// Infers whether the values of operations begin with a key.
-fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>) -> Keys {
-    let count = |roles: &[Role], of: fn(&Seen) -> &Forms, forms: &[Form]| -> usize {
-        let seen = functions.iter().zip(seen);
-        let seen = seen.filter(|(function, _)| roles.contains(&function.role));
-        let counts = seen.flat_map(|(_, seen)| forms.iter().map(|form| of(seen)[*form as usize]));
+fn keys_in_values(
+    functions: &[Function],
+    stats: &[FunctionStats],
+    notes: &mut Vec<String>,
+) -> Keys {
+    let count = |roles: &[Role], forms_of: fn(&FunctionStats) -> &Forms, forms: &[Form]| -> usize {
+        let stats = functions.iter().zip(stats);
+        let stats = stats.filter(|(function, _)| roles.contains(&function.role));
+        let counts =
+            stats.flat_map(|(_, stats)| forms.iter().map(|form| forms_of(stats)[*form as usize]));
         counts.sum()
     };
-    let arguments = |role, forms: &[Form]| count(&[role], |seen| &seen.arguments, forms);
-    let changes = [Role::Update, Role::Cas, Role::Increment];
-    let changes = |forms: &[Form]| count(&changes, |seen| &seen.arguments, forms);
+    let arguments = |role, forms: &[Form]| count(&[role], |stats| &stats.arguments, forms);
+    let updates = [Role::Update, Role::Cas, Role::Increment];
+    let updates = |forms: &[Form]| count(&updates, |stats| &stats.arguments, forms);
     let unkeyed = [Form::Nothing, Form::OnlyKey, Form::Other];
-    let changes_have_keys = changes(&KEYED) > 0 && changes(&unkeyed) == 0;
+    let updates_have_keys = updates(&KEYED) > 0 && updates(&unkeyed) == 0;
 
     // A query is invoked with either a key or nothing.
     let queries_without_argument = arguments(Role::Query, &[Form::Nothing]);
@@ -251,14 +256,14 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
             && arguments(Role::Query, &[Form::Pair, Form::Nested]) > 0)
         || (queries_without_argument == 0
             && arguments(Role::Cas, &[Form::Nested, Form::Triple]) > 0)
-        || (changes_have_keys && arguments(Role::Query, &[Form::Other]) > 0)
+        || (updates_have_keys && arguments(Role::Query, &[Form::Other]) > 0)
     {
         return Keys::Value;
     }
     if queries_without_argument > 0 {
-        let answers = |forms: &[Form]| count(&[Role::Query], |seen| &seen.answers, forms);
+        let answers = |forms: &[Form]| count(&[Role::Query], |stats| &stats.answers, forms);
         let has_others = answers(&[Form::Triple, Form::Other]) > 0;
-        if !changes_have_keys
+        if !updates_have_keys
             || has_others
             || answers(&[Form::OnlyKey, Form::Pair, Form::Nested]) == 0
         {
@@ -266,23 +271,23 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
         }
         // An entry that describes a whole operation has no separate argument that would settle this.
         let is_whole =
-            seen.iter().map(|seen| seen.whole).sum::<usize>() == queries_without_argument;
-        let (taken, otherwise) = if is_whole {
+            stats.iter().map(|stats| stats.whole).sum::<usize>() == queries_without_argument;
+        let (assumption, alternative) = if is_whole {
             ("as keys with values; if there is one object", "none")
         } else {
             ("as a whole; if they begin with a key", "value")
         };
         notes.push(format!(
-            "values such as [1 2] were read {taken}, use --keys {otherwise}"
+            "values such as [1 2] were read {assumption}, use --keys {alternative}"
         ));
         return if is_whole { Keys::Value } else { Keys::None };
     }
     if arguments(Role::Cas, &[Form::Pair]) > 0 {
         return Keys::None;
     }
-    let held = arguments(Role::Lock, &[Form::OnlyKey]);
+    let locks_with_key = arguments(Role::Lock, &[Form::OnlyKey]);
     if arguments(Role::Lock, &[Form::Other]) > 0
-        && held + arguments(Role::Lock, &[Form::Nothing]) == 0
+        && locks_with_key + arguments(Role::Lock, &[Form::Nothing]) == 0
     {
         notes.push(
             "the values of locks were read as their names; if there is one lock, use --keys none"
@@ -290,7 +295,7 @@ fn keys_in_values(functions: &[Function], seen: &[Seen], notes: &mut Vec<String>
         );
         return Keys::Value;
     }
-    match held > 0 || changes_have_keys {
+    match locks_with_key > 0 || updates_have_keys {
         true => Keys::Value,
         false => Keys::None,
     }
@@ -318,9 +323,9 @@ fn returned_sum(
         _ => transcript.cells.whole(value),
     };
     // The number of increments with a numeric response.
-    let mut answered = 0;
+    let mut answer_count = 0;
     // Whether any response differs from its argument, and whether any is less than the amount added.
-    let (mut has_answers, mut has_less) = (false, false);
+    let (mut has_distinct_answer, mut has_answer_below_delta) = (false, false);
     // Whether the sum may have been below zero.
     let has_subtractions = pairs.clone().any(|pair| {
         let function = &functions[pair.function];
@@ -346,22 +351,22 @@ fn returned_sum(
         let is_subtraction = function.name == "subtract";
         let delta = argument.unwrap_or(1) * if is_subtraction { -1 } else { 1 };
         let spelling = transcript.cells.named(pair.invocation.function);
-        answered += 1;
-        has_answers |=
+        answer_count += 1;
+        has_distinct_answer |=
             argument != Some(sum) || !transcript.field(pair.completion, Field::Answer).is_absent();
-        has_less |= delta > 0 && sum < initial.saturating_add(delta);
+        has_answer_below_delta |= delta > 0 && sum < initial.saturating_add(delta);
         is_increment |= !spelling.eq_ignore_ascii_case(function.name);
         (least_answer, largest_answer) = (least_answer.min(sum), largest_answer.max(sum));
     }
-    let sum = match has_less && !has_subtractions {
+    let sum = match has_answer_below_delta && !has_subtractions {
         true => Sum::Before,
         false => Sum::After,
     };
     let is_sum = match options.increments_return_sums {
         Some(is_sum) => is_sum,
         // A constant response is an acknowledgment, provided that reads show the counter changing.
-        None if has_answers
-            && answered > 2
+        None if has_distinct_answer
+            && answer_count > 2
             && least_answer == largest_answer
             && largest_read > 1
             && largest_read != largest_answer =>
@@ -372,7 +377,7 @@ fn returned_sum(
             ));
             false
         }
-        None if has_answers => {
+        None if has_distinct_answer => {
             notes.extend((least_answer == largest_answer).then(|| ASSUMED_SUMS_NOTE.to_owned()));
             true
         }
@@ -380,9 +385,9 @@ fn returned_sum(
         // increment's response.
         None => {
             let is_sum = is_increment && largest_read <= largest_answer;
-            notes.extend((is_sum && answered > 1).then(|| ASSUMED_SUMS_NOTE.to_owned()));
+            notes.extend((is_sum && answer_count > 1).then(|| ASSUMED_SUMS_NOTE.to_owned()));
             is_sum
         }
     };
-    (is_sum && answered > 0).then_some(sum)
+    (is_sum && answer_count > 0).then_some(sum)
 }

@@ -99,11 +99,13 @@ impl Checker<'_> {
         level: Level,
         on_search: Option<&dyn Fn()>,
     ) -> Result<Decision, Box<TxnAnalysis>> {
-        let quick = QUICK_STEPS * self.history.len();
+        let quick_steps = QUICK_STEPS * self.history.len();
         // Try the stronger model only for registers. Lists reveal the order of their writes, so their
         // search is already fast.
-        let shortcut = level.shortcut().filter(|_| self.data == DataType::Register);
-        if shortcut.is_some_and(|stronger| self.is_proven(stronger, quick)) {
+        let easier_stronger_level = level
+            .easier_stronger_level()
+            .filter(|_| self.data == DataType::Register);
+        if easier_stronger_level.is_some_and(|stronger| self.is_proven(stronger, quick_steps)) {
             return Ok(Decision::Holds);
         }
         let mut search = match Search::new(self.history, self.data, level, self.initial) {
@@ -114,7 +116,7 @@ impl Checker<'_> {
             }
             Err(decision) => return Ok(decision),
         };
-        let decision = search.run(quick);
+        let decision = search.run(quick_steps);
         if search.has_unique_writes()
             && matches!(decision, Decision::Violated(_) | Decision::OutOfSteps)
         {
@@ -126,7 +128,7 @@ impl Checker<'_> {
         if let Some(on_search) = on_search.filter(|_| search.has_unique_writes()) {
             on_search();
         }
-        Ok(search.run(quick + EXTRA_STEPS))
+        Ok(search.run(quick_steps + EXTRA_STEPS))
     }
 
     fn is_proven(&self, level: Level, steps: usize) -> bool {
@@ -137,7 +139,9 @@ impl Checker<'_> {
     fn require_no_anomaly(&mut self) -> Result<(), Box<TxnAnalysis>> {
         let cycles = self.cycles.take().unwrap_or_else(|| {
             let levels = self.levels.iter();
-            let names: Vec<String> = levels.map(|level| level.implied.to_owned()).collect();
+            let names: Vec<String> = levels
+                .map(|level| level.implied_elle_model.to_owned())
+                .collect();
             match self.data {
                 DataType::List => txn::list_append::check(self.history, &names),
                 DataType::Register => txn::rw_register::check_in_real_time(self.history, &names),

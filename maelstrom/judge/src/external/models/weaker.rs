@@ -10,7 +10,7 @@ use std::cell::OnceCell;
 use super::canonical::cas_arguments;
 use super::check_result::CheckResult;
 use super::consistency::is_eventual;
-use super::keyed::each_object;
+use super::keyed::check_each_object;
 use super::objects::Objects;
 use super::operations::Role;
 use super::reorder::Order;
@@ -28,7 +28,7 @@ const ORDER_INDEPENDENT_ANOMALIES: [&str; 3] = [
 ];
 
 /// A check of objects for which only consistency models weaker than linearizability were requested.
-pub(super) struct Weaker<'a> {
+pub(super) struct WeakerModelCheck<'a> {
     pub model: &'a NamedModel,
     pub objects: &'a Objects<'a>,
     pub checker: CheckObject,
@@ -39,7 +39,7 @@ pub(super) struct Weaker<'a> {
     pub linearizable: OnceCell<Box<dyn Analysis>>,
 }
 
-impl Weaker<'_> {
+impl WeakerModelCheck<'_> {
     /// Checks every consistency model that the options name, and returns the worst result.
     pub fn check(self) -> Box<dyn Analysis> {
         let names = self.options.consistency.iter();
@@ -63,7 +63,12 @@ impl Weaker<'_> {
                 .options
                 .on_key
                 .filter(|_| self.options.consistency.len() == 1);
-            return Some(each_object(self.objects, self.checker, &settings, on_key));
+            return Some(check_each_object(
+                self.objects,
+                self.checker,
+                &settings,
+                on_key,
+            ));
         }
         if self.lacks_invocations {
             return Some(Box::new(CheckResult::unknown(
@@ -75,7 +80,7 @@ impl Weaker<'_> {
 
     fn linearizable(&self) -> &dyn Analysis {
         let check = || {
-            each_object(
+            check_each_object(
                 self.objects,
                 self.checker,
                 &Settings::new(self.options),
@@ -111,13 +116,13 @@ impl Weaker<'_> {
         if level.has_real_time() || self.linearizable().verdict() != Verdict::Invalid {
             return self.undecided(name, &reason);
         }
-        let checked = self.reordered(if level.has_sessions() {
+        let result = self.reordered(if level.has_sessions() {
             Order::Sessions
         } else {
             Order::Any
         });
-        if level.is_serial() || checked.verdict == Verdict::Valid {
-            Box::new(checked)
+        if level.is_serial() || result.verdict == Verdict::Valid {
+            Box::new(result)
         } else {
             self.undecided(name, &reason)
         }

@@ -67,16 +67,16 @@ pub(super) fn unwrap(
         .map(|pair| (pair.positions, pair.role));
     let positions: Vec<([u32; 2], Role)> = positions.collect();
     let transcript = transcript.to_mut();
-    let mut known: HashMap<Cell, Cell> = HashMap::default();
+    let mut unwrapped_cells: HashMap<Cell, Cell> = HashMap::default();
     for ([invocation, completion], role) in positions {
-        let requested = transcript.entries[invocation as usize].value;
+        let argument = transcript.entries[invocation as usize].value;
         for position in [invocation, completion] {
             let cell = transcript.entries[position as usize].value;
             // A response is wrapped the same way if it echoes the key or the whole argument.
             let is_wrapped =
-                transcript.cells.are_equal(cell, requested) || (has_keys && role == Role::Query);
+                transcript.cells.are_equal(cell, argument) || (has_keys && role == Role::Query);
             if is_wrapped {
-                let inner = known.entry(cell).or_insert_with(|| {
+                let inner = unwrapped_cells.entry(cell).or_insert_with(|| {
                     let value = transcript.cells.value(cell);
                     if options.strict && wrapping == Wrapping::Fields {
                         choices.extend(inferred_names(&value, &ARGUMENT_FIELDS, transcript));
@@ -140,10 +140,14 @@ fn find(
     if !arguments().all(|argument| map_in(argument, cells).is_some()) {
         return None;
     }
-    let mut different: Vec<Cell> = arguments().collect();
-    different.sort_by_key(|cell| cell.bits());
-    different.dedup();
-    let maps = || different.iter().filter_map(|cell| map_in(*cell, cells));
+    let mut distinct_arguments: Vec<Cell> = arguments().collect();
+    distinct_arguments.sort_by_key(|cell| cell.bits());
+    distinct_arguments.dedup();
+    let maps = || {
+        distinct_arguments
+            .iter()
+            .filter_map(|cell| map_in(*cell, cells))
+    };
     let has_keys = maps().all(|map| field(map, Field::Key, transcript).is_some());
     let has_fields = maps().any(|map| {
         Wrapping::Fields
@@ -233,9 +237,11 @@ pub(super) fn field<'v>(
     transcript: &Transcript,
 ) -> Option<&'v Value> {
     let mut fields = map.as_map()?.iter();
-    let means = |name: &Value| {
+    let has_meaning = |name: &Value| {
         name.as_name()
             .is_some_and(|name| transcript.meaning(name) == meaning)
     };
-    fields.find(|(name, _)| means(name)).map(|(_, value)| value)
+    fields
+        .find(|(name, _)| has_meaning(name))
+        .map(|(_, value)| value)
 }

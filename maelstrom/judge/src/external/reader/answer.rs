@@ -105,12 +105,12 @@ impl Signal {
     /// Returns the first unknown word that would determine the outcome. The word is either in a flag, or
     /// in an error that looks like a rejection but is not confirmed by a status.
     pub fn unknown_word(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
-        let is_refused = (signals.clone())
+        let is_rejected = (signals.clone())
             .any(|(it, _)| matches!(it, Signal::Status(AnswerKind::No | AnswerKind::Empty)));
         let is_unknown = |(signal, value): &(Signal, Value)| match signal {
             Signal::UnknownFlag => true,
             Signal::UnknownError => {
-                !is_refused && value.as_name().and_then(mentions_outcome) == Some(AnswerKind::No)
+                !is_rejected && value.as_name().and_then(mentions_outcome) == Some(AnswerKind::No)
             }
             _ => false,
         };
@@ -121,13 +121,13 @@ impl Signal {
     /// unknown. Errors that mention a timeout or similar are skipped, because they are indefinite
     /// anyway.
     pub fn unknown_error(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
-        let is_refused = signals
+        let is_rejected = signals
             .clone()
             .any(|(signal, _)| signal == Signal::Status(AnswerKind::No));
         let is_indeterminate = |text: &str| mentions_any(text, INDETERMINATE);
         signals
             .into_iter()
-            .filter(|(signal, _)| *signal == Signal::UnknownError && !is_refused)
+            .filter(|(signal, _)| *signal == Signal::UnknownError && !is_rejected)
             .map(|(_, error)| error)
             .find(|error| {
                 *error != Value::Bool(true) && !error.as_name().is_some_and(is_indeterminate)
@@ -136,20 +136,20 @@ impl Signal {
 
     /// Combines the signals of several fields into one outcome.
     pub fn combine(signals: impl Iterator<Item = Signal>) -> Option<AnswerKind> {
-        let (mut most, mut is_refused, mut has_error) = (None, false, false);
+        let (mut strongest, mut is_rejected, mut has_error) = (None, false, false);
         for signal in signals {
-            is_refused |= signal == Signal::Status(AnswerKind::No);
+            is_rejected |= signal == Signal::Status(AnswerKind::No);
             match signal {
                 Signal::Status(answer_kind) | Signal::Other(answer_kind) => {
-                    most = most.max(Some(answer_kind))
+                    strongest = strongest.max(Some(answer_kind))
                 }
                 Signal::UnknownError => has_error = true,
-                Signal::UnknownFlag => most = Some(AnswerKind::Open),
+                Signal::UnknownFlag => strongest = Some(AnswerKind::Open),
             }
         }
         // An unknown error makes the operation indeterminate, because it may have occurred after the
         // operation took effect.
-        most.max((has_error && !is_refused).then_some(AnswerKind::Open))
+        strongest.max((has_error && !is_rejected).then_some(AnswerKind::Open))
     }
 }
 
@@ -292,8 +292,8 @@ fn kind_of_words(text: &str) -> Option<AnswerKind> {
     let is_reply = text.strip_suffix("_ok").is_some_and(|request| {
         request != "not" && request.bytes().all(|byte| byte.is_ascii_lowercase())
     });
-    let known = look_up(&ANSWERS, text).filter(|_| !is_negative);
-    known
+    let known_kind = look_up(&ANSWERS, text).filter(|_| !is_negative);
+    known_kind
         .or_else(|| look_up(&WORDS, text))
         .or(is_reply.then_some(AnswerKind::Yes))
 }
@@ -303,16 +303,16 @@ fn kind_of_words(text: &str) -> Option<AnswerKind> {
 pub(crate) fn mentions_outcome(text: &str) -> Option<AnswerKind> {
     WORDS
         .iter()
-        .find(|(_, known)| mentions_any(text, known))
+        .find(|(_, known_words)| mentions_any(text, known_words))
         .map(|(answer_kind, _)| *answer_kind)
 }
 
-/// Returns whether a text contains one of the space-separated words in `known`.
-fn mentions_any(text: &str, known: &str) -> bool {
+/// Returns whether a text contains one of the space-separated words in `known_words`.
+fn mentions_any(text: &str, known_words: &str) -> bool {
     let words = words(text.get(..MESSAGE_MAX).unwrap_or(text));
-    known
+    known_words
         .split(' ')
-        .any(|known| words.iter().any(|word| word == known))
+        .any(|known_word| words.iter().any(|word| word == known_word))
 }
 
 /// Classifies a number as an HTTP status code.

@@ -30,7 +30,7 @@ impl Choice {
 
     /// Returns the option that gives the field `name` the meaning `field`, with this rank.
     pub(super) fn of_field(name: &str, field: Field, rank: Rank) -> Option<Choice> {
-        let (meaning, _) = FIELDS.iter().find(|(_, known)| *known == field)?;
+        let (meaning, _) = FIELDS.iter().find(|(_, candidate)| *candidate == field)?;
         let is_argument = field == Field::Value && rank == Rank::Argument;
         let is_jepsen_name = *meaning == name || name == "exception";
         Some(Choice {
@@ -61,7 +61,7 @@ pub(crate) fn spelling(value: &Value) -> String {
 pub(crate) fn scoped_answer(scope: &str, answer_kind: AnswerKind, answer: &Value) -> String {
     let (meaning, _) = ANSWERS
         .iter()
-        .find(|(_, known)| *known == answer_kind)
+        .find(|(_, candidate)| *candidate == answer_kind)
         .expect("every kind of answer has a name");
     let separator = if scope.is_empty() { "" } else { ":" };
     option(

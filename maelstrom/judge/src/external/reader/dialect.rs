@@ -369,7 +369,7 @@ impl Dialect {
     /// not mapped.
     pub(crate) fn operation<'a>(&'a self, name: &'a str) -> &'a str {
         let mut operations = self.operations.iter();
-        let alike = || {
+        let case_insensitive_match = || {
             Some(
                 operations
                     .find(|(other, _)| other.eq_ignore_ascii_case(name))?
@@ -378,7 +378,7 @@ impl Dialect {
         };
         self.operations
             .get(name)
-            .or_else(alike)
+            .or_else(case_insensitive_match)
             .map_or(name, |meaning| meaning)
     }
 

@@ -67,7 +67,7 @@ pub(crate) enum Rank {
 
 /// A field name and its meaning.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Named {
+pub(super) struct ResolvedField {
     pub field: Field,
     pub rank: Rank,
     /// Breaks ties between fields with the same meaning and rank. The lower number wins.
@@ -80,9 +80,9 @@ pub(super) struct Named {
     pub name: u32,
 }
 
-impl Named {
+impl ResolvedField {
     /// Looks up an interned field name in the dialect.
-    pub fn of(name: u32, dialect: &Dialect, cells: &Cells) -> Named {
+    pub fn of(name: u32, dialect: &Dialect, cells: &Cells) -> ResolvedField {
         let text = cells.named(name);
         let meaning = dialect.meaning(text);
         let field = meaning.map_or(Field::Other, |it| it.field);
@@ -90,7 +90,7 @@ impl Named {
             field,
             Field::Time | Field::Start | Field::End | Field::Duration
         );
-        Named {
+        ResolvedField {
             field,
             rank: meaning.map_or(Rank::Common, |it| it.rank),
             number: meaning.map_or(0, |it| it.number),

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use super::field::{Field, Named};
+use super::field::{Field, ResolvedField};
 use super::{Dialect, Entry, Moment, Transcript};
 use crate::edn::{Cell, Value};
 use crate::history::{History, Kind, Operation, Process};
@@ -40,17 +40,17 @@ impl Transcript {
     }
 
     fn history(&self, uses_answers: bool) -> History {
-        let has_numbers_as_keys = self.is_json && self.sends_to_numbers();
+        let has_numbers_as_keys = self.is_json && self.has_numeric_log_keys();
         let mut history = History::default();
         for entry in &self.entries {
             let f = function(self.cells.named(entry.function));
             // If the file has a separate answer field, `apply_answers` has swapped the two, so the
             // answer field now holds the original `value`.
-            let own = self.field(entry, Field::Answer);
+            let answer_field = self.field(entry, Field::Answer);
             let has_separate_answer =
-                !uses_answers && !own.is_nothing() && entry.kind != Some(Kind::Invoke);
+                !uses_answers && !answer_field.is_nothing() && entry.kind != Some(Kind::Invoke);
             let mut value = self.cells.value(if has_separate_answer {
-                own
+                answer_field
             } else {
                 entry.value
             });
@@ -101,15 +101,15 @@ impl Transcript {
             Process::Nemesis => None,
         };
         let extra = operation.extra.iter().map(|(name, value)| {
-            let named = Named {
+            let resolved = ResolvedField {
                 field: if name == "key" {
                     Field::Key
                 } else {
                     Field::Ignored
                 },
-                ..Named::of(cells.text(name), &Dialect::default(), cells)
+                ..ResolvedField::of(cells.text(name), &Dialect::default(), cells)
             };
-            (named, cells.cell(value))
+            (resolved, cells.cell(value))
         });
         let extra: Vec<_> = extra.collect();
         let entry = Entry {
@@ -130,7 +130,7 @@ impl Transcript {
 
     /// Returns whether the keys of logs are numbers. JSON turns them into strings in the result of
     /// a poll.
-    fn sends_to_numbers(&self) -> bool {
+    fn has_numeric_log_keys(&self) -> bool {
         let is_send = |step: &Cell| match self.cells.as_seq(*step) {
             Some([name, key, ..]) => {
                 self.cells.as_name(*name) == Some("send") && key.as_int().is_some()
@@ -193,7 +193,7 @@ fn with_keywords(f: &str, value: Value, has_numbers_as_keys: bool) -> Value {
         Some([Value::Str(function) | Value::Keyword(function), rest @ ..]) => {
             let function = function.trim().trim_start_matches(':').to_lowercase();
             let rest = rest.iter().map(|part| match part {
-                Value::Map(_) if has_numbers_as_keys => with_numbers(part),
+                Value::Map(_) if has_numbers_as_keys => with_numeric_keys(part),
                 _ => part.clone(),
             });
             Value::vector([Value::keyword(function)].into_iter().chain(rest))
@@ -203,7 +203,7 @@ fn with_keywords(f: &str, value: Value, has_numbers_as_keys: bool) -> Value {
 }
 
 /// Converts the keys in the result of a poll back to the numbers that the sends used.
-fn with_numbers(logs: &Value) -> Value {
+fn with_numeric_keys(logs: &Value) -> Value {
     let number = |key: &Value| key.as_str().and_then(Value::integer);
     let entries = logs.as_map().into_iter().flatten();
     Value::Map(

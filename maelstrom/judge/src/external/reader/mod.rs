@@ -27,7 +27,7 @@ mod tests;
 
 use crate::edn::{Cell, Cells};
 use crate::history::{History, Kind};
-use field::Named;
+use field::ResolvedField;
 
 pub use dialect::{Dialect, Order};
 pub use parse::encoding::{MAX_TEXT_BYTES, read_text};
@@ -59,7 +59,7 @@ pub struct Transcript {
     pub(crate) unresolved: Option<String>,
     /// The line of the first entry whose order had to be guessed, because operations began and
     /// ended at the same time.
-    pub(crate) guess: Option<u32>,
+    pub(crate) first_ambiguous_tie: Option<u32>,
     /// Whether the file has only completions, and therefore no real-time order.
     pub(crate) lacks_invocations: bool,
     /// Whether any entry describes a whole operation.
@@ -148,9 +148,10 @@ impl Transcript {
 
     /// Returns the number of operations that clients invoked.
     pub fn operations(&self) -> usize {
-        let begins = |entry: &&Entry| entry.kind == Some(Kind::Invoke) || self.lacks_invocations;
+        let starts_operation =
+            |entry: &&Entry| entry.kind == Some(Kind::Invoke) || self.lacks_invocations;
         let client_entries = self.entries.iter().filter(|entry| entry.client().is_some());
-        client_entries.filter(begins).count()
+        client_entries.filter(starts_operation).count()
     }
 
     /// Returns whether there are no entries.
@@ -197,9 +198,9 @@ impl Transcript {
 
     /// Stores the additional fields of an entry, and returns the position of the first, or
     /// `u32::MAX` if there are none.
-    fn add_extra(&mut self, fields: impl Iterator<Item = (Named, Cell)>) -> u32 {
+    fn add_extra(&mut self, fields: impl Iterator<Item = (ResolvedField, Cell)>) -> u32 {
         let first = self.extra.len() as u32;
-        for (Named { field, name, .. }, value) in fields {
+        for (ResolvedField { field, name, .. }, value) in fields {
             self.meanings[field as usize] = true;
             self.extra.push(ExtraField {
                 first,

@@ -74,7 +74,7 @@ impl Transcript {
 
     /// Returns a copy in which an operation that ends at the same time as another begins is
     /// concurrent with it. Each operation gets its own client.
-    pub(crate) fn without_guesses(&self) -> Transcript {
+    pub(crate) fn with_concurrent_ties(&self) -> Transcript {
         let mut transcript = self.clone();
         let (counterparts, _) = self.pairs();
         for (position, entry) in transcript.entries.iter_mut().enumerate() {

@@ -88,9 +88,9 @@ impl Transcript {
     /// Infers the meanings of statuses, flags and errors, and sets the outcomes accordingly.
     pub(super) fn resolve_outcomes(&mut self) {
         use Field::{Condition, Error, Failure, Found, Open, Status, Success};
-        let is_remark = self.is_jepsen_format();
+        let are_errors_informational = self.is_jepsen_format();
         if self.has(&[Status, Success, Condition, Failure, Open, Found])
-            || (self.has(&[Error]) && !is_remark)
+            || (self.has(&[Error]) && !are_errors_informational)
         {
             let signals = self.infer_signals();
             self.apply_signals(&signals);

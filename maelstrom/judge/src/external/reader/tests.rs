@@ -87,10 +87,10 @@ fn encoding_and_compression_make_no_difference() {
 
 #[test]
 fn unsupported_encoding_is_rejected_with_the_cause() {
-    let with = |bytes: &[u8]| [EDN.as_bytes(), bytes].concat();
+    let history_followed_by = |bytes: &[u8]| [EDN.as_bytes(), bytes].concat();
     for (bytes, cause) in [
         (
-            with(b"{:type :ok, :value \"caf\xe9\"}"),
+            history_followed_by(b"{:type :ok, :value \"caf\xe9\"}"),
             "line 3 is not UTF-8",
         ),
         (b"\x28\xb5\x2f\xfd\x04".to_vec(), "zstd -dc"),

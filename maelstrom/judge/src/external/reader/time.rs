@@ -88,7 +88,7 @@ impl Stamp {
             return Some(Stamp { number, unit });
         }
         let part = |names| Some(i128::from(value.fields(names).next()?.as_int()?));
-        let in_parts = || {
+        let from_seconds_and_nanos = || {
             let seconds = part("secs seconds secs_since_epoch")?;
             Some(seconds * i128::from(SECOND) + part("nanos nanos_since_epoch").unwrap_or(0))
         };
@@ -96,7 +96,7 @@ impl Stamp {
         // Go's logs have slashes in dates, and Go's times have the zone name after the offset.
         let date = text.trim_end_matches(" UTC").replace('/', "-");
         let date = Instant::parse(&date).map(|moment| moment.0);
-        let nanos = date.or_else(time_of_day).or_else(in_parts)?;
+        let nanos = date.or_else(time_of_day).or_else(from_seconds_and_nanos)?;
         Some(Stamp {
             number: Number::Whole(nanos.clamp(i64::MIN.into(), i64::MAX.into()) as i64),
             unit: Some(1),
@@ -119,19 +119,19 @@ impl Stamp {
 
     /// Adds a duration if `sign` is 1, or subtracts it if `sign` is -1. Returns `None` if only one
     /// of the two units is known.
-    pub fn moved(self, by: Stamp, sign: i64) -> Option<Stamp> {
-        let unit_by_size = match self.as_float() {
+    pub fn shifted(self, duration: Stamp, sign: i64) -> Option<Stamp> {
+        let guessed_time_unit = match self.as_float() {
             1e9..SECONDS_MAX => Some(SECOND),
             time => unix_time_unit(time as i64),
         };
-        let (unit, other) = match (self.unit, by.unit) {
+        let (unit, other) = match (self.unit, duration.unit) {
             (None, None) => (1, 1),
-            (unit, other) => (unit.or(unit_by_size)?, other?),
+            (unit, other) => (unit.or(guessed_time_unit)?, other?),
         };
         // Round the duration up, because a longer operation imposes fewer constraints.
-        let steps = by.as_float() * other as f64 / unit as f64;
+        let steps = duration.as_float() * other as f64 / unit as f64;
         let number = match self.number {
-            Number::Whole(n) if by.unit.is_some() || steps.fract() == 0.0 => {
+            Number::Whole(n) if duration.unit.is_some() || steps.fract() == 0.0 => {
                 Number::Whole(n.saturating_add((steps.ceil() as i64).saturating_mul(sign)))
             }
             _ => Number::Fraction(self.as_float() + sign as f64 * steps),
@@ -168,17 +168,21 @@ impl Times {
             return self.whole(x as i64, None);
         }
         self.has_unit |= unit.is_some();
-        let by_size = unix_time_unit(x as i64).unwrap_or(1_000);
-        let by_size = if x < SECONDS_MAX { SECOND } else { by_size };
-        let unit = unit.unwrap_or_else(|| *self.fraction_unit.get_or_insert(by_size));
+        let guessed_unit = unix_time_unit(x as i64).unwrap_or(1_000);
+        let guessed_unit = if x < SECONDS_MAX {
+            SECOND
+        } else {
+            guessed_unit
+        };
+        let unit = unit.unwrap_or_else(|| *self.fraction_unit.get_or_insert(guessed_unit));
         Moment(((x * unit as f64) as i64).saturating_mul(2) | 1)
     }
 
     /// Converts all times to nanoseconds since the start of the run. For Unix timestamps, the
     /// earliest one is the start.
-    pub fn settle(self, entries: &mut [Entry]) {
+    pub fn finalize(self, entries: &mut [Entry]) {
         let mut first = i64::MAX;
-        for moment in known(entries) {
+        for moment in known_moments(entries) {
             let (n, is_float) = (moment.0 >> 1, moment.0 & 1 == 1);
             let unit = self.fraction_unit.filter(|_| !is_float && !self.has_unit);
             moment.0 = n.saturating_mul(unit.unwrap_or(1));
@@ -187,7 +191,8 @@ impl Times {
         let is_known = self.has_unit || self.fraction_unit.is_some();
         if let Some(unit) = unix_time_unit(first) {
             let unit = if is_known { 1 } else { unit };
-            known(entries).for_each(|moment| moment.0 = (moment.0 - first).saturating_mul(unit));
+            known_moments(entries)
+                .for_each(|moment| moment.0 = (moment.0 - first).saturating_mul(unit));
         }
     }
 }
@@ -196,7 +201,7 @@ fn unix_time_unit(time: i64) -> Option<i64> {
     Some(UNIX_TIME_UNITS.iter().find(|(from, _)| time >= *from)?.1)
 }
 
-fn known(entries: &mut [Entry]) -> impl Iterator<Item = &mut Moment> {
+fn known_moments(entries: &mut [Entry]) -> impl Iterator<Item = &mut Moment> {
     let moments = entries.iter_mut().map(|entry| &mut entry.moment);
     moments.filter(|moment| !moment.is_none())
 }

@@ -180,7 +180,7 @@ impl Registers {
     }
 
     /// Returns registers that continue at `address`, for a thread that is not in a system call.
-    pub fn jumping(mut self, address: u64) -> Registers {
+    pub fn with_jump_to(mut self, address: u64) -> Registers {
         self.general.pc = address;
         self.is_outside_call = true;
         self

@@ -18,22 +18,22 @@ impl Pattern {
 
 /// Returns the offsets in a function before each atomic instruction, and after each one that can
 /// release a lock. Returns `None` if the function does not consist of whole instructions.
-pub fn around_atomics(function: &[u8]) -> Option<Vec<usize>> {
+pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
     // Stop before the constants that Go keeps at the end of a function, because a trap would corrupt them.
     let mut end = function.len();
     let mut offset = 0;
     while offset < end {
         let instruction = u32::from_le_bytes(*function[offset..].first_chunk()?);
-        let is = |pattern: Pattern| pattern.matches(instruction);
-        if is(ADD_OR_SWAP) || is(STORE_RELEASE) {
+        let is_kind = |pattern: Pattern| pattern.matches(instruction);
+        if is_kind(ADD_OR_SWAP) || is_kind(STORE_RELEASE) {
             offsets.extend([offset, offset + 4]);
-        } else if is(COMPARE_AND_SWAP) || is(LOAD_EXCLUSIVE) {
+        } else if is_kind(COMPARE_AND_SWAP) || is_kind(LOAD_EXCLUSIVE) {
             offsets.push(offset);
-        } else if is(STORE_EXCLUSIVE) {
+        } else if is_kind(STORE_EXCLUSIVE) {
             // Skip the next instruction too, because it is the branch that retries a failed store.
             offsets.push(offset + 8);
-        } else if is(LOAD_LITERAL) {
+        } else if is_kind(LOAD_LITERAL) {
             // A negative offset wraps to a large distance, which is harmless here.
             let distance = 4 * (instruction >> 5 & 0x7_ffff) as usize;
             end = end.min(offset + distance);

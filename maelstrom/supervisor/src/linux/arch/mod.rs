@@ -12,7 +12,7 @@ mod native;
 #[cfg_attr(target_arch = "x86_64", path = "x86_64_atomics.rs")]
 mod atomics;
 
-pub use atomics::around_atomics;
+pub use atomics::points_around_atomics;
 pub use native::{
     CALL_AND_TRAP, CAN_ALWAYS_TRAP_COUNTER, FSTATAT, HIDDEN_HWCAP2, RANDOM_FUNCTION, Registers,
     SECCOMP_ARCH, SHARED_ADDRESS, TRAP, UNTRACED, VDSO_FUNCTIONS, jump_to_shared, old_call,

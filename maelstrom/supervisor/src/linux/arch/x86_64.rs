@@ -174,37 +174,40 @@ pub fn old_call(call: Sysno) -> Option<OldCall> {
 }
 
 /// Translates a legacy call to the equivalent call that every architecture has.
-fn successor(call: Sysno, arguments: [u64; 6]) -> (Sysno, [u64; 6]) {
+fn modern_equivalent(call: Sysno, arguments: [u64; 6]) -> (Sysno, [u64; 6]) {
     use Sysno::*;
-    const HERE: u64 = libc::AT_FDCWD as u64;
+    const CURRENT_DIRECTORY: u64 = libc::AT_FDCWD as u64;
     const NO_FOLLOW: u64 = libc::AT_SYMLINK_NOFOLLOW as u64;
     const CREATE: u64 = (libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC) as u64;
     const FORK: u64 = libc::SIGCHLD as u64;
     const VFORK: u64 = FORK | (libc::CLONE_VM | libc::CLONE_VFORK) as u64;
     let [a, b, c, d, ..] = arguments;
     match call {
-        access => (faccessat, [HERE, a, b, 0, 0, 0]),
-        chmod => (fchmodat, [HERE, a, b, 0, 0, 0]),
-        chown => (fchownat, [HERE, a, b, c, 0, 0]),
-        creat => (openat, [HERE, a, CREATE, b, 0, 0]),
+        access => (faccessat, [CURRENT_DIRECTORY, a, b, 0, 0, 0]),
+        chmod => (fchmodat, [CURRENT_DIRECTORY, a, b, 0, 0, 0]),
+        chown => (fchownat, [CURRENT_DIRECTORY, a, b, c, 0, 0]),
+        creat => (openat, [CURRENT_DIRECTORY, a, CREATE, b, 0, 0]),
         epoll_wait => (epoll_pwait, [a, b, c, d, 0, 0]),
         fork => (clone, [FORK, 0, 0, 0, 0, 0]),
         getpgrp => (getpgid, [0; 6]),
-        lchown => (fchownat, [HERE, a, b, c, NO_FOLLOW, 0]),
-        link => (linkat, [HERE, a, HERE, b, 0, 0]),
-        lstat => (newfstatat, [HERE, a, b, NO_FOLLOW, 0, 0]),
-        mkdir => (mkdirat, [HERE, a, b, 0, 0, 0]),
-        mknod => (mknodat, [HERE, a, b, c, 0, 0]),
-        open => (openat, [HERE, a, b, c, 0, 0]),
+        lchown => (fchownat, [CURRENT_DIRECTORY, a, b, c, NO_FOLLOW, 0]),
+        link => (linkat, [CURRENT_DIRECTORY, a, CURRENT_DIRECTORY, b, 0, 0]),
+        lstat => (newfstatat, [CURRENT_DIRECTORY, a, b, NO_FOLLOW, 0, 0]),
+        mkdir => (mkdirat, [CURRENT_DIRECTORY, a, b, 0, 0, 0]),
+        mknod => (mknodat, [CURRENT_DIRECTORY, a, b, c, 0, 0]),
+        open => (openat, [CURRENT_DIRECTORY, a, b, c, 0, 0]),
         pause => (ppoll, [0; 6]),
         pipe => (pipe2, [a, 0, 0, 0, 0, 0]),
-        readlink => (readlinkat, [HERE, a, b, c, 0, 0]),
-        rename => (renameat, [HERE, a, HERE, b, 0, 0]),
-        rmdir => (unlinkat, [HERE, a, libc::AT_REMOVEDIR as u64, 0, 0, 0]),
+        readlink => (readlinkat, [CURRENT_DIRECTORY, a, b, c, 0, 0]),
+        rename => (renameat, [CURRENT_DIRECTORY, a, CURRENT_DIRECTORY, b, 0, 0]),
+        rmdir => (
+            unlinkat,
+            [CURRENT_DIRECTORY, a, libc::AT_REMOVEDIR as u64, 0, 0, 0],
+        ),
         signalfd => (signalfd4, [a, b, c, 0, 0, 0]),
-        stat => (newfstatat, [HERE, a, b, 0, 0, 0]),
-        symlink => (symlinkat, [a, HERE, b, 0, 0, 0]),
-        unlink => (unlinkat, [HERE, a, 0, 0, 0, 0]),
+        stat => (newfstatat, [CURRENT_DIRECTORY, a, b, 0, 0, 0]),
+        symlink => (symlinkat, [a, CURRENT_DIRECTORY, b, 0, 0, 0]),
+        unlink => (unlinkat, [CURRENT_DIRECTORY, a, 0, 0, 0, 0]),
         vfork => (clone, [VFORK, 0, 0, 0, 0, 0]),
         _ => (call, arguments),
     }
@@ -226,7 +229,10 @@ impl Registers {
     pub(super) fn portable_call(&self) -> Option<(Sysno, [u64; 6])> {
         let r = &self.general;
         let arguments = [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9];
-        Some(successor(Sysno::new(r.orig_rax as usize)?, arguments))
+        Some(modern_equivalent(
+            Sysno::new(r.orig_rax as usize)?,
+            arguments,
+        ))
     }
 
     pub fn result(&self) -> i64 {
@@ -256,7 +262,7 @@ impl Registers {
     }
 
     /// Returns registers that continue at `address`, for a thread that is not in a system call.
-    pub fn jumping(mut self, address: u64) -> Registers {
+    pub fn with_jump_to(mut self, address: u64) -> Registers {
         self.general.rip = address;
         self
     }

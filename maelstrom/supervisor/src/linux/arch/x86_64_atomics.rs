@@ -9,7 +9,7 @@ const REX_WIDE: u8 = 0x08;
 
 /// Returns the offsets in a function before each atomic instruction, and after each one that can
 /// release a lock. Returns `None` if the function does not decode to its last byte.
-pub fn around_atomics(function: &[u8]) -> Option<Vec<usize>> {
+pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
     let mut start = 0;
     while start < function.len() {
@@ -64,9 +64,9 @@ fn decode(code: &[u8]) -> Option<Instruction> {
         [0x62, selector, ..] => (selector & 0x07, 4),
         _ => (0, 0),
     };
-    let (&opcode, after) = rest.get(escapes..)?.split_first()?;
+    let (&opcode, operand_bytes) = rest.get(escapes..)?.split_first()?;
     let operands = match map {
-        0 => one_byte_operands(opcode, prefixes, after)?,
+        0 => one_byte_operands(opcode, prefixes, operand_bytes)?,
         1 => two_byte_operands(opcode),
         2 => Operands::ModRm(0),
         3 => Operands::ModRm(1),
@@ -74,13 +74,13 @@ fn decode(code: &[u8]) -> Option<Instruction> {
     };
     let operand_length = match operands {
         Operands::Immediate(size) => size,
-        Operands::ModRm(size) => address_length(after)? + size,
+        Operands::ModRm(size) => address_length(operand_bytes)? + size,
     };
     let atomic = match (map, opcode) {
         (1, 0xb0 | 0xb1) if prefixes.contains(&LOCK) => Some(Atomic::CompareAndSwap),
         (1, 0xc0 | 0xc1) if prefixes.contains(&LOCK) => Some(Atomic::AddOrSwap),
         // An exchange with memory is atomic without a prefix.
-        (0, 0x86 | 0x87) if after[0] >> 6 != 3 => Some(Atomic::AddOrSwap),
+        (0, 0x86 | 0x87) if operand_bytes[0] >> 6 != 3 => Some(Atomic::AddOrSwap),
         _ => None,
     };
     Some(Instruction {
@@ -89,13 +89,15 @@ fn decode(code: &[u8]) -> Option<Instruction> {
     })
 }
 
-fn one_byte_operands(opcode: u8, prefixes: &[u8], after: &[u8]) -> Option<Operands> {
+fn one_byte_operands(opcode: u8, prefixes: &[u8], operand_bytes: &[u8]) -> Option<Operands> {
     use Operands::{Immediate, ModRm};
     let is_wide = matches!(prefixes.last(), Some(rex @ 0x40..=0x4f) if rex & REX_WIDE != 0);
     let is_short = prefixes.contains(&OPERAND_SIZE) && !is_wide;
     let word = if is_short { 2 } else { 4 };
     // In the group of `test`, `not`, `neg`, `mul` and `div`, only `test` has an immediate value.
-    let is_test = after.first().is_some_and(|mod_rm| mod_rm >> 3 & 7 < 2);
+    let is_test = operand_bytes
+        .first()
+        .is_some_and(|mod_rm| mod_rm >> 3 & 7 < 2);
     Some(match opcode {
         0x00..=0x3f => match opcode & 7 {
             0..=3 => ModRm(0),

@@ -55,11 +55,11 @@ impl Guest {
             return self.open_fifo(id, &call, &path, Inode::from(fifo));
         }
         // Opening a file to append counts as a write, because a shell's write to it is not traced.
-        let changes = match existing {
+        let modifying_flags = match existing {
             Some(_) => libc::O_TRUNC | libc::O_APPEND,
             None => libc::O_CREAT,
         };
-        if flags & changes == 0 {
+        if flags & modifying_flags == 0 {
             return self.forward(id, Sysno::openat, &call);
         }
         let result = self.perform(id, Sysno::openat, &call.arguments)?;
@@ -195,7 +195,7 @@ impl Guest {
             return Ok(Outcome::PROCEED);
         };
 
-        let (mut bytes, mut reached) = (Vec::new(), position);
+        let (mut bytes, mut new_position) = (Vec::new(), position);
         let unread = &entries[entries.partition_point(|entry| entry.end <= position)..];
         // Return names with the same hash in one call, because they share a directory position.
         for group in unread.chunk_by(|a, b| a.end == b.end) {
@@ -204,13 +204,13 @@ impl Guest {
                 break;
             }
             bytes.extend(records);
-            reached = group[0].end;
+            new_position = group[0].end;
         }
         if bytes.is_empty() && !unread.is_empty() {
             return Err(Abort::Errno(libc::EINVAL));
         }
         tracee.write(address, &bytes)?;
-        rustix::fs::seek(&directory, SeekFrom::Start(reached)).map_err(io::Error::from)?;
+        rustix::fs::seek(&directory, SeekFrom::Start(new_position)).map_err(io::Error::from)?;
         Ok(Outcome::returning(bytes.len() as i64))
     }
 }

@@ -202,8 +202,8 @@ impl Guest {
         tracee.read(scratch, &mut bytes)?;
         bytes.pop_if(|last| *last == 0);
         let real = PathBuf::from(OsString::from_vec(bytes));
-        let shown = self.shared.mounts.borrow().shown_path(&real);
-        let mut bytes = shown.unwrap_or(real).into_os_string().into_vec();
+        let guest_view = self.shared.mounts.borrow().guest_path(&real);
+        let mut bytes = guest_view.unwrap_or(real).into_os_string().into_vec();
         if call == Sysno::getcwd {
             bytes.push(0);
             if bytes.len() > capacity {

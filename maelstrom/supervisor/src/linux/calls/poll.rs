@@ -194,13 +194,13 @@ impl Guest {
         Ok(selected)
     }
 
-    /// Starts the wait that `describe` returns. With a zero timeout, `describe` is called only if the thread is in a
+    /// Starts the wait that `build_wait` returns. With a zero timeout, `build_wait` is called only if the thread is in a
     /// busy loop.
     fn await_files(
         &mut self,
         id: Id,
         timeout: Option<Duration>,
-        describe: impl FnOnce(&Guest) -> Result<Wait, Abort>,
+        build_wait: impl FnOnce(&Guest) -> Result<Wait, Abort>,
     ) -> Handled {
         let timeout = if timeout == Some(Duration::ZERO) {
             let Some(length) = self.busy_wait(id) else {
@@ -211,7 +211,7 @@ impl Guest {
             self.thread(id).idle_polls = 0;
             timeout
         };
-        let mut wait = describe(self)?;
+        let mut wait = build_wait(self)?;
         wait.deadline = wait
             .deadline
             .or(timeout.map(|length| self.clock.after(length)));

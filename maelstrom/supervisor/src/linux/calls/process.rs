@@ -9,31 +9,31 @@ impl Guest {
     /// Handles the calls that get or set IDs. Process groups exist only in the supervisor.
     pub(super) fn identity(&mut self, id: Id, call: Sysno) -> Handled {
         let (_, [first, second, ..]) = self.call_of(id);
-        let own = self.thread(id).process;
-        let or_else = |argument: u64, default| match argument as Id {
+        let caller_process = self.thread(id).process;
+        let id_or_default = |argument: u64, default| match argument as Id {
             0 => default,
             id => id,
         };
         let subject = match call {
-            Sysno::getpgid | Sysno::setpgid => or_else(first, own),
-            _ => own,
+            Sysno::getpgid | Sysno::setpgid => id_or_default(first, caller_process),
+            _ => caller_process,
         };
         let process = self
             .processes
             .get_mut(&subject)
             .ok_or(Abort::Errno(libc::ESRCH))?;
         Ok(Outcome::returning(match call {
-            Sysno::getpid => own,
+            Sysno::getpid => caller_process,
             Sysno::getppid => process.parent,
             Sysno::getpgid => process.group,
             Sysno::getsid => self.first_process,
             Sysno::setpgid => {
-                process.group = or_else(second, subject);
+                process.group = id_or_default(second, subject);
                 0
             }
             Sysno::setsid => {
-                process.group = own;
-                own
+                process.group = caller_process;
+                caller_process
             }
             Sysno::set_tid_address => {
                 self.perform(id, call, &[first])?;
@@ -51,8 +51,8 @@ impl Guest {
             .threads
             .get(&(target as Id))
             .ok_or(Abort::Errno(libc::ESRCH))?;
-        let real = thread.tracee.0 as u64;
-        self.perform(id, Sysno::prlimit64, &[real, resource, new, old])
+        let real_id = thread.tracee.0 as u64;
+        self.perform(id, Sysno::prlimit64, &[real_id, resource, new, old])
             .map(Outcome::returning)
     }
 
@@ -87,10 +87,10 @@ impl Guest {
         if children.is_empty() {
             return Err(Abort::Errno(libc::ECHILD));
         }
-        let ended = children
+        let exited_child = children
             .into_iter()
             .find(|child| self.processes[child].status.is_some());
-        let Some(child) = ended else {
+        let Some(child) = exited_child else {
             if options as i32 & libc::WNOHANG == 0 {
                 let wait = Wait::new(Event::ChildExit, Resume::Retry);
                 return self.block(id, wait.on_signal(Some(Resume::Interrupt)));
@@ -101,12 +101,12 @@ impl Guest {
             return self.yield_now(id, Resume::Return(0));
         };
 
-        let real = self.processes[&child].leader.0 as u64;
+        let real_id = self.processes[&child].leader.0 as u64;
         let result = if call == Sysno::wait4 {
-            let result = self.perform(id, call, &[real, b, options, 0])?;
+            let result = self.perform(id, call, &[real_id, b, options, 0])?;
             if result > 0 { child.into() } else { result }
         } else {
-            let result = self.perform(id, call, &[libc::P_PID.into(), real, c, options, 0])?;
+            let result = self.perform(id, call, &[libc::P_PID.into(), real_id, c, options, 0])?;
             if result == 0 && c != 0 {
                 self.virtualize_stored_info(id, c)?;
             }

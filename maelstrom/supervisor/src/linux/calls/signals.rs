@@ -99,12 +99,15 @@ impl Guest {
     pub(super) fn send_signal(&mut self, id: Id, call: Sysno) -> Handled {
         let (tracee, arguments) = self.call_of(id);
         // These two calls take the process ID before the thread ID.
-        let skipped = usize::from(matches!(call, Sysno::tgkill | Sysno::rt_tgsigqueueinfo));
-        let (target, signal) = (arguments[skipped] as Id, arguments[skipped + 1] as i32);
+        let target_index = usize::from(matches!(call, Sysno::tgkill | Sysno::rt_tgsigqueueinfo));
+        let (target, signal) = (
+            arguments[target_index] as Id,
+            arguments[target_index + 1] as i32,
+        );
         let is_for_process = matches!(call, Sysno::kill | Sysno::rt_sigqueueinfo);
         let mut payload = None;
         if matches!(call, Sysno::rt_sigqueueinfo | Sysno::rt_tgsigqueueinfo) {
-            let mut info = read_info(tracee, arguments[skipped + 2])?;
+            let mut info = read_info(tracee, arguments[target_index + 2])?;
             info[0] = signal;
             // Keep the payload only if its code is one that a process may send. The other codes are
             // reserved for the kernel.

@@ -21,7 +21,7 @@ const SIGNAL_VALUE: usize = 6;
 
 /// Identifies a timer within its process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Name {
+enum TimerName {
     /// The timer of `alarm` and `setitimer`.
     Alarm,
     Posix(i32),
@@ -60,7 +60,7 @@ impl Timer {
 }
 
 #[derive(Default)]
-pub struct Timers(BTreeMap<(Id, Name), Timer>);
+pub struct Timers(BTreeMap<(Id, TimerName), Timer>);
 
 impl Timers {
     pub fn deadlines(&self) -> impl Iterator<Item = Deadline> {
@@ -73,7 +73,7 @@ impl Timers {
 
     pub fn remove_posix_timers(&mut self, process: Id) {
         self.0
-            .retain(|(owner, name), _| *owner != process || !matches!(name, Name::Posix(_)));
+            .retain(|(owner, name), _| *owner != process || !matches!(name, TimerName::Posix(_)));
     }
 }
 
@@ -102,13 +102,13 @@ impl Guest {
             let Some(deadline) = timer.deadline.take_if(|end| self.clock.has_expired(*end)) else {
                 continue;
             };
-            let late = (now - self.clock.time_of(deadline)).as_nanos();
+            let lateness = (now - self.clock.time_of(deadline)).as_nanos();
             let interval = timer.interval.as_nanos();
-            if let Some(into_period) = late.checked_rem(interval) {
+            if let Some(into_period) = lateness.checked_rem(interval) {
                 let next = timer.interval - Duration::from_nanos(into_period as u64);
                 timer.deadline = Some(Deadline::At(now + next));
             }
-            let count = 1 + late.checked_div(interval).unwrap_or(0) as u64;
+            let count = 1 + lateness.checked_div(interval).unwrap_or(0) as u64;
             fired.push((*key, timer.action, count));
         }
         for (key, action, count) in fired {
@@ -118,7 +118,7 @@ impl Guest {
         Ok(())
     }
 
-    fn fire(&mut self, key: (Id, Name), action: Action, count: u64) -> io::Result<()> {
+    fn fire(&mut self, key: (Id, TimerName), action: Action, count: u64) -> io::Result<()> {
         let (process, name) = key;
         match (action, name) {
             (Action::Signal { info, thread }, _) => {
@@ -129,7 +129,7 @@ impl Guest {
                     self.note_signal(process);
                 }
             }
-            (Action::Count(expected), Name::File(number)) => {
+            (Action::Count(expected), TimerName::File(number)) => {
                 match self.find_eventfd(process, number, expected) {
                     Some(file) => drop(rustix::io::write(&file, &count.to_ne_bytes())?),
                     None => drop(self.timers.0.remove(&key)),
@@ -156,8 +156,8 @@ impl Guest {
     }
 
     /// Returns the key of the timer of `alarm` and `setitimer`, which is created on first use.
-    fn alarm_timer(&mut self, id: Id) -> (Id, Name) {
-        let key = (self.thread(id).process, Name::Alarm);
+    fn alarm_timer(&mut self, id: Id) -> (Id, TimerName) {
+        let key = (self.thread(id).process, TimerName::Alarm);
         let action = signal_action(libc::SIGALRM, 0, 0, None);
         self.timers
             .0
@@ -169,10 +169,12 @@ impl Guest {
     pub(super) fn alarm(&mut self, id: Id) -> Handled {
         let value = Duration::from_secs((self.call_of(id).1[0] as u32).into());
         let key = self.alarm_timer(id);
-        let [_, left] = self.set_timer(key, Some(Setting::relative(Duration::ZERO, value)))?;
+        let [_, remaining] = self.set_timer(key, Some(Setting::relative(Duration::ZERO, value)))?;
         // Linux rounds to the nearest second, but never reports zero for an armed timer.
-        let seconds = left.as_secs_f64().round() as i64;
-        Ok(Outcome::returning(seconds.max((!left.is_zero()).into())))
+        let seconds = remaining.as_secs_f64().round() as i64;
+        Ok(Outcome::returning(
+            seconds.max((!remaining.is_zero()).into()),
+        ))
     }
 
     /// Handles `setitimer` and `getitimer`.
@@ -199,7 +201,11 @@ impl Guest {
         let (tracee, [clock, event, result, ..]) = self.call_of(id);
         let (process, clock) = (self.thread(id).process, clock as i32);
         let mut number = 0;
-        while self.timers.0.contains_key(&(process, Name::Posix(number))) {
+        while self
+            .timers
+            .0
+            .contains_key(&(process, TimerName::Posix(number)))
+        {
             number += 1;
         }
         let counts_cpu_time = clock < 0
@@ -220,7 +226,7 @@ impl Guest {
             }
         };
         tracee.write_i32(result, number)?;
-        let key = (process, Name::Posix(number));
+        let key = (process, TimerName::Posix(number));
         self.timers.0.insert(key, Timer::new(clock, action));
         Ok(Outcome::returning(0))
     }
@@ -228,7 +234,7 @@ impl Guest {
     pub(super) fn posix_timer(&mut self, id: Id, call: Sysno) -> Handled {
         let key = (
             self.thread(id).process,
-            Name::Posix(self.call_of(id).1[0] as i32),
+            TimerName::Posix(self.call_of(id).1[0] as i32),
         );
         match call {
             Sysno::timer_getoverrun => Ok(Outcome::returning(0)),
@@ -252,7 +258,7 @@ impl Guest {
                 self.timers.0.retain(|_, timer| {
                     !matches!((timer.action, action), (Action::Count(a), Action::Count(b)) if a == b)
                 });
-                let key = (process, Name::File(number as i32));
+                let key = (process, TimerName::File(number as i32));
                 self.timers.0.insert(key, Timer::new(first as i32, action));
             }
             return Ok(Outcome::returning(number));
@@ -265,22 +271,22 @@ impl Guest {
             .timers
             .0
             .iter()
-            .find(|(_, timer)| matches!(timer.action, Action::Count(of) if Some(of) == identity))
+            .find(|(_, timer)| matches!(timer.action, Action::Count(timer_id) if Some(timer_id) == identity))
             .map(|(key, _)| *key)
             .ok_or(Abort::Errno(libc::EINVAL))?;
-        let sets = call == Sysno::timerfd_settime;
-        if sets && !file.poll(rustix::event::PollFlags::IN)?.is_empty() {
+        let is_settime = call == Sysno::timerfd_settime;
+        if is_settime && !file.poll(rustix::event::PollFlags::IN)?.is_empty() {
             // A new setting discards the expirations that were not read.
             rustix::io::read(&file, &mut [0; 8]).map_err(io::Error::from)?;
         }
-        self.access_timer(id, key, sets)
+        self.access_timer(id, key, is_settime)
     }
 
     /// Handles the `settime` and `gettime` calls, which POSIX timers and timerfds have in common.
-    fn access_timer(&mut self, id: Id, key: (Id, Name), sets: bool) -> Handled {
+    fn access_timer(&mut self, id: Id, key: (Id, TimerName), is_settime: bool) -> Handled {
         let (tracee, [_, second, new, old, ..]) = self.call_of(id);
         let (mut setting, mut result) = (None, second);
-        if sets {
+        if is_settime {
             result = old;
             setting = Some(Setting {
                 interval: read_timespec(tracee, new)?.ok_or(Abort::Errno(libc::EFAULT))?,
@@ -296,7 +302,7 @@ impl Guest {
     /// Applies a setting if there is one. Returns the previous interval and remaining time.
     fn set_timer(
         &mut self,
-        key: (Id, Name),
+        key: (Id, TimerName),
         setting: Option<Setting>,
     ) -> Result<[Duration; 2], Abort> {
         let clock = &self.clock;
@@ -305,10 +311,10 @@ impl Guest {
             .0
             .get_mut(&key)
             .ok_or(Abort::Errno(libc::EINVAL))?;
-        let left = timer
+        let remaining = timer
             .deadline
             .map(|end| clock.time_of(end).saturating_sub(clock.now()));
-        let previous = [timer.interval, left.unwrap_or_default()];
+        let previous = [timer.interval, remaining.unwrap_or_default()];
         if let Some(setting) = setting {
             let deadline = if setting.is_absolute {
                 Deadline::on_clock(timer.clock, setting.value)

@@ -29,7 +29,7 @@ const INTERNAL_SYNC: &str = "internal/sync.";
 
 /// The functions through which goroutines synchronize, although their atomic instructions are internal. `(*FD).Write`
 /// holds a lock around each write to a file.
-const SYNCHRONIZING: [&str; 5] = [
+const SYNC_FUNCTIONS: [&str; 5] = [
     "internal/poll.(*FD).Write",
     "runtime.chanrecv1",
     "runtime.chanrecv2",
@@ -51,7 +51,7 @@ impl Function {
 
     /// Returns whether goroutines can interleave at a call to this function.
     pub fn synchronizes(&self) -> bool {
-        SYNCHRONIZING.contains(&self.name.as_str())
+        SYNC_FUNCTIONS.contains(&self.name.as_str())
     }
 }
 
@@ -70,7 +70,7 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
     let (names, index) = (table.get(field(4)?..)?, table.get(field(8)?..)?);
     // The index has each function's offset in the code, and the offset of its description.
     let word = |offset| usize::try_from(i32_at(index, offset)?).ok();
-    let relative = |number: usize| {
+    let function_at = |number: usize| {
         let name = names.get(word(word(8 * number + 4)? + 4)?..)?;
         let name = CStr::from_bytes_until_nul(name).ok()?;
         Some(Function {
@@ -78,7 +78,7 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
             code: word(8 * number)? as u64..word(8 * number + 8)? as u64,
         })
     };
-    let mut functions: Vec<Function> = (0..count).map(relative).collect::<Option<_>>()?;
+    let mut functions: Vec<Function> = (0..count).map(function_at).collect::<Option<_>>()?;
     let start = Some(recorded_start)
         .filter(|start| *start != 0)
         .or_else(|| code_start(binary, &functions))?;

@@ -74,9 +74,9 @@ impl Guest {
         let thread = &self.threads[&id];
         let (tracee, is_busy) = (thread.tracee, thread.is_in_busy_loop());
         let [first, second, third, ..] = registers.arguments();
-        let concerns_flags = matches!(second as i32, libc::F_GETFL | libc::F_SETFL);
+        let accesses_flags = matches!(second as i32, libc::F_GETFL | libc::F_SETFL);
         let could_see_flag = match (call, poller.stage) {
-            (Sysno::fcntl, Stage::Starting) if first == 0 && concerns_flags => {
+            (Sysno::fcntl, Stage::Starting) if first == 0 && accesses_flags => {
                 let is_opening = poller.opener.is_caller(tracee, registers);
                 if is_opening {
                     poller.stage = Stage::Opened;
@@ -84,7 +84,7 @@ impl Guest {
                 }
                 !is_opening
             }
-            (Sysno::fcntl, _) if first == 0 && concerns_flags => {
+            (Sysno::fcntl, _) if first == 0 && accesses_flags => {
                 !poller.opener.is_caller(tracee, registers)
             }
             (Sysno::epoll_ctl, Stage::Opened) if third == 0 => {
@@ -105,12 +105,12 @@ impl Guest {
         };
         // Also stop using the poller in a busy loop. A runtime that is never idle checks its poller only
         // every 10 ms, which would delay input.
-        let has_to_leave = could_see_flag || is_busy;
-        if has_to_leave {
+        let must_leave_poller = could_see_flag || is_busy;
+        if must_leave_poller {
             self.thread(id).registers = registers;
             self.leave_poller(id)?;
         }
-        Ok(has_to_leave)
+        Ok(must_leave_poller)
     }
 
     /// Returns the time that an `epoll_pwait` on the descriptor `epoll` waits.

@@ -35,9 +35,9 @@ impl Pin {
             .filter(|core| previous[core / 64] >> (core % 64) & 1 == 1)
             .min_by_key(|core| (users[*core], *core != current))
             .ok_or(io::ErrorKind::NotFound)?;
-        let mut only = Cores::default();
-        only[core / 64] = 1 << (core % 64);
-        set_affinity(&only)?;
+        let mut single_core = Cores::default();
+        single_core[core / 64] = 1 << (core % 64);
+        set_affinity(&single_core)?;
         users[core] += 1;
         Ok(Pin { core, previous })
     }

@@ -118,7 +118,7 @@ impl Tracee {
     }
 
     /// Returns the new thread after [`Stop::Clone`].
-    pub fn created(self) -> io::Result<Tracee> {
+    pub fn new_child(self) -> io::Result<Tracee> {
         let mut id = 0u64;
         // SAFETY: the request writes one 64-bit word.
         unsafe { self.request(libc::PTRACE_GETEVENTMSG as _, &raw mut id as usize) }?;
@@ -215,7 +215,7 @@ impl Tracee {
         let [local, remote] = spans(buffer.as_mut_ptr(), address, buffer.len());
         // SAFETY: in this process, the kernel writes only to `buffer`.
         let count = check(unsafe { libc::process_vm_readv(self.0, &local, 1, &remote, 1, 0) })?;
-        complete(count, buffer.len())
+        require_full_transfer(count, buffer.len())
     }
 
     /// Writes to the thread's memory. Fails with `EFAULT` if any part is not writable.
@@ -223,7 +223,7 @@ impl Tracee {
         let [local, remote] = spans(bytes.as_ptr().cast_mut(), address, bytes.len());
         // SAFETY: in this process, the kernel only reads `bytes`.
         let count = check(unsafe { libc::process_vm_writev(self.0, &local, 1, &remote, 1, 0) })?;
-        complete(count, bytes.len())
+        require_full_transfer(count, bytes.len())
     }
 
     /// Overwrites code, which is not writable otherwise.
@@ -268,7 +268,7 @@ fn spans(local: *mut u8, remote: u64, iov_len: usize) -> [libc::iovec; 2] {
     [local.cast(), remote as *mut _].map(|iov_base| libc::iovec { iov_base, iov_len })
 }
 
-fn complete(count: isize, expected: usize) -> io::Result<()> {
+fn require_full_transfer(count: isize, expected: usize) -> io::Result<()> {
     if count as usize == expected {
         Ok(())
     } else {

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::Chances;
+use super::PauseChances;
 use super::points::Point;
 use crate::platform::arch::TRAP;
 use crate::platform::guest::Guest;
@@ -20,7 +20,7 @@ pub struct Breakpoints {
     has_searched: bool,
     by_address: BTreeMap<u64, Breakpoint>,
     /// The addresses at which the original instruction is in place.
-    lifted: BTreeSet<u64>,
+    disarmed: BTreeSet<u64>,
 }
 
 #[derive(Clone, Copy)]
@@ -37,13 +37,13 @@ impl Breakpoints {
         {
             self.by_address
                 .insert(address, Breakpoint { point, original });
-            self.lifted.insert(address);
+            self.disarmed.insert(address);
         }
     }
 
     /// Writes the trap of each lifted breakpoint, unless its library has been unloaded.
     fn arm(&mut self, tracee: Tracee) {
-        for address in std::mem::take(&mut self.lifted) {
+        for address in std::mem::take(&mut self.disarmed) {
             if code_at(tracee, address) == Some(self.by_address[&address].original) {
                 // Ignore errors. A missing trap only means that threads are not paused at this address.
                 let _ = tracee.patch(address, &TRAP);
@@ -60,7 +60,7 @@ fn code_at(tracee: Tracee, address: u64) -> Option<[u8; TRAP.len()]> {
 impl Guest {
     /// Arms the breakpoints for the turn of a thread that may be paused.
     pub(in crate::platform) fn arm_breakpoints(&mut self, id: Id) {
-        if !self.has_siblings(id) {
+        if !self.has_other_threads(id) {
             return;
         }
         let tracee = self.thread(id).tracee;
@@ -77,7 +77,7 @@ impl Guest {
     pub(in crate::platform) fn handle_breakpoint(
         &mut self,
         id: Id,
-        chances: &mut Chances,
+        chances: &mut PauseChances,
     ) -> Result<Option<Outcome>, Abort> {
         let tracee = self.thread(id).tracee;
         if self.breakpoints(id).by_address.is_empty() {
@@ -89,7 +89,7 @@ impl Guest {
             return Ok(None);
         };
         let resume = Resume::PassBreakpoint(address);
-        if chances.remain() && self.has_siblings(id) {
+        if chances.any_remain() && self.has_other_threads(id) {
             match point {
                 Point::Switch => {
                     if let Some(pause) = self.pause_at(id, address, chances, resume) {
@@ -111,13 +111,13 @@ impl Guest {
         let tracee = self.thread(id).tracee;
         let breakpoints = self.breakpoints(id);
         tracee.patch(address, &breakpoints.by_address[&address].original)?;
-        breakpoints.lifted.insert(address);
-        tracee.set_registers(tracee.registers()?.jumping(address))
+        breakpoints.disarmed.insert(address);
+        tracee.set_registers(tracee.registers()?.with_jump_to(address))
     }
 
     /// Returns whether a thread's process has other threads. A single-threaded process needs no breakpoints. It must
     /// not get any either, because after `vfork` they would be in its parent's memory.
-    fn has_siblings(&self, id: Id) -> bool {
+    fn has_other_threads(&self, id: Id) -> bool {
         let process = self.threads[&id].process;
         (self.threads.iter()).any(|(other, thread)| *other != id && thread.process == process)
     }

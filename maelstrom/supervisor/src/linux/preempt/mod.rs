@@ -37,7 +37,7 @@ const ODDS: [u32; 3] = [2, 8, 32];
 
 /// Each pause adds this multiple of its length to the guest's debt, which virtual time pays off. Even if every paused
 /// thread holds a lock, the guest is then unblocked three quarters of the time, and no backlog builds up.
-const COST: u32 = 4;
+const DEBT_FACTOR: u32 = 4;
 
 /// The highest debt at which another pause may begin. It lets several threads be paused at once. With the constants
 /// above, consecutive pauses add up to less than 30 ms.
@@ -54,9 +54,9 @@ pub struct Preemption {
     /// still be compiling its program before that.
     has_begun: bool,
     /// The virtual time at which all pauses so far are paid off.
-    paid_off: Duration,
+    debt_end: Duration,
     /// The locations at which a paused thread has made another thread spin.
-    avoided: BTreeSet<u64>,
+    avoided_locations: BTreeSet<u64>,
 }
 
 impl Preemption {
@@ -64,8 +64,8 @@ impl Preemption {
         Preemption {
             seed,
             has_begun: false,
-            paid_off: Duration::ZERO,
-            avoided: BTreeSet::new(),
+            debt_end: Duration::ZERO,
+            avoided_locations: BTreeSet::new(),
         }
     }
 }
@@ -73,7 +73,7 @@ impl Preemption {
 /// The latest pause of a thread.
 #[derive(Clone, Copy)]
 pub struct Pause {
-    place: u64,
+    location: u64,
     /// The virtual time at which the thread continues.
     end: Duration,
 }
@@ -86,18 +86,18 @@ impl Pause {
 }
 
 /// The number of locations at which the running thread may still be paused in its turn.
-pub struct Chances(u32);
+pub struct PauseChances(u32);
 
-impl Chances {
-    pub fn remain(&self) -> bool {
+impl PauseChances {
+    pub fn any_remain(&self) -> bool {
         self.0 > 0
     }
 
     /// Uses up a chance, and returns whether there was one.
     fn take(&mut self) -> bool {
-        let remained = self.remain();
+        let had_chance = self.any_remain();
         self.0 = self.0.saturating_sub(1);
-        remained
+        had_chance
     }
 }
 
@@ -111,38 +111,39 @@ impl Guest {
 
     /// Returns the number of locations at which a turn that begins now may be paused. A turn that begins
     /// in a spin loop is never paused, because the breakpoints that it passes differ between runs.
-    pub(super) fn chances(&self, resume: Resume) -> Chances {
+    pub(super) fn chances(&self, resume: Resume) -> PauseChances {
         let may_pause = self.preemption.as_ref().is_some_and(|preemption| {
             preemption.has_begun
-                && preemption.paid_off <= self.clock.now() + MAX_DEBT
+                && preemption.debt_end <= self.clock.now() + MAX_DEBT
                 && self.threads.len() > 1
                 && !matches!(resume, Resume::Spin)
         });
-        Chances(if may_pause { CHANCES_PER_TURN } else { 0 })
+        PauseChances(if may_pause { CHANCES_PER_TURN } else { 0 })
     }
 
-    /// Randomly decides whether to pause a running thread, and returns the pause if so. `place` is any number that
+    /// Randomly decides whether to pause a running thread, and returns the pause if so. `location` is any number that
     /// identifies the thread's location, such as an address.
     pub(super) fn pause_at(
         &mut self,
         id: Id,
-        place: u64,
-        chances: &mut Chances,
+        location: u64,
+        chances: &mut PauseChances,
         resume: Resume,
     ) -> Option<Outcome> {
         let preemption = self.preemption.as_mut().filter(|_| chances.take())?;
         // Put the seconds in the highest bits, which addresses do not use.
-        let key = preemption.seed ^ place ^ self.clock.now().as_secs().reverse_bits();
-        let mut choice_for_place = Xoshiro256PlusPlus::seed_from_u64(key);
-        let odds = ODDS[choice_for_place.random_range(0..ODDS.len())];
-        if preemption.avoided.contains(&place) || !self.schedule.random_ratio(1, odds) {
+        let key = preemption.seed ^ location ^ self.clock.now().as_secs().reverse_bits();
+        let mut location_rng = Xoshiro256PlusPlus::seed_from_u64(key);
+        let odds = ODDS[location_rng.random_range(0..ODDS.len())];
+        if preemption.avoided_locations.contains(&location) || !self.schedule.random_ratio(1, odds)
+        {
             return None;
         }
         let longest = MAX_LENGTHS[self.schedule.random_range(0..MAX_LENGTHS.len())];
         let length = self.schedule.random_range(Duration::ZERO..longest);
-        preemption.paid_off = preemption.paid_off.max(self.clock.now()) + COST * length;
+        preemption.debt_end = preemption.debt_end.max(self.clock.now()) + DEBT_FACTOR * length;
         let end = self.clock.expiry(self.clock.after(length));
-        self.thread(id).pause = Some(Pause { place, end });
+        self.thread(id).pause = Some(Pause { location, end });
         Some(self.delay(length, resume))
     }
 

@@ -137,8 +137,9 @@ fn search(mut binary: Binary) -> Vec<(u64, Point)> {
 fn go_switches(binary: &mut Binary) -> Option<Vec<u64>> {
     let functions = go::list(binary)?;
     let entries = functions.iter().filter(|function| function.synchronizes());
-    let searched = functions.iter().filter(|function| !function.is_internal());
-    let mut switches = around_atomics(binary, searched.map(|function| function.code.clone()))?;
+    let user_functions = functions.iter().filter(|function| !function.is_internal());
+    let mut switches =
+        points_around_atomics(binary, user_functions.map(|function| function.code.clone()))?;
     switches.extend(entries.map(|function| function.code.start));
     Some(switches)
 }
@@ -150,18 +151,18 @@ fn rust_switches(binary: &mut Binary) -> Option<Vec<u64>> {
         return None;
     }
     let functions = binary.unwindable_functions()?;
-    around_atomics(binary, functions.into_iter())
+    points_around_atomics(binary, functions.into_iter())
 }
 
 /// Returns the addresses around the atomic instructions of these functions.
-fn around_atomics(
+fn points_around_atomics(
     binary: &mut Binary,
     functions: impl Iterator<Item = Range<u64>>,
 ) -> Option<Vec<u64>> {
     let (start, text) = binary.section(".text")?;
     let in_function = |function: Range<u64>| {
         let [from, to] = [function.start, function.end].map(|it| it.wrapping_sub(start) as usize);
-        let offsets = arch::around_atomics(text.get(from..to)?)?.into_iter();
+        let offsets = arch::points_around_atomics(text.get(from..to)?)?.into_iter();
         Some(offsets.map(move |offset| function.start + offset as u64))
     };
     Some(functions.filter_map(in_function).flatten().collect())

@@ -35,8 +35,9 @@ impl Guest {
             let is_ready = |(other, thread): (&Id, &Thread)| {
                 *other != id && matches!(thread.state, State::Ready(_))
             };
-            let is_held_up = self.pauses().next().is_some() || self.threads.iter().any(is_ready);
-            self.shared.watchdog.sample_computation(is_held_up);
+            let may_be_blocked =
+                self.pauses().next().is_some() || self.threads.iter().any(is_ready);
+            self.shared.watchdog.sample_computation(may_be_blocked);
         }
     }
 
@@ -45,7 +46,9 @@ impl Guest {
     pub(in crate::platform) fn wait_out_pauses(&mut self) -> Outcome {
         let pauses: Vec<Pause> = self.pauses().collect();
         if let Some(preemption) = &mut self.preemption {
-            preemption.avoided.extend(pauses.iter().map(|it| it.place));
+            preemption
+                .avoided_locations
+                .extend(pauses.iter().map(|it| it.location));
         }
         let longest = pauses.iter().map(|it| it.end - self.clock.now()).max();
         self.delay(longest.unwrap_or_default() + RESOLUTION, Resume::Spin)

@@ -38,11 +38,11 @@ fn cases() -> Vec<Case> {
             continue;
         };
         let columns: Vec<&str> = head.split('|').map(str::trim).collect();
-        let [name, model, given, verdict, ref expected_text @ ..] = columns[..] else {
+        let [name, model, option_list, verdict, ref expected_text @ ..] = columns[..] else {
             panic!("a case has a name, a model, options and a verdict, not {line:?}");
         };
         let (mut options, mut dialect) = (Options::default(), Dialect::default());
-        for option in given.split_terminator(", ") {
+        for option in option_list.split_terminator(", ") {
             let (option, value) = option.split_once(' ').unwrap_or((option, ""));
             set(option, value, &mut options, &mut dialect);
         }
@@ -88,31 +88,31 @@ fn set(option: &str, value: &str, options: &mut Options<'_>, dialect: &mut Diale
 
 #[test]
 fn printed_dialect_gives_the_same_verdict_without_inference() {
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     for case in cases().into_iter().filter(|case| !case.options.strict) {
         let transcript = Transcript::read_in(&case.dialect, case.text.as_bytes()).unwrap();
-        let printed = case.model.dialect(&transcript, &case.options);
+        let printed_options = case.model.dialect(&transcript, &case.options);
         let (mut options, mut dialect) = (case.options.clone(), Dialect::default());
         options.strict = true;
-        for option in &printed {
+        for option in &printed_options {
             let (option, value) = option[2..].split_once(' ').unwrap_or((&option[2..], ""));
             set(option, value.trim_matches('\''), &mut options, &mut dialect);
         }
-        let checked = Transcript::read_in(&dialect, case.text.as_bytes())
+        let outcome = Transcript::read_in(&dialect, case.text.as_bytes())
             .map(|transcript| case.model.check_transcript(&transcript, &options))
-            .map(|checked| (checked.verdict().name(), checked.explanation()));
-        if !checked
+            .map(|analysis| (analysis.verdict().name(), analysis.explanation()));
+        if !outcome
             .as_ref()
             .is_ok_and(|(verdict, _)| *verdict == case.verdict)
         {
-            wrong.push(format!(
-                "{}: {} gives {checked:?}",
+            failures.push(format!(
+                "{}: {} gives {outcome:?}",
                 case.name,
-                printed.join(" ")
+                printed_options.join(" ")
             ));
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 fn initial(value: &str) -> Value {
@@ -124,31 +124,31 @@ fn initial(value: &str) -> Value {
 
 #[test]
 fn histories_of_other_tools_get_the_right_verdict() {
-    let wrong: Vec<String> = cases()
+    let failures: Vec<String> = cases()
         .into_iter()
         .filter_map(|mut case| {
             let transcript =
                 Transcript::read_in(&case.dialect, case.text.as_bytes()).expect(&case.name);
-            let checked = case.model.check_transcript(&transcript, &case.options);
-            let verdict = checked.verdict().name();
+            let analysis = case.model.check_transcript(&transcript, &case.options);
+            let verdict = analysis.verdict().name();
             case.options.verdicts_only = true;
-            let quick = case.model.check_transcript(&transcript, &case.options);
-            assert_eq!(quick.verdict().name(), verdict, "{}", case.name);
-            let text = checked.explanation().unwrap_or_default() + &checked.remarks().join("\n");
-            let is_right = verdict == case.verdict && text.contains(&case.expected_text);
-            (!is_right).then(|| format!("{}: {verdict}. {text}", case.name))
+            let quick_analysis = case.model.check_transcript(&transcript, &case.options);
+            assert_eq!(quick_analysis.verdict().name(), verdict, "{}", case.name);
+            let text = analysis.explanation().unwrap_or_default() + &analysis.remarks().join("\n");
+            let is_expected = verdict == case.verdict && text.contains(&case.expected_text);
+            (!is_expected).then(|| format!("{}: {verdict}. {text}", case.name))
         })
         .collect();
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 /// Returns the remarks on a history.
 fn notes(model: &str, text: &str, options: &Options<'_>) -> String {
     let transcript = Transcript::read(text.as_bytes()).expect(text);
-    let checked = find(model)
+    let analysis = find(model)
         .expect(model)
         .check_transcript(&transcript, options);
-    checked.remarks().join("\n")
+    analysis.remarks().join("\n")
 }
 
 #[test]
@@ -203,7 +203,7 @@ fn keys_option_resolves_an_ambiguous_history() {
                 {:process 0 :type :invoke :f :write :value [3 4]} {:process 0 :type :ok :f :write :value [3 4]}
                 {:process 0 :type :invoke :f :read :value nil} {:process 0 :type :ok :f :read :value [1 2]}";
     let transcript = Transcript::read(text.as_bytes()).unwrap();
-    let under = |keys| {
+    let verdict_with = |keys| {
         let options = Options {
             keys,
             ..Options::default()
@@ -213,8 +213,8 @@ fn keys_option_resolves_an_ambiguous_history() {
             .check_transcript(&transcript, &options)
             .verdict()
     };
-    assert_eq!(under(None), Verdict::Invalid);
-    assert_eq!(under(Some(Keys::Value)), Verdict::Valid);
+    assert_eq!(verdict_with(None), Verdict::Invalid);
+    assert_eq!(verdict_with(Some(Keys::Value)), Verdict::Valid);
 }
 
 #[test]
@@ -241,10 +241,10 @@ fn explanation_includes_the_decisive_values() {
             entries.map(|(at, fields)| format!("{{:process 0 :start {at}1 :end {at}2 {fields}}}"));
         let text = entries.collect::<String>();
         let transcript = Transcript::read(text.as_bytes()).unwrap();
-        let checked = find(model)
+        let analysis = find(model)
             .unwrap()
             .check_transcript(&transcript, &Options::default());
-        let explanation = checked.explanation().unwrap_or_default();
+        let explanation = analysis.explanation().unwrap_or_default();
         assert!(explanation.contains(expected), "{explanation}");
     }
 }

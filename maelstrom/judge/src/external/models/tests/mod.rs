@@ -179,9 +179,9 @@ fn models_and_operations_are_found_by_their_aliases() {
 
 #[test]
 fn history_of_another_model_gets_no_verdict() {
-    let checked = check("queue", "enqueue 1; lock", &Options::default());
-    assert_eq!(checked.verdict(), Verdict::Unknown);
-    let text = checked.explanation().unwrap();
+    let analysis = check("queue", "enqueue 1; lock", &Options::default());
+    assert_eq!(analysis.verdict(), Verdict::Unknown);
+    let text = analysis.explanation().unwrap();
     assert!(text.contains("operation 2 is called \"lock\""), "{text}");
     assert!(text.contains("enqueue, dequeue, drain"), "{text}");
     for (model, operations, reason) in [
@@ -195,15 +195,19 @@ fn history_of_another_model_gets_no_verdict() {
             "the result of a drain is unknown",
         ),
     ] {
-        let checked = check(model, operations, &Options::default());
-        assert_eq!(checked.verdict(), Verdict::Unknown, "{model}: {operations}");
-        let text = checked.explanation().unwrap();
+        let analysis = check(model, operations, &Options::default());
+        assert_eq!(
+            analysis.verdict(),
+            Verdict::Unknown,
+            "{model}: {operations}"
+        );
+        let text = analysis.explanation().unwrap();
         assert!(text.contains(reason), "{text}");
     }
-    let nothing = find("set")
+    let empty_analysis = find("set")
         .unwrap()
         .check(&History::default(), &Options::default());
-    assert_eq!(nothing.verdict(), Verdict::Unknown);
+    assert_eq!(empty_analysis.verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -257,14 +261,14 @@ fn options_change_what_a_model_allows() {
 
 #[test]
 fn explanation_names_the_operations_that_contradict_each_other() {
-    let explained = |model: &str, operations: &str| {
-        let checked = check(model, operations, &Options::default());
+    let explain = |model: &str, operations: &str| {
+        let analysis = check(model, operations, &Options::default());
         (
-            checked.explanation().unwrap(),
-            checked.findings()[0].operations.clone(),
+            analysis.explanation().unwrap(),
+            analysis.findings()[0].operations.clone(),
         )
     };
-    let (text, operations) = explained("mutex", "acquire; release; acquire; acquire; release");
+    let (text, operations) = explain("mutex", "acquire; release; acquire; acquire; release");
     assert_eq!(
         text,
         "the history is not linearizable: process 3: acquire (from operation 6 to 7) fits no order of the operations. Just before, the \
@@ -272,19 +276,19 @@ fn explanation_names_the_operations_that_contradict_each_other() {
          process 1: release (from operation 2 to 3)\n  process 2: acquire (from operation 4 to 5)\n  process 3: acquire (from operation 6 to 7)"
     );
     assert_eq!(operations, [2, 4, 6]);
-    let (text, operations) = explained("stack", "push 7; push 1; push 2; pop nil -> 1; push 8");
+    let (text, operations) = explain("stack", "push 7; push 1; push 2; pop nil -> 1; push 8");
     assert_eq!(
         text,
         "1 was removed from below 2:\n  process 1: push 1 (from operation 2 to 3)\n  \
          process 2: push 2 (from operation 4 to 5)\n  process 3: pop 1 (from operation 6 to 7)"
     );
     assert_eq!(operations, [2, 4, 6]);
-    let checked = check(
+    let analysis = check(
         "queue",
         "enqueue 1; enqueue 2; dequeue nil -> 2; dequeue nil -> 1",
         &Options::default(),
     );
-    let text = checked.explanation().unwrap();
+    let text = analysis.explanation().unwrap();
     assert!(
         text.starts_with("1 was added before 2, and removed after it:\n  process 0: enqueue 1"),
         "{text}"
@@ -305,14 +309,14 @@ fn long_counterexample_is_truncated_to_its_last_operations() {
 
 #[test]
 fn log_verdict_that_depends_on_the_final_polls_has_a_remark() {
-    let remarks = |polled: &str| {
+    let remarks = |polled_records: &str| {
         let history = format!(
             "send [[:send 1 5]] -> [[:send 1 [0 5]]]; send [[:send 1 6]] -> [[:send 1 [1 6]]]; \
-             poll [[:poll]] -> [[:poll {{1 [{polled}]}}]]"
+             poll [[:poll]] -> [[:poll {{1 [{polled_records}]}}]]"
         );
-        let checked = check("log", &history, &Options::default());
-        assert_eq!(checked.verdict(), Verdict::Invalid);
-        checked.remarks().concat()
+        let analysis = check("log", &history, &Options::default());
+        assert_eq!(analysis.verdict(), Verdict::Invalid);
+        analysis.remarks().concat()
     };
     assert!(remarks("[0 5]").contains("assumed to end with polls"));
     assert_eq!(remarks("[1 6]"), "");

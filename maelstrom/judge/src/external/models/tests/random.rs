@@ -24,33 +24,33 @@ fn generate(
     rng: &mut ChaCha8Rng,
     operation: impl Fn(&mut ChaCha8Rng, usize) -> (&'static str, Value),
     mut effect: impl FnMut(&str, &Value) -> Value,
-    wrong: impl Fn(&mut ChaCha8Rng) -> Value,
+    wrong_result: impl Fn(&mut ChaCha8Rng) -> Value,
 ) -> History {
     let count = rng.random_range(2..8);
-    let requested: Vec<_> = (0..count).map(|number| operation(rng, number)).collect();
+    let requests: Vec<_> = (0..count).map(|number| operation(rng, number)).collect();
     let mut moments: Vec<(u32, usize, u8)> = Vec::new();
     for number in 0..count {
         let at = rng.random_range(0..30);
-        let taken = at + rng.random_range(0..12);
+        let effect_time = at + rng.random_range(0..12);
         moments.extend([
             (at, number, 0),
-            (taken, number, 1),
-            (taken + rng.random_range(0..12), number, 2),
+            (effect_time, number, 1),
+            (effect_time + rng.random_range(0..12), number, 2),
         ]);
     }
     moments.sort_unstable();
-    let broken = rng.random_bool(0.5).then(|| rng.random_range(0..count));
+    let faulty_operation = rng.random_bool(0.5).then(|| rng.random_range(0..count));
     let mut results = vec![Value::Nil; count];
     let mut history = History::default();
     for (_, number, event) in moments {
-        let (f, argument) = &requested[number];
+        let (f, argument) = &requests[number];
         let is_lost = number % 3 == 2;
         if event == 1 {
             if !is_lost || rng.random_bool(0.5) {
                 results[number] = effect(f, argument);
             }
-            if broken == Some(number) && argument.is_nil() {
-                results[number] = wrong(rng);
+            if faulty_operation == Some(number) && argument.is_nil() {
+                results[number] = wrong_result(rng);
             }
             continue;
         }
@@ -74,7 +74,7 @@ fn generate(
 fn attempts(model: &str, history: &History) -> Vec<Attempt> {
     let (transcript, options) = (Transcript::from(history), Options::default());
     let objects = Objects::of(&transcript, find(model).expect(model), &options);
-    let objects = objects.unwrap_or_else(|refused| panic!("{refused:?}"));
+    let objects = objects.unwrap_or_else(|analysis| panic!("{analysis:?}"));
     objects.get(0).attempts()
 }
 
@@ -82,14 +82,14 @@ fn attempts(model: &str, history: &History) -> Vec<Attempt> {
 fn compare(verdicts: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
     let (histories, mut valid) = (cases(1000), 0);
     for seed in 0..histories {
-        let (quick, searched, history) = verdicts(&mut ChaCha8Rng::seed_from_u64(seed));
+        let (fast_result, search_verdict, history) = verdicts(&mut ChaCha8Rng::seed_from_u64(seed));
         assert_eq!(
-            quick,
-            searched,
+            fast_result,
+            search_verdict,
             "seed {seed}\n{}",
             history.to_lines(Operation::text_line)
         );
-        valid += u64::from(quick == Verdict::Valid);
+        valid += u64::from(fast_result == Verdict::Valid);
     }
     assert!(
         (histories / 4..histories * 9 / 10).contains(&valid),
@@ -101,31 +101,31 @@ fn compare(verdicts: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
 /// element to remove.
 fn collections(name: &str, collection: Collection, position: fn(usize) -> usize) {
     compare(|rng| {
-        let mut held: Vec<Value> = Vec::new();
+        let mut contents: Vec<Value> = Vec::new();
         let operation = |rng: &mut ChaCha8Rng, number: usize| match rng.random_bool(0.5) {
             true => ("enqueue", Value::from(number)),
             false => ("dequeue", Value::Nil),
         };
         let effect = |f: &str, element: &Value| match f {
             "enqueue" => {
-                held.push(element.clone());
+                contents.push(element.clone());
                 element.clone()
             }
-            _ if held.is_empty() => Value::Nil,
-            _ => held.remove(position(held.len())),
+            _ if contents.is_empty() => Value::Nil,
+            _ => contents.remove(position(contents.len())),
         };
-        let wrong = |rng: &mut ChaCha8Rng| match rng.random_range(0..8) {
+        let wrong_result = |rng: &mut ChaCha8Rng| match rng.random_range(0..8) {
             7 => Value::Nil,
             element => Value::from(element),
         };
-        let history = generate(rng, operation, effect, wrong);
+        let history = generate(rng, operation, effect, wrong_result);
         let attempts = attempts(name, &history);
-        let searched = object::check_attempts(&collection, &attempts, "it");
-        let quick = find(name)
+        let search_result = object::check_attempts(&collection, &attempts, "it");
+        let fast_result = find(name)
             .unwrap()
             .check(&history, &Options::default())
             .verdict();
-        (quick, searched.verdict, history)
+        (fast_result, search_result.verdict, history)
     });
 }
 
@@ -139,7 +139,7 @@ fn collection_patterns_agree_with_the_general_search() {
 #[test]
 fn register_fast_path_agrees_with_the_full_check() {
     compare(|rng| {
-        let mut held = Value::Nil;
+        let mut contents = Value::Nil;
         let operation = |rng: &mut ChaCha8Rng, _: usize| {
             let [from, to] = [0; 2].map(|_| Value::from(rng.random_range(0..4)));
             match rng.random_range(0..5) {
@@ -150,10 +150,10 @@ fn register_fast_path_agrees_with_the_full_check() {
         };
         let effect = |f: &str, argument: &Value| {
             if f == "read" {
-                return held.clone();
+                return contents.clone();
             }
             let to = argument.as_seq().map_or(argument, |parts| &parts[1]);
-            held = to.clone();
+            contents = to.clone();
             argument.clone()
         };
         let history = generate(rng, operation, effect, |rng| rng.random_range(0..4).into());
@@ -194,23 +194,23 @@ impl Model for GrowingSet {
 #[test]
 fn set_checker_agrees_with_the_general_search() {
     compare(|rng| {
-        let mut held: BTreeSet<Value> = BTreeSet::new();
+        let mut contents: BTreeSet<Value> = BTreeSet::new();
         let operation = |rng: &mut ChaCha8Rng, _: usize| match rng.random_bool(0.5) {
             true => ("add", Value::from(rng.random_range(0..5))),
             false => ("read", Value::Nil),
         };
         let effect = |f: &str, element: &Value| match f {
             "add" => {
-                held.insert(element.clone());
+                contents.insert(element.clone());
                 element.clone()
             }
-            _ => Value::vector(held.iter().cloned()),
+            _ => Value::vector(contents.iter().cloned()),
         };
-        let wrong = |rng: &mut ChaCha8Rng| {
+        let wrong_result = |rng: &mut ChaCha8Rng| {
             let elements = (0..5).filter(|_| rng.random_bool(0.5));
             Value::vector(elements.collect::<Vec<i32>>())
         };
-        let history = generate(rng, operation, effect, wrong);
+        let history = generate(rng, operation, effect, wrong_result);
         let attempts = attempts("set", &history);
         let calls: Vec<_> = attempts
             .iter()
@@ -224,17 +224,17 @@ fn set_checker_agrees_with_the_general_search() {
                 returned: attempt.result.is_some().then_some(attempt.returned),
             })
             .collect();
-        let searched = match search(&GrowingSet, &calls, &mut |_| true) {
+        let search_verdict = match search(&GrowingSet, &calls, &mut |_| true) {
             Answer::Order(_) => Verdict::Valid,
             _ => Verdict::Invalid,
         };
-        let quick = set::linearizable(&attempts);
+        let fast_result = set::linearizable(&attempts);
         let is_read = calls
             .iter()
             .any(|call| call.op.is_err() && call.returned.is_some());
-        if quick.verdict == Verdict::Valid {
+        if fast_result.verdict == Verdict::Valid {
             let mut state = BTreeSet::new();
-            for operation in &quick.order {
+            for operation in &fast_result.order {
                 let call = calls
                     .iter()
                     .find(|call| call.invoked == *operation)
@@ -247,8 +247,12 @@ fn set_checker_agrees_with_the_general_search() {
         }
         // The set checker gives no verdict without a read, so skip the comparison in that case.
         (
-            if is_read { quick.verdict } else { searched },
-            searched,
+            if is_read {
+                fast_result.verdict
+            } else {
+                search_verdict
+            },
+            search_verdict,
             history,
         )
     });

@@ -17,10 +17,10 @@ impl Transcript {
     ///
     /// Returns an error with a line number if an entry lacks information that cannot be derived
     /// from other entries.
-    pub(super) fn settle(&mut self) -> Result<()> {
+    pub(super) fn finalize(&mut self) -> Result<()> {
         self.require_given_fields()?;
         self.note_skipped_maps()?;
-        self.times.settle(&mut self.entries);
+        self.times.finalize(&mut self.entries);
         self.fill_in_kinds()
     }
 
@@ -74,13 +74,13 @@ impl Transcript {
                 None => "its first map has no :type".to_owned(),
             }));
         }
-        let others = match self.skipped_lines.len() {
+        let note = match self.skipped_lines.len() {
             1 => format!("line {line} is not an operation, and was skipped"),
             count => format!(
                 "{count} maps are not operations and were skipped, the first in line {line}"
             ),
         };
-        self.notes.push(others);
+        self.notes.push(note);
         Ok(())
     }
 
@@ -107,8 +107,9 @@ impl Transcript {
 
     /// Copies omitted fields from each invocation to its completion.
     fn fill_in(&mut self) -> Result<()> {
-        let lacks_something = |entry: &Entry| entry.function == 0 || entry.value.is_absent();
-        if !self.entries.iter().any(lacks_something) {
+        let lacks_function_or_value =
+            |entry: &Entry| entry.function == 0 || entry.value.is_absent();
+        if !self.entries.iter().any(lacks_function_or_value) {
             return Ok(());
         }
         let transaction = self.cells.text("txn");
@@ -127,9 +128,9 @@ impl Transcript {
                     transaction
                 }
                 (0, 0) => {
-                    let why = "an operation needs an :f, such as :read: only transactions are recognized without it. \
+                    let message = "an operation needs an :f, such as :read: only transactions are recognized without it. \
                                If it has another name, use --field f=NAME";
-                    return Err(at_line(entry.line, why));
+                    return Err(at_line(entry.line, message));
                 }
                 (0, invocation) => invocation,
                 (function, _) => function,
@@ -173,11 +174,11 @@ impl Transcript {
         for &function in &functions {
             let name = self.cells.named(function).clone();
             let lower = self.cells.text(&name.to_lowercase());
-            let is_capital = !name.contains(char::is_lowercase);
-            if lower != function && (is_capital || functions.contains(&lower)) {
-                self.has_nonstandard_steps |= is_capital;
-                let same = |entry: &&mut Entry| entry.function == function;
-                let entries = self.entries.iter_mut().filter(same);
+            let is_uppercase = !name.contains(char::is_lowercase);
+            if lower != function && (is_uppercase || functions.contains(&lower)) {
+                self.has_nonstandard_steps |= is_uppercase;
+                let has_function = |entry: &&mut Entry| entry.function == function;
+                let entries = self.entries.iter_mut().filter(has_function);
                 entries.for_each(|entry| entry.function = lower);
             }
         }

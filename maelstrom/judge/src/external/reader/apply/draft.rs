@@ -4,7 +4,7 @@ mod kind;
 mod times;
 
 use crate::edn::{Cell, Cells, Value};
-use crate::external::reader::field::{FIELDS, Field, Named, Rank, is_swap};
+use crate::external::reader::field::{FIELDS, Field, Rank, ResolvedField, is_swap};
 use crate::external::reader::parse::format::path_to_entries;
 use crate::external::reader::{Dialect, Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
@@ -17,14 +17,14 @@ pub(super) struct Draft {
     /// Whether the dialect has a word for invocations.
     has_invocations: bool,
     /// The fields in file order, after a sentinel that represents an absent field.
-    fields: Vec<(Named, Cell)>,
+    fields: Vec<(ResolvedField, Cell)>,
     /// For each meaning, the position of the field that has it, or 0 for the sentinel.
     positions: [usize; FIELDS],
 }
 
 impl Draft {
     pub fn new(dialect: &Dialect) -> Draft {
-        let absent = Named {
+        let absent = ResolvedField {
             field: Field::Other,
             rank: Rank::Possible,
             number: 0,
@@ -56,23 +56,24 @@ impl Draft {
 
     /// Adds a field. If two fields have the same meaning, the higher rank wins, and then the lower
     /// number.
-    pub fn set(&mut self, named: Named, value: Cell) {
-        let position = &mut self.positions[named.field as usize];
-        let (before, existing) = &self.fields[*position];
-        if existing.is_absent() || (named.rank, before.number) > (before.rank, named.number) {
+    pub fn set(&mut self, resolved: ResolvedField, value: Cell) {
+        let position = &mut self.positions[resolved.field as usize];
+        let (current, existing) = &self.fields[*position];
+        if existing.is_absent() || (resolved.rank, current.number) > (current.rank, resolved.number)
+        {
             *position = self.fields.len();
         }
-        self.fields.push((named, value));
+        self.fields.push((resolved, value));
     }
 
-    fn named(&self, field: Field) -> Named {
+    fn resolved_field(&self, field: Field) -> ResolvedField {
         self.fields[self.positions[field as usize]].0
     }
 
     /// Changes the meaning of a field.
     fn rename(&mut self, from: Field, field: Field) {
-        let (named, value) = (self.named(from), self.take(from));
-        self.set(Named { field, ..named }, value);
+        let (resolved, value) = (self.resolved_field(from), self.take(from));
+        self.set(ResolvedField { field, ..resolved }, value);
     }
 
     pub fn at(&self, field: Field) -> Cell {
@@ -90,55 +91,60 @@ impl Draft {
     /// # Errors
     ///
     /// Returns an error that names the field if a field cannot be interpreted.
-    pub fn finish(&mut self, to: &mut Transcript) -> Result<(), String> {
+    pub fn finish(&mut self, transcript: &mut Transcript) -> Result<(), String> {
         if self.at(Field::Function).is_absent() {
-            self.flatten_request(to);
+            self.flatten_request(transcript);
         }
-        if to.dialect.has_operations() || to.cells.as_other(self.at(Field::Function)).is_some() {
-            self.rename_operation(to);
+        if transcript.dialect.has_operations()
+            || transcript
+                .cells
+                .as_other(self.at(Field::Function))
+                .is_some()
+        {
+            self.rename_operation(transcript);
         }
-        if self.named(Field::Key).rank == Rank::Given {
-            self.join_keys(&mut to.cells);
+        if self.resolved_field(Field::Key).rank == Rank::Given {
+            self.join_keys(&mut transcript.cells);
         }
-        let kind = self.kind(to)?;
+        let kind = self.kind(transcript)?;
         let is_whole = self.is_whole_operation(kind, self.has_invocations);
         if !is_whole && self.has_invocations {
             self.single_time(kind);
         }
         let is_header = kind.is_none() && (!is_whole || self.at(Field::Value).is_absent());
         if is_header && !self.is_operation() {
-            self.skip_non_operation(to);
+            self.skip_non_operation(transcript);
             return Ok(());
         }
         let (process, function) = (self.take(Field::Process), self.take(Field::Function));
-        to.has_arguments |= self.named(Field::Value).is_argument;
-        let value = self.value(function, &mut to.cells);
+        transcript.has_arguments |= self.resolved_field(Field::Value).is_argument;
+        let value = self.value(function, &mut transcript.cells);
         let (began, ended) = match is_whole {
-            true => self.span(to)?,
-            false => (self.moment(to)?, None),
+            true => self.span(transcript)?,
+            false => (self.moment(transcript)?, None),
         };
-        let index = to.cells.whole(self.take(Field::Index));
+        let index = transcript.cells.whole(self.take(Field::Index));
         let entry = Entry {
             process,
             value,
             moment: began,
-            function: to.function(function),
+            function: transcript.function(function),
             // Some tools write -1 for a missing index.
             index: index.map_or(NO_INDEX, |index| u32::try_from(index).unwrap_or(NO_INDEX)),
             line: self.line,
-            extra: to.add_extra(self.extra()),
-            number: to.entries.len() as u32,
+            extra: transcript.add_extra(self.extra()),
+            number: transcript.entries.len() as u32,
             kind,
             is_whole,
             found_nothing: false,
         };
         if !is_whole {
-            to.entries.push(entry);
+            transcript.entries.push(entry);
             return Ok(());
         }
-        to.has_spans = true;
-        to.has_ends |= ended.is_some();
-        to.entries.push(Entry {
+        transcript.has_spans = true;
+        transcript.has_ends |= ended.is_some();
+        transcript.entries.push(Entry {
             kind: Some(Kind::Invoke),
             ..entry
         });
@@ -147,7 +153,7 @@ impl Draft {
             (None | Some(Kind::Ok), None) => Kind::Info,
             (kind, _) => kind.unwrap_or(Kind::Ok),
         };
-        to.entries.push(Entry {
+        transcript.entries.push(Entry {
             moment: ended.unwrap_or(began),
             kind: Some(kind),
             ..entry
@@ -157,50 +163,54 @@ impl Draft {
 
     /// Returns the fields that were not taken. If several fields have the same meaning, only one keeps
     /// that meaning. Statuses, flags and errors always keep theirs.
-    fn extra(&self) -> impl Iterator<Item = (Named, Cell)> {
+    fn extra(&self) -> impl Iterator<Item = (ResolvedField, Cell)> {
         let fields = self.fields.iter().enumerate();
         let fields = fields.filter(|(_, (_, value))| !value.is_absent());
-        fields.map(|(position, (named, value))| {
+        fields.map(|(position, (resolved, value))| {
             use Field::*;
-            let field = match named.field {
-                Status | Success | Condition | Failure | Open | Error | Ignored => named.field,
+            let field = match resolved.field {
+                Status | Success | Condition | Failure | Open | Error | Ignored => resolved.field,
                 field if self.positions[field as usize] == position => field,
                 Kind | Process | Function | Time => Ignored,
                 _ => Other,
             };
-            (Named { field, ..*named }, *value)
+            (ResolvedField { field, ..*resolved }, *value)
         })
     }
 
     /// Flattens a request that is a nested map, such as `{"input": {"op": "put", "key": "x"}}`.
-    fn flatten_request(&mut self, to: &mut Transcript) {
-        let request = to.fields_of(self.at(Field::Value));
-        let names_function = |named: &Named| matches!(named.field, Field::Function | Field::Kind);
-        if !request.iter().any(|(named, _)| names_function(named)) {
+    fn flatten_request(&mut self, transcript: &mut Transcript) {
+        let request = transcript.fields_of(self.at(Field::Value));
+        let names_function =
+            |resolved: &ResolvedField| matches!(resolved.field, Field::Function | Field::Kind);
+        if !request.iter().any(|(resolved, _)| names_function(resolved)) {
             return;
         }
         self.take(Field::Value);
-        to.has_arguments = true;
-        for (named, value) in request {
+        transcript.has_arguments = true;
+        for (resolved, value) in request {
             // The entry's own type is in the outer map, so a nested `type` names the function.
-            let field = match named.field {
+            let field = match resolved.field {
                 Field::Kind => Field::Function,
                 field => field,
             };
-            self.set(Named { field, ..named }, value);
+            self.set(ResolvedField { field, ..resolved }, value);
         }
     }
 
     /// Renames the operation as the dialect specifies. The operation may be an enum variant in
     /// serde's format: `{"Insert": 5}` or `{"Insert": {"key": "x", "value": 5}}`.
-    fn rename_operation(&mut self, to: &mut Transcript) {
+    fn rename_operation(&mut self, transcript: &mut Transcript) {
         let is_named = !self.at(Field::Function).is_absent();
-        let holder = if is_named {
+        let source_field = if is_named {
             Field::Function
         } else {
             Field::Value
         };
-        let (named, operation) = (self.named(holder), to.cells.value(self.at(holder)));
+        let (resolved, operation) = (
+            self.resolved_field(source_field),
+            transcript.cells.value(self.at(source_field)),
+        );
         let variant = operation.as_map().filter(|map| map.len() == 1);
         let (name, content) = variant
             .and_then(|map| map.iter().next())
@@ -215,61 +225,70 @@ impl Draft {
         let Some(name) = text.or(constant.as_deref()) else {
             return;
         };
-        let meaning = to.dialect.operation(name);
+        let meaning = transcript.dialect.operation(name);
         if meaning == name && !is_named {
             return;
         }
-        let function = to.cells.keyword(meaning);
-        self.take(holder);
+        let function = transcript.cells.keyword(meaning);
+        self.take(source_field);
         self.set(
-            Named {
+            ResolvedField {
                 field: Field::Function,
-                ..named
+                ..resolved
             },
             function,
         );
-        let Some(content) = content.map(|content| to.cells.cell(content)) else {
+        let Some(content) = content.map(|content| transcript.cells.cell(content)) else {
             return;
         };
-        let fields = to.fields_of(content);
-        let is_argument =
-            |named: &Named| matches!(named.field, Field::Key | Field::Value | Field::Expected);
-        if fields.iter().any(|(named, _)| is_argument(named)) {
+        let fields = transcript.fields_of(content);
+        let is_argument = |resolved: &ResolvedField| {
+            matches!(resolved.field, Field::Key | Field::Value | Field::Expected)
+        };
+        if fields.iter().any(|(resolved, _)| is_argument(resolved)) {
             fields
                 .into_iter()
-                .for_each(|(named, value)| self.set(named, value));
+                .for_each(|(resolved, value)| self.set(resolved, value));
         } else {
             self.set(
-                Named {
+                ResolvedField {
                     field: Field::Value,
                     rank: Rank::Possible,
-                    ..named
+                    ..resolved
                 },
                 content,
             );
         }
-        to.has_arguments = true;
+        transcript.has_arguments = true;
     }
 
     /// Combines all fields that the user declared as keys into one composite key.
     fn join_keys(&mut self, cells: &mut Cells) {
-        let is_part = |named: &Named| (named.field, named.rank) == (Field::Key, Rank::Given);
+        let is_part =
+            |resolved: &ResolvedField| (resolved.field, resolved.rank) == (Field::Key, Rank::Given);
         if self
             .fields
             .iter()
-            .filter(|(named, _)| is_part(named))
+            .filter(|(resolved, _)| is_part(resolved))
             .count()
             < 2
         {
             return;
         }
         let mut parts = Vec::new();
-        for (named, value) in self.fields.iter_mut().filter(|(named, _)| is_part(named)) {
-            parts.push((named.number, std::mem::replace(value, Cell::ABSENT)));
+        for (resolved, value) in self
+            .fields
+            .iter_mut()
+            .filter(|(resolved, _)| is_part(resolved))
+        {
+            parts.push((resolved.number, std::mem::replace(value, Cell::ABSENT)));
         }
         parts.sort_by_key(|(number, _)| *number);
         let parts: Vec<Cell> = parts.into_iter().map(|(_, value)| value).collect();
-        self.set(self.named(Field::Key), cells.sequence(&parts, true));
+        self.set(
+            self.resolved_field(Field::Key),
+            cells.sequence(&parts, true),
+        );
     }
 
     /// Takes the argument or the response. A compare-and-set may have separate fields for both of
@@ -292,12 +311,12 @@ impl Draft {
     }
 
     /// Records a map that is not an operation, and the path to any operations that may be nested in it.
-    fn skip_non_operation(&self, to: &mut Transcript) {
-        to.skipped_lines.push(self.line);
-        if to.entries.is_empty() && to.nested.is_none() {
-            to.nested = self.fields.iter().find_map(|(named, cell)| {
-                let path = path_to_entries(&to.cells.value(*cell))?;
-                Some(format!(".{}{path}", to.cells.named(named.name)))
+    fn skip_non_operation(&self, transcript: &mut Transcript) {
+        transcript.skipped_lines.push(self.line);
+        if transcript.entries.is_empty() && transcript.nested.is_none() {
+            transcript.nested = self.fields.iter().find_map(|(resolved, cell)| {
+                let path = path_to_entries(&transcript.cells.value(*cell))?;
+                Some(format!(".{}{path}", transcript.cells.named(resolved.name)))
             });
         }
     }
@@ -305,19 +324,19 @@ impl Draft {
 
 impl Transcript {
     /// Returns the fields of a map.
-    fn fields_of(&mut self, cell: Cell) -> Vec<(Named, Cell)> {
+    fn fields_of(&mut self, cell: Cell) -> Vec<(ResolvedField, Cell)> {
         let map = self.cells.as_other(cell).and_then(Value::as_map).cloned();
         let fields = map.iter().flatten().filter_map(|(key, value)| {
             let name = self.cells.text(key.as_name()?);
-            let named = Named::of(name, &self.dialect, &self.cells);
-            Some((named, self.cells.cell(value)))
+            let resolved = ResolvedField::of(name, &self.dialect, &self.cells);
+            Some((resolved, self.cells.cell(value)))
         });
         fields.collect()
     }
 
     /// Interns the name of a function. The name can be any value, but is usually a keyword.
     fn function(&mut self, cell: Cell) -> u32 {
-        if let Some((_, number)) = self.functions.iter().find(|(known, _)| *known == cell) {
+        if let Some((_, number)) = self.functions.iter().find(|(cached, _)| *cached == cell) {
             return *number;
         }
         let name = match self.cells.as_name(cell) {

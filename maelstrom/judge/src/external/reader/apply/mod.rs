@@ -10,7 +10,7 @@ mod process;
 use anyhow::Result;
 
 use self::draft::Draft;
-use super::field::Named;
+use super::field::ResolvedField;
 use super::parse::Table;
 use super::parse::source::at_line;
 use super::{Dialect, Transcript};
@@ -27,23 +27,23 @@ pub(super) fn entries(table: Table, dialect: Dialect) -> Result<Transcript> {
         dialect,
         ..Transcript::default()
     };
-    let named = |name: &u32| Named::of(*name, &transcript.dialect, &transcript.cells);
-    let shapes: Vec<Vec<Named>> = (table.shapes.iter())
-        .map(|names| names.iter().map(named).collect())
+    let resolved = |name: &u32| ResolvedField::of(*name, &transcript.dialect, &transcript.cells);
+    let shapes: Vec<Vec<ResolvedField>> = (table.shapes.iter())
+        .map(|names| names.iter().map(resolved).collect())
         .collect();
     let mut draft = Draft::new(&transcript.dialect);
     for block in table.blocks {
         for row in block.rows(&table.shapes) {
             draft.begin(row.line);
-            for (named, value) in shapes[row.shape].iter().zip(row.values) {
-                draft.set(*named, *value);
+            for (resolved, value) in shapes[row.shape].iter().zip(row.values) {
+                draft.set(*resolved, *value);
             }
             draft
                 .finish(&mut transcript)
-                .map_err(|why| at_line(row.line, why))?;
+                .map_err(|message| at_line(row.line, message))?;
         }
     }
-    transcript.settle()?;
+    transcript.finalize()?;
     if table.title_lines > 0 {
         transcript.notes.push(format!(
             "the first operation was found after line {}; the text before it was skipped",

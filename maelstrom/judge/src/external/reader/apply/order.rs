@@ -49,7 +49,7 @@ impl Transcript {
             self.has_spans || self.entries.iter().all(is_timed),
             "--order is time, and not every operation has a time"
         );
-        self.guess = sort_by_time(&mut self.entries);
+        self.first_ambiguous_tie = sort_by_time(&mut self.entries);
         if self.has_spans {
             self.separate_clients();
         }
@@ -59,13 +59,13 @@ impl Transcript {
     /// Assigns each whole operation its own client if any client's operations overlap. The times
     /// alone then order them.
     fn separate_clients(&mut self) {
-        let backwards = self.ends_before_it_begins();
-        if let Some(line) = backwards {
+        let inverted = self.ends_before_it_begins();
+        if let Some(line) = inverted {
             self.obstacle = Some(format!(
                 "the operation in line {line} ends before it begins"
             ));
         }
-        if backwards.is_some() || self.dialect.has_invocations() || self.pairs().1 {
+        if inverted.is_some() || self.dialect.has_invocations() || self.pairs().1 {
             return;
         }
         let clients = self.entries.iter_mut().filter(|it| it.client().is_some());
@@ -77,13 +77,13 @@ impl Transcript {
     /// Returns the line of the first whole operation that ends before it begins.
     fn ends_before_it_begins(&self) -> Option<u32> {
         let mut has_begun = vec![false; self.entries.len()];
-        let mut whole = self.entries.iter().filter(|entry| entry.is_whole);
-        let backwards = whole.find(|entry| {
+        let mut whole_entries = self.entries.iter().filter(|entry| entry.is_whole);
+        let inverted = whole_entries.find(|entry| {
             let has_begun = &mut has_begun[entry.number as usize];
             *has_begun |= entry.kind == Some(Kind::Invoke);
             !*has_begun
         });
-        backwards.map(|entry| entry.line)
+        inverted.map(|entry| entry.line)
     }
 }
 
@@ -116,7 +116,7 @@ pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
 /// If several clients end one operation and begin another at the same time, their order is a guess.
 /// Returns the line of the first such entry.
 fn break_ties(entries: &mut [Entry]) -> Option<u32> {
-    let mut guess = None;
+    let mut first_ambiguous_tie = None;
     for tied in entries.chunk_by_mut(|a, b| a.moment == b.moment) {
         if tied.len() < 2 {
             continue;
@@ -129,10 +129,10 @@ fn break_ties(entries: &mut [Entry]) -> Option<u32> {
             let next = latest
                 .get(&client)
                 .map_or(0, |position| rounds[*position].0 + 1);
-            let begins = entry.kind == Some(Kind::Invoke);
+            let is_invocation = entry.kind == Some(Kind::Invoke);
             latest.insert(client, rounds.len());
             rounds.push((
-                next + usize::from(begins == (next % 2 == 1)),
+                next + usize::from(is_invocation == (next % 2 == 1)),
                 client,
                 *entry,
             ));
@@ -143,12 +143,14 @@ fn break_ties(entries: &mut [Entry]) -> Option<u32> {
             }
         }
         rounds.sort_by_key(|(round, client, _)| (*round, *client));
-        let mut together = rounds.chunk_by(|a, b| a.0 == b.0 && a.0 % 2 == 1 && a.0 < usize::MAX);
-        let guessed = together.find(|entries| entries.len() > 1);
-        guess = guess.or(guessed.map(|entries| entries[0].2.line));
+        let mut completion_rounds =
+            rounds.chunk_by(|a, b| a.0 == b.0 && a.0 % 2 == 1 && a.0 < usize::MAX);
+        let ambiguous_round = completion_rounds.find(|entries| entries.len() > 1);
+        first_ambiguous_tie =
+            first_ambiguous_tie.or(ambiguous_round.map(|entries| entries[0].2.line));
         for (entry, (.., next)) in tied.iter_mut().zip(rounds) {
             *entry = next;
         }
     }
-    guess
+    first_ambiguous_tie
 }

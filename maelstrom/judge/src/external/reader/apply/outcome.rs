@@ -38,7 +38,7 @@ impl Occurrence {
 }
 
 impl Signals {
-    pub(in crate::external::reader) fn knows(&self, entry: &Entry, field: &ExtraField) -> bool {
+    pub(in crate::external::reader) fn contains(&self, entry: &Entry, field: &ExtraField) -> bool {
         self.0.contains_key(&Occurrence::of(entry, field))
     }
 
@@ -114,13 +114,13 @@ impl Transcript {
                 continue;
             }
             let (mut is_missing, mut flag) = (false, None);
-            let own = self.extra(&entry).filter_map(|field| {
+            let entry_signals = self.extra(&entry).filter_map(|field| {
                 let signal = signals.of(&entry, field)?;
                 is_missing |= field.field == Field::Found;
                 flag = flag.or((field.field == Field::Success).then_some(field.name));
                 Some(signal)
             });
-            let answer_kind = Signal::combine(own);
+            let answer_kind = Signal::combine(entry_signals);
             // An operation with `found: false` still succeeded, unlike one with a "not found" status.
             let found_nothing = answer_kind == Some(AnswerKind::Empty);
             let kind = answer_kind

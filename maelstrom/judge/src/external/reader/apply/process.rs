@@ -13,11 +13,11 @@ use crate::history::Kind;
 
 /// The process as an entry records it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Who {
+enum RecordedProcess {
     Number(u64),
     Name(String),
     Nemesis,
-    Nobody,
+    Missing,
 }
 
 impl Transcript {
@@ -28,69 +28,82 @@ impl Transcript {
         if self.entries.iter().all(is_number) {
             return Ok(());
         }
-        let mut known: BTreeMap<u64, Who> = BTreeMap::new();
+        let mut recorded_by_cell: BTreeMap<u64, RecordedProcess> = BTreeMap::new();
         for entry in &self.entries {
-            if let btree_map::Entry::Vacant(new) = known.entry(entry.process.bits()) {
-                new.insert(self.who(entry)?);
+            if let btree_map::Entry::Vacant(new) = recorded_by_cell.entry(entry.process.bits()) {
+                new.insert(self.recorded_process(entry)?);
             }
         }
-        let has_numbers = known.values().any(|who| matches!(who, Who::Number(_)));
-        if !has_numbers && !known.values().any(|who| matches!(who, Who::Name(_))) {
-            return self.anonymous();
+        let has_numbers = recorded_by_cell
+            .values()
+            .any(|recorded_process| matches!(recorded_process, RecordedProcess::Number(_)));
+        if !has_numbers
+            && !recorded_by_cell
+                .values()
+                .any(|recorded_process| matches!(recorded_process, RecordedProcess::Name(_)))
+        {
+            return self.infer_anonymous_clients();
         }
         let named_clients = if has_numbers {
-            self.named_clients(&known)
+            self.named_clients(&recorded_by_cell)
         } else {
             BTreeSet::new()
         };
-        let taken = known.values().filter_map(|who| match who {
-            Who::Number(number) => Some(number + 1),
-            _ => None,
-        });
-        let first_free = taken.max().unwrap_or(0);
+        let numbers_after_used =
+            recorded_by_cell
+                .values()
+                .filter_map(|recorded_process| match recorded_process {
+                    RecordedProcess::Number(number) => Some(number + 1),
+                    _ => None,
+                });
+        let first_free = numbers_after_used.max().unwrap_or(0);
         let mut numbers: BTreeMap<&str, u64> = BTreeMap::new();
-        let mut other = None;
+        let mut name_read_as_nemesis = None;
         for entry in &mut self.entries {
-            let number = match &known[&entry.process.bits()] {
-                Who::Number(number) => Some(*number),
-                Who::Name(name)
+            let number = match &recorded_by_cell[&entry.process.bits()] {
+                RecordedProcess::Number(number) => Some(*number),
+                RecordedProcess::Name(name)
                     if has_numbers && !named_clients.contains(&entry.process.bits()) =>
                 {
-                    other = other.or(entry.kind.filter(|kind| *kind != Kind::Info).map(|_| name));
+                    name_read_as_nemesis = name_read_as_nemesis
+                        .or(entry.kind.filter(|kind| *kind != Kind::Info).map(|_| name));
                     None
                 }
-                Who::Name(name) => {
+                RecordedProcess::Name(name) => {
                     let next = first_free + numbers.len() as u64;
                     Some(*numbers.entry(name).or_insert(next))
                 }
-                Who::Nemesis => None,
+                RecordedProcess::Nemesis => None,
                 // An `info` entry without a process is either a fault or a completion. Assigning it to
                 // the nemesis leaves any such operation indeterminate.
-                Who::Nobody if entry.kind == Some(Kind::Info) => None,
-                Who::Nobody => {
-                    let why = "an operation needs a :process, as others here have one";
-                    return Err(at_line(entry.line, why));
+                RecordedProcess::Missing if entry.kind == Some(Kind::Info) => None,
+                RecordedProcess::Missing => {
+                    let message = "an operation needs a :process, as others here have one";
+                    return Err(at_line(entry.line, message));
                 }
             };
             entry.process = client(number);
         }
-        self.notes.extend(other.map(|name| {
+        self.notes.extend(name_read_as_nemesis.map(|name| {
             format!("process {name} is not a number like the others, so it was read as the nemesis")
         }));
         Ok(())
     }
 
     /// Returns the named processes that complete a function that a numbered process also calls.
-    fn named_clients(&self, known: &BTreeMap<u64, Who>) -> BTreeSet<u64> {
+    fn named_clients(&self, recorded_by_cell: &BTreeMap<u64, RecordedProcess>) -> BTreeSet<u64> {
         let (mut numbered_functions, mut named_functions) = (HashSet::default(), BTreeSet::new());
-        if !known.values().any(|who| matches!(who, Who::Name(_))) {
+        if !recorded_by_cell
+            .values()
+            .any(|recorded_process| matches!(recorded_process, RecordedProcess::Name(_)))
+        {
             return BTreeSet::new();
         }
         for entry in &self.entries {
             let process = entry.process.bits();
-            match known[&process] {
-                Who::Number(_) => _ = numbered_functions.insert(entry.function),
-                Who::Name(_) if entry.kind == Some(Kind::Ok) => {
+            match recorded_by_cell[&process] {
+                RecordedProcess::Number(_) => _ = numbered_functions.insert(entry.function),
+                RecordedProcess::Name(_) if entry.kind == Some(Kind::Ok) => {
                     _ = named_functions.insert((process, entry.function))
                 }
                 _ => {}
@@ -103,61 +116,65 @@ impl Transcript {
             .collect()
     }
 
-    fn who(&self, entry: &Entry) -> Result<Who> {
+    fn recorded_process(&self, entry: &Entry) -> Result<RecordedProcess> {
         let cell = entry.process;
         if cell.is_nothing() {
-            return Ok(Who::Nobody);
+            return Ok(RecordedProcess::Missing);
         }
         if let Some(number) = self.cells.whole(cell) {
             if number < 0 && entry.kind == Some(Kind::Info) {
-                return Ok(Who::Nemesis);
+                return Ok(RecordedProcess::Nemesis);
             }
-            let why = || {
-                let why = format!(
+            let error = || {
+                let message = format!(
                     ":process must be a non-negative integer, a name or :nemesis, not {number}"
                 );
-                at_line(entry.line, why)
+                at_line(entry.line, message)
             };
-            return u64::try_from(number).map(Who::Number).map_err(|_| why());
+            return u64::try_from(number)
+                .map(RecordedProcess::Number)
+                .map_err(|_| error());
         }
         let name = match self.cells.as_name(cell) {
             Some(name) => name.trim().trim_start_matches(':').to_owned(),
             None => self.cells.value(cell).to_string(),
         };
         Ok(match name.eq_ignore_ascii_case("nemesis") {
-            true => Who::Nemesis,
-            false => Who::Name(name),
+            true => RecordedProcess::Nemesis,
+            false => RecordedProcess::Name(name),
         })
     }
 
     /// Assigns each operation its own client, and matches each completion with its only possible
     /// invocation.
-    fn anonymous(&mut self) -> Result<()> {
-        let mut open: Vec<(u64, Entry)> = Vec::new();
+    fn infer_anonymous_clients(&mut self) -> Result<()> {
+        let mut open_invocations: Vec<(u64, Entry)> = Vec::new();
         let mut next = 0;
         for position in 0..self.entries.len() {
             let entry = self.entries[position];
             let number = if !entry.process.is_nothing() {
                 None
             } else if entry.kind == Some(Kind::Invoke) || self.lacks_invocations {
-                open.push((next, entry));
+                open_invocations.push((next, entry));
                 next += 1;
                 Some(next - 1)
             } else {
-                let fits = |position: &usize| self.completes(&entry, &open[*position].1);
-                let mut fitting = (0..open.len()).filter(fits);
-                let why = match (fitting.next(), fitting.next()) {
-                    (Some(invocation), None) => Ok(Some(open.remove(invocation).0)),
-                    (None, _) if entry.kind == Some(Kind::Info) => Ok(None),
-                    (None, _) => Err("this entry matches no open invocation"),
-                    (Some(_), Some(_)) => Err("this entry matches several open invocations"),
-                };
-                why.map_err(|why| {
-                    let why = format!(
-                        "an operation needs a :process: without it, {why}. If it has another name, use --field \
+                let is_match =
+                    |position: &usize| self.completes(&entry, &open_invocations[*position].1);
+                let mut matching_invocations = (0..open_invocations.len()).filter(is_match);
+                let matched_client =
+                    match (matching_invocations.next(), matching_invocations.next()) {
+                        (Some(invocation), None) => Ok(Some(open_invocations.remove(invocation).0)),
+                        (None, _) if entry.kind == Some(Kind::Info) => Ok(None),
+                        (None, _) => Err("this entry matches no open invocation"),
+                        (Some(_), Some(_)) => Err("this entry matches several open invocations"),
+                    };
+                matched_client.map_err(|reason| {
+                    let message = format!(
+                        "an operation needs a :process: without it, {reason}. If it has another name, use --field \
                          process=NAME"
                     );
-                    at_line(entry.line, why)
+                    at_line(entry.line, message)
                 })?
             };
             self.entries[position].process = client(number);
@@ -177,15 +194,15 @@ impl Transcript {
     }
 
     /// Returns whether a completion with the value `answer` can belong to an invocation with the
-    /// value `requested`.
-    fn can_answer(&self, answer: Cell, requested: Cell) -> bool {
-        match (self.cells.as_seq(answer), self.cells.as_seq(requested)) {
-            _ if requested.is_nothing() || answer.is_nothing() => true,
-            (Some(answer), Some(requested)) if answer.len() == requested.len() => {
-                let mut parts = answer.iter().zip(requested);
-                parts.all(|(answer, requested)| self.can_answer(*answer, *requested))
+    /// value `argument`.
+    fn can_answer(&self, answer: Cell, argument: Cell) -> bool {
+        match (self.cells.as_seq(answer), self.cells.as_seq(argument)) {
+            _ if argument.is_nothing() || answer.is_nothing() => true,
+            (Some(answer), Some(argument)) if answer.len() == argument.len() => {
+                let mut parts = answer.iter().zip(argument);
+                parts.all(|(answer, argument)| self.can_answer(*answer, *argument))
             }
-            _ => self.cells.are_equal(answer, requested),
+            _ => self.cells.are_equal(answer, argument),
         }
     }
 }

@@ -30,7 +30,7 @@ pub(crate) enum Payload {
 
 /// The interpretation of one response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Reading {
+enum Interpretation {
     /// The user gave it this meaning.
     Given(AnswerKind),
     /// It is a known word or code.
@@ -50,8 +50,8 @@ pub(crate) struct Answers {
     scope: String,
     payload: Payload,
     /// The interpretation of each response, except for `nil` and for numbers that may be data.
-    readings: HashMap<Cell, Reading>,
-    /// The keys of `readings`, in order of first appearance.
+    interpretations: HashMap<Cell, Interpretation>,
+    /// The keys of `interpretations`, in order of first appearance.
     order: Vec<Cell>,
     /// The number of distinct unknown responses.
     unknown: usize,
@@ -70,7 +70,7 @@ impl Answers {
         Answers {
             scope: scope.to_owned(),
             payload,
-            readings: HashMap::default(),
+            interpretations: HashMap::default(),
             order: Vec::new(),
             unknown: 0,
             has_yes: false,
@@ -100,46 +100,48 @@ impl Answers {
     /// Records a response.
     pub fn add(&mut self, answer: Cell, transcript: &Transcript) {
         let answer = answer.or(Cell::NIL);
-        if self.readings.contains_key(&answer) {
+        if self.interpretations.contains_key(&answer) {
             return;
         }
         let value = transcript.cells.value(answer);
-        let given = transcript.dialect.answer_in(&self.scope, &value);
-        let known = given.map(Reading::Given).or_else(|| {
+        let declared_kind = transcript.dialect.answer_in(&self.scope, &value);
+        let known = declared_kind.map(Interpretation::Given).or_else(|| {
             transcript
                 .answer_kind_in(&self.scope, &value)
-                .map(Reading::Known)
+                .map(Interpretation::Known)
         });
-        let reading = match (known, answer.as_int()) {
-            (Some(Reading::Known(_)), _) if unknown_word_in(&value, transcript).is_some() => {
-                Reading::Message
+        let interpretation = match (known, answer.as_int()) {
+            (Some(Interpretation::Known(_)), _)
+                if unknown_word_in(&value, transcript).is_some() =>
+            {
+                Interpretation::Message
             }
-            (Some(reading), _) => reading,
+            (Some(interpretation), _) => interpretation,
             _ if value.is_nil() => {
                 self.has_nil = true;
                 return;
             }
             (_, Some(number)) if self.payload == Payload::Nothing => {
-                code(number).map_or(Reading::Message, Reading::Known)
+                code(number).map_or(Interpretation::Message, Interpretation::Known)
             }
             (_, Some(number)) => return self.add_number(number),
             _ if self.payload == Payload::Nothing => {
                 let number = value.as_str().and_then(|text| text.parse().ok());
                 number
                     .and_then(code)
-                    .map_or(Reading::Message, Reading::Known)
+                    .map_or(Interpretation::Message, Interpretation::Known)
             }
-            _ if self.unknown_flag(&value, transcript).is_some() => Reading::Message,
-            _ => unknown_reading(&value, transcript),
+            _ if self.unknown_flag(&value, transcript).is_some() => Interpretation::Message,
+            _ => interpret_unknown(&value, transcript),
         };
-        match reading {
-            Reading::Given(answer_kind) | Reading::Known(answer_kind) => {
+        match interpretation {
+            Interpretation::Given(answer_kind) | Interpretation::Known(answer_kind) => {
                 self.has_yes |= answer_kind == AnswerKind::Yes;
                 self.has_success |= answer_kind <= AnswerKind::Yes;
             }
             _ => (self.has_success, self.unknown) = (true, self.unknown + 1),
         }
-        self.readings.insert(answer, reading);
+        self.interpretations.insert(answer, interpretation);
         self.order.push(answer);
     }
 
@@ -163,7 +165,7 @@ impl Answers {
     /// Returns the meaning of a response, or `None` if it cannot be inferred.
     pub(super) fn meaning(&self, answer: Cell) -> Option<AnswerKind> {
         let is_flag = matches!(self.payload, Payload::Token | Payload::Found);
-        let Some(reading) = self.readings.get(&answer) else {
+        let Some(interpretation) = self.interpretations.get(&answer) else {
             return match (answer.as_int(), self.numbers) {
                 // Do not treat `nil` as success if other operations got an explicit confirmation,
                 // because it may then be a rejection.
@@ -177,15 +179,17 @@ impl Answers {
                 _ => Some(AnswerKind::Data),
             };
         };
-        match *reading {
-            Reading::Given(answer_kind) | Reading::Known(answer_kind) => Some(answer_kind),
+        match *interpretation {
+            Interpretation::Given(answer_kind) | Interpretation::Known(answer_kind) => {
+                Some(answer_kind)
+            }
             _ if self.has_yes => None,
             // If every other status is accounted for, 0 is the usual code for success.
-            Reading::Message => {
+            Interpretation::Message => {
                 (answer.as_int() == Some(0) && self.unknown == 1).then_some(AnswerKind::Yes)
             }
-            Reading::Word => (self.unknown > WORDS_MAX).then_some(AnswerKind::Data),
-            Reading::Data => Some(AnswerKind::Data),
+            Interpretation::Word => (self.unknown > WORDS_MAX).then_some(AnswerKind::Data),
+            Interpretation::Data => Some(AnswerKind::Data),
         }
     }
 
@@ -228,7 +232,10 @@ impl Answers {
             if value.as_map().is_some() || value.as_seq().is_some() {
                 return transcript.inferred_in(&self.scope, &value);
             }
-            let is_given = matches!(self.readings.get(&answer), Some(Reading::Given(_)));
+            let is_given = matches!(
+                self.interpretations.get(&answer),
+                Some(Interpretation::Given(_))
+            );
             let answer_kind = self.meaning(answer).filter(|answer_kind| {
                 *answer_kind != AnswerKind::Data && !is_given && !value.is_nil()
             });
@@ -356,14 +363,14 @@ fn signals_in(
     Some(signals)
 }
 
-fn unknown_reading(answer: &Value, transcript: &Transcript) -> Reading {
+fn interpret_unknown(answer: &Value, transcript: &Transcript) -> Interpretation {
     let mut fields = answer.as_map().into_iter().flatten();
     let is_status = |name: &str| transcript.meaning(name) == Field::Status;
     let has_status = fields.any(|(name, _)| name.as_name().is_some_and(is_status));
     match answer.as_name() {
-        _ if has_status => Reading::Message,
-        Some(text) if mentions_outcome(text).is_some() => Reading::Message,
-        Some(text) if is_word(text) => Reading::Word,
-        _ => Reading::Data,
+        _ if has_status => Interpretation::Message,
+        Some(text) if mentions_outcome(text).is_some() => Interpretation::Message,
+        Some(text) if is_word(text) => Interpretation::Word,
+        _ => Interpretation::Data,
     }
 }

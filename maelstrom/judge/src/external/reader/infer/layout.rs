@@ -7,7 +7,7 @@ use crate::external::reader::field::{Field, Rank};
 use crate::external::reader::parse::Table;
 
 /// Returns the names that were inferred to have this meaning, highest rank first.
-fn inferred(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
+fn inferred_names(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
     let meaning = |name: &u32| dialect.meaning(table.cells.named(*name));
     let mut names = table.names();
     names.retain(|name| meaning(name).is_some_and(|it| it.field == field && it.rank < Rank::Given));
@@ -33,25 +33,25 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
                 || dialect.kind(&table.cells.value(value)).is_some()
         })
     };
-    let types = inferred(table, dialect, Field::Kind);
+    let types = inferred_names(table, dialect, Field::Kind);
     let Some(&name) = types.iter().find(|name| !holds_types(name)) else {
         return;
     };
     // Consider only the shapes of operations that have this field, and not those of nemesis entries, for example.
-    let siblings = || {
+    let other_fields = || {
         let shapes = table.shapes.iter().zip(&shapes);
         shapes
             .filter(|(names, shape)| names.contains(&name) && is_operation(shape))
             .flat_map(|(names, shape)| names.iter().copied().zip(shape.iter().copied()))
             .filter(|(other, _)| *other != name)
     };
-    let function = siblings().find(|(_, field)| *field == Field::Function);
-    let swapped = function.map(|(other, _)| other);
-    let is_operation_field = match swapped {
+    let function = other_fields().find(|(_, field)| *field == Field::Function);
+    let function_name = function.map(|(other, _)| other);
+    let is_operation_field = match function_name {
         Some(other) => {
-            inferred(table, dialect, Field::Function).contains(&other) && holds_types(&other)
+            inferred_names(table, dialect, Field::Function).contains(&other) && holds_types(&other)
         }
-        None => siblings().any(|(_, field)| {
+        None => other_fields().any(|(_, field)| {
             matches!(
                 field,
                 Field::Kind | Field::Status | Field::Success | Field::Start
@@ -60,7 +60,7 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     };
     if is_operation_field {
         dialect.revise_field(table.cells.named(name), Field::Function);
-        if let Some(other) = swapped {
+        if let Some(other) = function_name {
             dialect.revise_field(table.cells.named(other), Field::Kind);
         }
     }
@@ -74,7 +74,7 @@ pub(super) fn infer_ends(table: &Table, dialect: &mut Dialect) {
     if !dialect.has_invocations() || meanings(table, dialect).iter().any(is_timed_by_start) {
         return;
     }
-    for name in inferred(table, dialect, Field::End) {
+    for name in inferred_names(table, dialect, Field::End) {
         let name = table.cells.named(name);
         let is_answer = name.eq_ignore_ascii_case("return");
         dialect.revise_field(

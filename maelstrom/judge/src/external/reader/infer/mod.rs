@@ -45,8 +45,8 @@ const TYPES: [(Kind, &str); 4] = [
 ];
 
 /// Returns the given dialect with a meaning for every known field and type in the table.
-pub(super) fn fields(table: &Table, given: &Dialect) -> Dialect {
-    let mut dialect = given.clone();
+pub(super) fn fields(table: &Table, user_dialect: &Dialect) -> Dialect {
+    let mut dialect = user_dialect.clone();
     for name in table.names() {
         infer_field(table.cells.named(name), &mut dialect);
     }
@@ -151,9 +151,9 @@ fn known_type(table: &Table, cell: Cell) -> Option<Kind> {
 }
 
 fn infer_types(table: &Table, dialect: &mut Dialect) {
-    let known = |cell: Cell| Some((table.cells.value(cell), known_type(table, cell)?));
+    let word_with_kind = |cell: Cell| Some((table.cells.value(cell), known_type(table, cell)?));
     let words = values(table, dialect, |field, _| field == Field::Kind);
-    let mut types: Vec<_> = words.into_iter().filter_map(known).collect();
+    let mut types: Vec<_> = words.into_iter().filter_map(word_with_kind).collect();
     // A status can mark an invocation, unless the entry has a type or describes a whole operation.
     if meanings(table, dialect).concat().contains(&Field::Status) {
         let statuses = values(table, dialect, |field, _| field == Field::Status).into_iter();
@@ -161,7 +161,7 @@ fn infer_types(table: &Table, dialect: &mut Dialect) {
         let statuses = statuses.filter(|it| !has_spans || table.cells.as_name(*it).is_some());
         types.extend(
             statuses
-                .filter_map(known)
+                .filter_map(word_with_kind)
                 .filter(|(_, kind)| *kind == Kind::Invoke),
         );
     }

@@ -4,7 +4,7 @@ use crate::edn::look_up;
 use crate::external::reader::field::{Field, Rank, UNITS, words};
 
 /// Jepsen's field names.
-const USUAL: [(&str, Field); 7] = [
+const JEPSEN_NAMES: [(&str, Field); 7] = [
     ("type", Field::Kind),
     ("process", Field::Process),
     ("f", Field::Function),
@@ -15,7 +15,7 @@ const USUAL: [(&str, Field); 7] = [
 ];
 
 /// Other common names, in lowercase and without separators such as `_`.
-const COMMON: [(Field, &str); 18] = [
+const COMMON_NAMES: [(Field, &str); 18] = [
     (Field::Kind, "kind event eventtype phase state"),
     (
         Field::Process,
@@ -89,14 +89,14 @@ const ARGUMENTS: [(Field, &str); 3] = [
 ];
 
 /// Names that are used only if an entry has no better match.
-const POSSIBLE: [(Field, &str); 2] = [
+const FALLBACK_NAMES: [(Field, &str); 2] = [
     (Field::Process, "pid opid operationid requestid reqid"),
     (Field::Value, "data payload body ops operations"),
 ];
 
 /// Words that denote a time only when combined with a time word or a unit, as in `req_time` and
 /// `ret_ns`.
-const MOMENTS: [(Field, &str); 3] = [
+const TIME_QUALIFIERS: [(Field, &str); 3] = [
     (Field::Start, "request req send inv submit issue issued"),
     (
         Field::End,
@@ -115,18 +115,18 @@ pub(in crate::external) fn classify(name: &str) -> (Field, Rank) {
     if name == "edn" {
         return (Field::Edn, Rank::Usual);
     }
-    let mut usual = USUAL.iter();
+    let mut usual = JEPSEN_NAMES.iter();
     if let Some((_, field)) = usual.find(|(usual, _)| name.eq_ignore_ascii_case(usual)) {
         return (*field, Rank::Usual);
     }
     let tables: [(&[_], Rank); 3] = [
-        (&COMMON, Rank::Common),
+        (&COMMON_NAMES, Rank::Common),
         (&ARGUMENTS, Rank::Argument),
-        (&POSSIBLE, Rank::Possible),
+        (&FALLBACK_NAMES, Rank::Possible),
     ];
     let mut tables = tables.into_iter();
-    let listed = tables.find_map(|(table, rank)| Some((look_up(table, name)?, rank)));
-    listed.unwrap_or_else(|| {
+    let table_match = tables.find_map(|(table, rank)| Some((look_up(table, name)?, rank)));
+    table_match.unwrap_or_else(|| {
         let words = words(name);
         let field = identifier(&words).or_else(|| time(words));
         (field.unwrap_or(Field::Other), Rank::Common)
@@ -136,9 +136,9 @@ pub(in crate::external) fn classify(name: &str) -> (Field, Rank) {
 /// Classifies a name such as `lock_id` or `queueName` by the thing that it identifies.
 fn identifier(words: &[String]) -> Option<Field> {
     let name = words.concat();
-    let mut things = ["id", "name", "key"].into_iter();
-    let thing = things.find_map(|last| name.strip_suffix(last))?;
-    match look_up(&COMMON, thing)? {
+    let mut suffixes = ["id", "name", "key"].into_iter();
+    let stem = suffixes.find_map(|suffix| name.strip_suffix(suffix))?;
+    match look_up(&COMMON_NAMES, stem)? {
         field @ (Field::Key | Field::Label | Field::Process | Field::Ignored) => Some(field),
         _ => None,
     }
@@ -147,7 +147,7 @@ fn identifier(words: &[String]) -> Option<Field> {
 /// Classifies the name of a time field. A unit must be a separate word, as in `end_ms`, `tsMs` and
 /// `time (ms)`.
 fn time(mut words: Vec<String>) -> Option<Field> {
-    let whole = words.concat();
+    let full_name = words.concat();
     let has_unit = look_up(&UNITS, words.last()?).is_some();
     words.truncate(words.len() - usize::from(has_unit));
     words.retain(|word| word != "unix" && TIME_WORDS.split(' ').all(|time| time != word));
@@ -158,8 +158,8 @@ fn time(mut words: Vec<String>) -> Option<Field> {
         .filter_map(|time| rest.strip_suffix(time));
     stems.chain([&*rest]).find_map(|stem| match stem {
         "" | "wall" | "relative" => Some(Field::Time),
-        _ => look_up(&COMMON, stem)
+        _ => look_up(&COMMON_NAMES, stem)
             .filter(|field| matches!(field, Field::Start | Field::End | Field::Duration))
-            .or_else(|| look_up(&MOMENTS, stem).filter(|_| stem != whole)),
+            .or_else(|| look_up(&TIME_QUALIFIERS, stem).filter(|_| stem != full_name)),
     })
 }

@@ -40,8 +40,9 @@ impl Transcript {
     /// Decides whether to order the entries by time, if no order is set yet. The clients must
     /// already be numbered.
     pub(in crate::external) fn infer_order_by_time(&mut self) {
-        let is_open = self.dialect.order().is_none();
-        self.obstacle = (self.unknown_spans()).or_else(|| is_open.then(|| self.unknown_time())?);
+        let is_order_unset = self.dialect.order().is_none();
+        self.obstacle =
+            (self.unknown_spans()).or_else(|| is_order_unset.then(|| self.unknown_time())?);
         if self.has_spans {
             return self.dialect.infer_order(Order::Time, false);
         }
@@ -49,7 +50,7 @@ impl Transcript {
             return self.dialect.infer_order(Order::File, false);
         }
         let is_concatenated = is_concatenated(&self.entries);
-        if !is_open {
+        if !is_order_unset {
             let note = "the entries were taken in the order of their indices; if their times give the order, use \
                         --field ignore=index";
             self.notes.extend(is_concatenated.then(|| note.to_owned()));
@@ -67,10 +68,10 @@ impl Transcript {
         }
     }
 
-    fn keep_file_order(&mut self, contradicting: &str) {
+    fn keep_file_order(&mut self, rejected_sort_key: &str) {
         self.dialect.infer_order(Order::File, true);
         self.notes.push(format!(
-            "the entries were taken in the order of the file, because by their {contradicting} an operation would end \
+            "the entries were taken in the order of the file, because by their {rejected_sort_key} an operation would end \
              before it begins, or overlap with another operation of the same client"
         ));
     }
@@ -101,21 +102,21 @@ impl Transcript {
 /// Returns whether each run of ascending times has its own clients, as if per-client logs had been
 /// concatenated.
 fn is_concatenated(entries: &[Entry]) -> bool {
-    let mut ended: BTreeSet<u64> = BTreeSet::new();
-    let mut timed = entries
+    let mut earlier_clients: BTreeSet<u64> = BTreeSet::new();
+    let mut client_entries = entries
         .iter()
         .filter(|entry| entry.client().is_some())
         .peekable();
-    while let Some(mut last) = timed.next() {
+    while let Some(mut last) = client_entries.next() {
         let mut clients = BTreeSet::from([last.process.bits()]);
-        while let Some(next) = timed.next_if(|next| last.moment <= next.moment) {
+        while let Some(next) = client_entries.next_if(|next| last.moment <= next.moment) {
             clients.insert(next.process.bits());
             last = next;
         }
-        if !ended.is_disjoint(&clients) {
+        if !earlier_clients.is_disjoint(&clients) {
             return false;
         }
-        ended.extend(clients);
+        earlier_clients.extend(clients);
     }
     true
 }

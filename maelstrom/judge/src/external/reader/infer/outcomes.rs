@@ -48,14 +48,14 @@ impl Transcript {
             let answer = field.map_or(Cell::ABSENT, |field| field.value);
             let columns = columns.entry(entry.function).or_default();
             columns.name = columns.name.or(field.map(|field| field.name));
-            let is_alone = entry.is_whole || invocation.kind != Some(Kind::Invoke);
-            let is_new = if is_alone {
+            let is_single_entry = entry.is_whole || invocation.kind != Some(Kind::Invoke);
+            let may_be_result = if is_single_entry {
                 !self.has_arguments
             } else {
                 !self.cells.are_equal(entry.value, invocation.value)
             };
-            columns.has_values |= is_new && !entry.value.is_nothing();
-            if is_alone && !columns.has_answers && !answer.is_nothing() {
+            columns.has_values |= may_be_result && !entry.value.is_nothing();
+            if is_single_entry && !columns.has_answers && !answer.is_nothing() {
                 columns.has_answers = !*are_words.entry(answer).or_insert_with(|| {
                     let word = self.cells.as_name(answer).filter(|word| word.len() > 1);
                     let scope = self.cells.named(columns.name.unwrap_or_default());
@@ -86,7 +86,7 @@ impl Transcript {
         let has_errors = !self.is_jepsen_format();
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
             for field in self.extra(entry) {
-                let counts = match field.field {
+                let is_relevant = match field.field {
                     Field::Status
                     | Field::Success
                     | Field::Failure
@@ -96,7 +96,7 @@ impl Transcript {
                     Field::Error => has_errors,
                     _ => false,
                 };
-                if !counts || signals.knows(entry, field) {
+                if !is_relevant || signals.contains(entry, field) {
                     continue;
                 }
                 let (name, value) = (self.cells.named(field.name), self.cells.value(field.value));

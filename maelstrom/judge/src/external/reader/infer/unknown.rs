@@ -33,17 +33,17 @@ impl Transcript {
 
     /// Returns a copy of the transcript in which the unknown field `name` has this meaning.
     pub(crate) fn with_field(&self, name: u32, meaning: Field) -> Transcript {
-        let mut other = self.clone();
-        other.meanings[meaning as usize] = true;
-        for field in other.extra.iter_mut().filter(|field| field.name == name) {
+        let mut copy = self.clone();
+        copy.meanings[meaning as usize] = true;
+        for field in copy.extra.iter_mut().filter(|field| field.name == name) {
             field.field = meaning;
         }
         // A second key field is combined with the first.
         for entry in self.entries.iter().filter(|_| meaning == Field::Key) {
             if let Some(position) = self.position_of(entry, Field::Key) {
                 let parts = [self.named_field(entry, name), self.extra[position].value];
-                let key = other.cells.sequence(&parts, true);
-                let fields = other.extra[entry.extra as usize..].iter_mut();
+                let key = copy.cells.sequence(&parts, true);
+                let fields = copy.extra[entry.extra as usize..].iter_mut();
                 for field in fields.take_while(|it| it.first == entry.extra) {
                     if field.field == Field::Key {
                         field.value = key;
@@ -52,20 +52,20 @@ impl Transcript {
             }
         }
         if meaning == Field::Key {
-            other.dialect.set_key(self.cells.named(name));
+            copy.dialect.set_key(self.cells.named(name));
         }
-        for (entry, own) in other.entries.iter_mut().zip(&self.entries) {
+        for (entry, original) in copy.entries.iter_mut().zip(&self.entries) {
             let holds_value = meaning == Field::Value
                 || (meaning == Field::Answer && entry.kind != Some(Kind::Invoke));
             if holds_value {
-                entry.value = self.named_field(own, name).or(entry.value);
+                entry.value = self.named_field(original, name).or(entry.value);
             }
             entry.is_whole &= meaning != Field::Answer;
         }
         if matches!(meaning, Field::Success | Field::Status) {
-            other.resolve_outcomes();
+            copy.resolve_outcomes();
         }
-        other
+        copy
     }
 
     /// Parses an additional field as a time.
@@ -93,13 +93,13 @@ impl Transcript {
         let times = |a, b| entries().map(move |entry| [a, b].map(|it| self.time_in(entry, it)));
         // Two fields look like a start and an end if no operation ends before it begins, and some
         // operation begins after the first one has ended.
-        let are_ends = |&[a, b]: &[u32; 2]| {
+        let are_start_and_end = |&[a, b]: &[u32; 2]| {
             times(a, b).all(|[a, b]| a.is_some() && (a <= b || b.is_none()))
                 && times(a, b).any(|[a, b]| a < b)
                 && times(a, b).any(|[a, _]| a > self.time_in(first, b))
         };
         let mut pairs = names().flat_map(|a| names().map(move |b| [a, b]));
-        if let Some(ends) = pairs.find(are_ends) {
+        if let Some(ends) = pairs.find(are_start_and_end) {
             let [a, b] = ends.map(|name| self.cells.named(name));
             let [start, end] = [option("field", "start", a), option("field", "end", b)];
             return Some(format!(
@@ -119,28 +119,35 @@ impl Transcript {
         }
         let entries = self.entries.iter().filter(|entry| entry.client().is_some());
         let entries: Vec<&Entry> = entries.collect();
-        let same = |a: &&Entry, b: &&Entry| a.process == b.process;
+        let is_same_client = |a: &&Entry, b: &&Entry| a.process == b.process;
         let count = (entries.iter().map(|entry| entry.process))
             .collect::<HashSet<Cell>>()
             .len();
-        let overlap = |pair: &[&Entry]| pair.iter().all(|entry| entry.kind == Some(Kind::Invoke));
-        let is_listed = entries.chunk_by(same).count() == count || !entries.windows(2).any(overlap);
-        if count < 2 || count == entries.len() || !is_listed {
+        let are_overlapping =
+            |pair: &[&Entry]| pair.iter().all(|entry| entry.kind == Some(Kind::Invoke));
+        let is_grouped = entries.chunk_by(is_same_client).count() == count
+            || !entries.windows(2).any(are_overlapping);
+        if count < 2 || count == entries.len() || !is_grouped {
             return None;
         }
         let mut by_client = entries.clone();
         by_client.sort_by_key(|entry| entry.client());
-        let clients: Vec<&[&Entry]> = by_client.chunk_by(same).collect();
+        let clients: Vec<&[&Entry]> = by_client.chunk_by(is_same_client).collect();
         let is_time = |name: &u32| {
             let time = |entry: &&Entry| self.time_in(entry, *name);
-            let ascends =
-                |own: &&[&Entry]| time(&own[0]).is_some() && own.iter().map(time).is_sorted();
-            let moves = |own: &&[&Entry]| time(&own[0]) < own.last().and_then(time);
+            let is_ascending = |client_entries: &&[&Entry]| {
+                time(&client_entries[0]).is_some() && client_entries.iter().map(time).is_sorted()
+            };
+            let advances = |client_entries: &&[&Entry]| {
+                time(&client_entries[0]) < client_entries.last().and_then(time)
+            };
             // Numbers that restart for each client are sequence numbers, not times.
-            let differ = clients.iter().any(|own| time(&own[0]) != time(&entries[0]));
-            clients.iter().all(ascends)
-                && clients.iter().any(moves)
-                && differ
+            let have_different_starts = clients
+                .iter()
+                .any(|client_entries| time(&client_entries[0]) != time(&entries[0]));
+            clients.iter().all(is_ascending)
+                && clients.iter().any(advances)
+                && have_different_starts
                 && !entries.iter().map(time).is_sorted()
         };
         let name = self

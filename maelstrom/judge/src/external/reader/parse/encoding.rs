@@ -22,7 +22,7 @@ const COMPRESSED: [(&[u8], &str, &str); 5] = [
 ];
 
 /// The number of leading bytes that identify an encoding.
-const MARK: u64 = 8;
+const MAGIC_BYTES: u64 = 8;
 
 /// The maximum length of a text that [`read_text`] returns, in bytes. Suites, schedules and node
 /// lists are far shorter.
@@ -65,14 +65,14 @@ pub(in crate::external) fn stream<'a>(from: impl Read + 'a) -> Result<Box<dyn Re
 
 fn decode<'a>(mut from: Box<dyn Read + 'a>, gzip_layers: usize) -> Result<Box<dyn Read + 'a>> {
     let mut start = Vec::new();
-    from.by_ref().take(MARK).read_to_end(&mut start)?;
+    from.by_ref().take(MAGIC_BYTES).read_to_end(&mut start)?;
     if start.starts_with(&[0x1f, 0x8b]) {
         ensure!(
             gzip_layers > 0,
             "the file is gzipped more than {GZIP_LAYERS} times"
         );
-        let whole: Box<dyn Read + 'a> = Box::new(Cursor::new(start).chain(from));
-        let inner = Gunzip(flate2::read::MultiGzDecoder::new(whole));
+        let compressed_stream: Box<dyn Read + 'a> = Box::new(Cursor::new(start).chain(from));
+        let inner = Gunzip(flate2::read::MultiGzDecoder::new(compressed_stream));
         return decode(Box::new(inner), gzip_layers - 1);
     }
     let compressed = COMPRESSED.iter().find(|(mark, ..)| start.starts_with(mark));

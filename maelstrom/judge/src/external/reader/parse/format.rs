@@ -8,10 +8,10 @@ use crate::external::reader::field::Field;
 use crate::external::reader::infer::names::classify;
 
 /// The maximum length of an excerpt in an error message, in characters.
-const SHOWN: usize = 40;
+const MAX_EXCERPT_LENGTH: usize = 40;
 
 /// The maximum number of lines, such as a title, that may precede the first operation.
-const TITLE_LINES: usize = 20;
+const MAX_TITLE_LINES: usize = 20;
 
 /// Detects the notation from the first operation. Returns it with the offset after any leading
 /// lines of prose. A text without operations counts as the EDN history of an empty run.
@@ -19,12 +19,12 @@ pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
     let mut start = 0;
     for line in [""]
         .into_iter()
-        .chain(text.split_inclusive('\n').take(TITLE_LINES))
+        .chain(text.split_inclusive('\n').take(MAX_TITLE_LINES))
     {
         start += line.len();
         let rest = text[start..].trim_start();
         let mut scanner = Scanner::new(rest, Notation::Edn, START);
-        match scanner.between() {
+        match scanner.skip_to_next_entry() {
             Ok(None) if start == 0 => return Ok((Notation::Edn, 0)),
             Ok(Some(b'{')) if start == 0 || rest.starts_with(['{', '[', '(', '#']) => {
                 let map = scanner.reader.rest();
@@ -39,8 +39,8 @@ pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
         }
     }
     let line = text.trim_start().lines().next().unwrap_or_default();
-    let shown: String = line.chars().take(SHOWN).collect();
-    Err(not_a_history(&format!("it begins with {shown:?}")))
+    let excerpt: String = line.chars().take(MAX_EXCERPT_LENGTH).collect();
+    Err(not_a_history(&format!("it begins with {excerpt:?}")))
 }
 
 /// Detects the notation of a map.

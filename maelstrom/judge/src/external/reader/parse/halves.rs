@@ -14,38 +14,38 @@ use super::source::Chunks;
 use crate::edn::Notation;
 
 /// The minimum size of a file that is parsed on two threads, in bytes.
-pub(super) const LONG: u64 = 8 << 20;
+pub(super) const PARALLEL_MIN_BYTES: u64 = 8 << 20;
 
 /// The number of bytes after the midpoint that are searched for the start of an entry.
-const MIDDLE: u64 = 1 << 16;
+const SPLIT_SEARCH_BYTES: u64 = 1 << 16;
 
 /// The stack size of the second thread. Values may be nested hundreds of levels deep.
 const STACK_BYTES: usize = 64 << 20;
 
-/// Parses a file of at least `long` bytes on two threads.
+/// Parses a file of at least `min_bytes` bytes on two threads.
 ///
 /// Returns `None` if the file must be parsed sequentially instead. That is the case if it is
 /// smaller, compressed or in another encoding, or if no line near the middle begins with an entry.
 /// It is also the case for a syntax error, which the sequential parser then reports.
-pub(in crate::external) fn read(path: &Path, long: u64) -> Result<Option<Table>> {
+pub(in crate::external) fn read(path: &Path, min_bytes: u64) -> Result<Option<Table>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
-    if !metadata.is_file() || metadata.len() < long {
+    if !metadata.is_file() || metadata.len() < min_bytes {
         return Ok(None);
     }
     let Some(middle) = entry_after(path, metadata.len() / 2)? else {
         return Ok(None);
     };
-    let mut before = file.take(middle);
-    let first = Chunks::first(&mut before)?;
+    let mut first_half = file.take(middle);
+    let first = Chunks::first(&mut first_half)?;
     let Ok((notation, 0)) = first.text(0).and_then(format::detect) else {
         return Ok(None);
     };
     let (first, second) = thread::scope(|scope| {
         let second = thread::Builder::new()
             .stack_size(STACK_BYTES)
-            .spawn_scoped(scope, || half(path, middle, notation));
-        let first = first.read(&mut before, notation, 0);
+            .spawn_scoped(scope, || parse_second_half(path, middle, notation));
+        let first = first.read(&mut first_half, notation, 0);
         (first, second.map(|second| second.join()))
     });
     // Both halves must parse, and the split must not be inside a list that belongs to an enclosing map.
@@ -61,12 +61,12 @@ fn entry_after(path: &Path, offset: u64) -> Result<Option<u64>> {
     let mut file = File::open(path)?;
     file.seek(SeekFrom::Start(offset))?;
     let mut bytes = Vec::new();
-    file.take(MIDDLE).read_to_end(&mut bytes)?;
+    file.take(SPLIT_SEARCH_BYTES).read_to_end(&mut bytes)?;
     let line = bytes.windows(2).position(|pair| pair == b"\n{");
     Ok(line.map(|line| offset + line as u64 + 1))
 }
 
-fn half(path: &Path, start: u64, notation: Notation) -> Result<(Table, Position)> {
+fn parse_second_half(path: &Path, start: u64, notation: Notation) -> Result<(Table, Position)> {
     let mut file = File::open(path)?;
     file.seek(SeekFrom::Start(start))?;
     Chunks::first(&mut file)?.read(&mut file, notation, 0)

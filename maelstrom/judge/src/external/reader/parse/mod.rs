@@ -105,11 +105,11 @@ impl Table {
 
     /// Appends the rows of the rest of the file, which starts after `lines` lines.
     fn append(&mut self, rest: Table, lines: u32) {
-        let renamed = self.cells.append(&rest.cells);
+        let remapping = self.cells.append(&rest.cells);
         let shapes: Vec<u32> = (rest.shapes.iter())
             .map(|names| {
                 self.shape(&Vec::from_iter(
-                    names.iter().map(|name| renamed.text(*name)),
+                    names.iter().map(|name| remapping.text(*name)),
                 ))
             })
             .collect();
@@ -118,7 +118,7 @@ impl Table {
                 (*line, *shape) = (*line + lines, shapes[*shape as usize]);
             }
             for value in &mut block.values {
-                *value = renamed.cell(*value);
+                *value = remapping.cell(*value);
             }
             self.blocks.push(block);
         }

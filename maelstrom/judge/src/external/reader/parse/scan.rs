@@ -32,7 +32,7 @@ struct Name {
     /// The interned name.
     text: u32,
     /// The usual meaning of this name.
-    usual: (Field, Rank),
+    default_meaning: (Field, Rank),
 }
 
 /// The fields of the entry that was read last.
@@ -74,7 +74,7 @@ impl<'t> Scanner<'t> {
 
     /// Skips the text between entries: enclosing brackets, comments, record tags, and Markdown code
     /// fences that were copied from a README or a chat. Returns the next byte.
-    pub fn between(&mut self) -> Result<Option<u8>, ParseError> {
+    pub fn skip_to_next_entry(&mut self) -> Result<Option<u8>, ParseError> {
         while let Some(byte) = self.reader.next_token()? {
             if byte == b'{' {
                 return Ok(Some(byte));
@@ -88,7 +88,7 @@ impl<'t> Scanner<'t> {
                 _ if is_comment => self.reader.skip_line(),
                 b']' | b')' if self.is_in_document => {
                     self.reader.place.at += 1;
-                    self.rest_of_document()?;
+                    self.skip_rest_of_document()?;
                 }
                 b'[' | b']' | b'(' | b')' => self.reader.place.at += 1,
                 b'#' if !rest.starts_with("#{") => _ = self.reader.token(),
@@ -105,7 +105,7 @@ impl<'t> Scanner<'t> {
         names: &mut FieldNames,
         fields: &mut Fields,
     ) -> Result<bool, ParseError> {
-        let Some(byte) = self.between()? else {
+        let Some(byte) = self.skip_to_next_entry()? else {
             return Ok(false);
         };
         let (start, notation) = (self.reader.place, self.reader.notation);
@@ -127,10 +127,10 @@ impl<'t> Scanner<'t> {
         }
         self.reader.place.at += 1;
         for number in 0.. {
-            let named = match names.order.get(number) {
-                Some((text, named)) if self.reader.skip(text) => *named,
+            let field_name = match names.order.get(number) {
+                Some((text, field_name)) if self.reader.skip(text) => *field_name,
                 _ => match self.name(cells, names, number)? {
-                    Some(named) => named,
+                    Some(field_name) => field_name,
                     None if self.reader.skip(b"}") => break,
                     None => {
                         self.reader.place = start;
@@ -138,8 +138,8 @@ impl<'t> Scanner<'t> {
                     }
                 },
             };
-            let (field, rank) = named.usual;
-            if !is_operation && rank < Rank::Usual && self.enters_list(field)? {
+            let (field, rank) = field_name.default_meaning;
+            if !is_operation && rank < Rank::Usual && self.try_enter_list(field)? {
                 self.is_in_document = true;
                 return self.entry(cells, names, fields);
             }
@@ -156,7 +156,7 @@ impl<'t> Scanner<'t> {
             if field == Field::Edn {
                 edn = value;
             } else {
-                fields.names.push(named.text);
+                fields.names.push(field_name.text);
                 fields.values.push(value);
             }
         }
@@ -174,8 +174,8 @@ impl<'t> Scanner<'t> {
     }
 
     /// Enters the value of a field if it is a list of entries, and returns whether it did.
-    fn enters_list(&mut self, field: Field) -> Result<bool, ParseError> {
-        let before = self.reader.place;
+    fn try_enter_list(&mut self, field: Field) -> Result<bool, ParseError> {
+        let saved_place = self.reader.place;
         if matches!(self.reader.next_token()?, Some(b'[' | b'(')) {
             self.reader.place.at += 1;
             while self.reader.next_token()? == Some(b'#') {
@@ -185,16 +185,16 @@ impl<'t> Scanner<'t> {
                 return Ok(true);
             }
         }
-        self.reader.place = before;
+        self.reader.place = saved_place;
         Ok(false)
     }
 
     /// Returns whether the next map is an entry, rather than a transaction step or an account.
     /// Inside a field with no known meaning, a function, type or value is sufficient evidence.
     fn is_entry(&mut self, is_function_enough: bool) -> Result<bool, ParseError> {
-        let (before, mut cells) = (self.reader.place, Cells::default());
+        let (saved_place, mut cells) = (self.reader.place, Cells::default());
         let map = self.reader.value(&mut cells)?;
-        self.reader.place = before;
+        self.reader.place = saved_place;
         let map = cells.value(map);
         let names = map.as_map().into_iter().flatten();
         let mut fields = names.filter_map(|(name, _)| Some(classify(name.as_name()?).0));
@@ -206,10 +206,10 @@ impl<'t> Scanner<'t> {
     }
 
     /// Skips the rest of the enclosing map after a list of entries, up to the next such list.
-    fn rest_of_document(&mut self) -> Result<(), ParseError> {
+    fn skip_rest_of_document(&mut self) -> Result<(), ParseError> {
         let (mut cells, mut names) = (Cells::default(), FieldNames::default());
         while self.name(&mut cells, &mut names, 0)?.is_some() {
-            if self.enters_list(Field::Other)? {
+            if self.try_enter_list(Field::Other)? {
                 return Ok(());
             }
             self.reader.value(&mut cells)?;
@@ -236,12 +236,12 @@ impl<'t> Scanner<'t> {
                 Notation::Json => "this is not JSON: a field needs a name".to_owned(),
             }));
         }
-        let named = *names.known.entry(value).or_insert_with(|| {
+        let field_name = *names.known.entry(value).or_insert_with(|| {
             let name = cells.value(value).words();
             let name = name.trim().trim_start_matches(':');
             Name {
                 text: cells.text(name),
-                usual: classify(name),
+                default_meaning: classify(name),
             }
         });
         self.reader.colon()?;
@@ -254,10 +254,10 @@ impl<'t> Scanner<'t> {
             && self.reader.place.line == line
         {
             match names.order.get_mut(number) {
-                Some(last) => *last = (text.into(), named),
-                None => names.order.push((text.into(), named)),
+                Some(last) => *last = (text.into(), field_name),
+                None => names.order.push((text.into(), field_name)),
             }
         }
-        Ok(Some(named))
+        Ok(Some(field_name))
     }
 }

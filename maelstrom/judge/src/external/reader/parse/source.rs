@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Result, anyhow};
 
-use super::halves::{self, LONG};
+use super::halves::{self, PARALLEL_MIN_BYTES};
 use super::scan::{FieldNames, Fields, Position, START, Scanner};
 use super::{Table, encoding, format};
 use crate::edn::{Notation, ParseError};
@@ -21,7 +21,7 @@ pub const MAX_ENTRY_BYTES: usize = 64 << 20;
 
 /// Parses a file, on two threads if it is large.
 pub(in crate::external) fn parse_file(path: &Path) -> Result<Table> {
-    match halves::read(path, LONG)? {
+    match halves::read(path, PARALLEL_MIN_BYTES)? {
         Some(table) => Ok(table),
         None => parse(None, &mut *encoding::stream(File::open(path)?)?),
     }
@@ -58,17 +58,17 @@ impl Chunks {
             bytes: Vec::new(),
             is_complete: false,
         };
-        chunks.more(source)?;
+        chunks.read_more(source)?;
         Ok(chunks)
     }
 
     /// Reads another chunk. For a large entry, this doubles the buffer.
-    fn more(&mut self, source: &mut dyn Read) -> Result<()> {
-        let wanted = self.bytes.len().min(MAX_ENTRY_BYTES - self.bytes.len());
-        let wanted = wanted.max(CHUNK_BYTES);
-        self.bytes.reserve_exact(wanted);
-        let read = source.take(wanted as u64).read_to_end(&mut self.bytes)?;
-        self.is_complete = read < wanted;
+    fn read_more(&mut self, source: &mut dyn Read) -> Result<()> {
+        let read_size = self.bytes.len().min(MAX_ENTRY_BYTES - self.bytes.len());
+        let read_size = read_size.max(CHUNK_BYTES);
+        self.bytes.reserve_exact(read_size);
+        let read = source.take(read_size as u64).read_to_end(&mut self.bytes)?;
+        self.is_complete = read < read_size;
         Ok(())
     }
 
@@ -108,17 +108,17 @@ impl Chunks {
                 match scanner.entry(&mut table.cells, &mut names, &mut fields) {
                     Ok(true) => {}
                     Ok(false) => break Ok(scanner.position()),
-                    Err(fault) => break Err(fault),
+                    Err(parse_error) => break Err(parse_error),
                 }
                 table.push(fields.line, &fields.names, &fields.values);
                 position = scanner.position();
             };
             let (place, _) = &mut position;
             if self.is_complete {
-                let end = end.map_err(|fault| {
-                    let passed = text.as_bytes().get(place.at..fault.offset);
-                    let line = place.line + encoding::lines(passed.unwrap_or_default());
-                    at_line(line, fault.message)
+                let end = end.map_err(|parse_error| {
+                    let consumed = text.as_bytes().get(place.at..parse_error.offset);
+                    let line = place.line + encoding::lines(consumed.unwrap_or_default());
+                    at_line(line, parse_error.message)
                 })?;
                 return Ok((table, end));
             }
@@ -128,25 +128,25 @@ impl Chunks {
             if self.bytes.len() >= MAX_ENTRY_BYTES {
                 return Err(too_long(&self.bytes, place.line, end.err()));
             }
-            self.more(source)?;
+            self.read_more(source)?;
         }
     }
 }
 
 /// Returns the error for an entry that has not ended after [`MAX_ENTRY_BYTES`]. A syntax error in a
 /// long file looks the same to the reader, so the message includes the parser's error.
-fn too_long(bytes: &[u8], line: u32, fault: Option<ParseError>) -> anyhow::Error {
+fn too_long(bytes: &[u8], line: u32, parse_error: Option<ParseError>) -> anyhow::Error {
     let blank = bytes.len() - bytes.trim_ascii_start().len();
     let limit = MAX_ENTRY_BYTES >> 20;
     let mut message = format!("no entry ends within {limit} MiB, which is the limit for one entry");
-    if let Some(fault) = fault {
-        let reported: String = fault.message.chars().take(100).collect();
+    if let Some(parse_error) = parse_error {
+        let reported: String = parse_error.message.chars().take(100).collect();
         message += &format!(" ({reported})");
     }
     at_line(line + encoding::lines(&bytes[..blank]), message)
 }
 
 /// Returns an error with a line number as its context.
-pub(in crate::external) fn at_line(line: u32, why: impl Into<String>) -> anyhow::Error {
-    anyhow!(why.into()).context(format!("line {line}"))
+pub(in crate::external) fn at_line(line: u32, message: impl Into<String>) -> anyhow::Error {
+    anyhow!(message.into()).context(format!("line {line}"))
 }

@@ -28,7 +28,7 @@ pub(super) fn case(_: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case
     let is_read = |it: &usize| it % 2 == 1 && spans[*it].outcome == Kind::Ok;
     let reads: Vec<usize> = (0..spans.len()).filter(is_read).collect();
     let sum = |read: usize| i128::from(balances[read].iter().sum::<i64>());
-    let holds = reads.iter().all(|&read| {
+    let is_valid = reads.iter().all(|&read| {
         sum(read) == options.total.unwrap_or(sum(reads[0]))
             && balances[read].len() == balances[reads[0]].len()
             && (options.overdrafts || balances[read].iter().all(|balance| *balance >= 0))
@@ -39,7 +39,7 @@ pub(super) fn case(_: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case
             (_, Kind::Ok) => keyed(options, 20, "read", &format!("{:?}", balances[operation])),
             _ => keyed(options, 20, "read", "nil"),
         }),
-        verdict: Verdict::from_valid(holds),
+        verdict: Verdict::from_valid(is_valid),
         may_be_unknown: reads.is_empty(),
     }
 }

@@ -11,34 +11,34 @@ fn reads(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
     steps.iter().filter(is_read)
 }
 
-fn changes(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
+fn updates(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
     steps
         .iter()
         .filter(move |it| it.key == key && it.f != "read")
 }
 
-fn shown(read: &Step) -> &[i64] {
+fn result_of(read: &Step) -> &[i64] {
     read.result.as_deref().unwrap()
 }
 
 /// Returns the reads of a counter that began after its last addition.
 pub(super) fn final_reads(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
     reads(steps, key)
-        .filter(move |read| changes(steps, key).all(|it| it.span.end < read.span.start))
+        .filter(move |read| updates(steps, key).all(|it| it.span.end < read.span.start))
 }
 
 /// Requires every final read to return the sum of the acknowledged updates and any subset of the
 /// indeterminate updates.
 pub(super) fn counter(steps: &[Step], initial: i64) -> Verdict {
     let is_possible = |read: &Step| {
-        let changes: Vec<&Step> = changes(steps, read.key).collect();
-        let spans: Vec<Span> = changes.iter().map(|it| it.span).collect();
+        let updates: Vec<&Step> = updates(steps, read.key).collect();
+        let spans: Vec<Span> = updates.iter().map(|it| it.span).collect();
         let delta =
-            |it: &usize| changes[*it].argument[0] * if changes[*it].f == "add" { 1 } else { -1 };
+            |it: &usize| updates[*it].argument[0] * if updates[*it].f == "add" { 1 } else { -1 };
         any_execution(
             &spans,
             |a, b| a < b,
-            |applied| shown(read) == [initial + applied.iter().map(delta).sum::<i64>()],
+            |applied| result_of(read) == [initial + applied.iter().map(delta).sum::<i64>()],
         )
     };
     Verdict::from_valid(
@@ -51,29 +51,30 @@ pub(super) fn counter(steps: &[Step], initial: i64) -> Verdict {
 /// Requires that reads show only added elements, and that the last read shows every element that
 /// was acknowledged or read before it began.
 pub(super) fn set(steps: &[Step]) -> Verdict {
-    let holds = |key| {
+    let is_valid_for_key = |key| {
         let was_added = |element: &i64, read: &Step| {
-            changes(steps, key).any(|add| {
+            updates(steps, key).any(|add| {
                 add.argument[0] == *element
                     && add.span.outcome != Kind::Fail
                     && add.span.start < read.span.end
             })
         };
         let is_complete = |last: &Step| {
-            let added = changes(steps, key).map(|add| (add.span, &add.argument[..1]));
-            let known = added.chain(reads(steps, key).map(|read| (read.span, shown(read))));
-            known
+            let added = updates(steps, key).map(|add| (add.span, &add.argument[..1]));
+            let observations =
+                added.chain(reads(steps, key).map(|read| (read.span, result_of(read))));
+            observations
                 .filter(|(span, _)| span.precedes(last.span))
-                .all(|(_, elements)| elements.iter().all(|it| shown(last).contains(it)))
+                .all(|(_, elements)| elements.iter().all(|it| result_of(last).contains(it)))
         };
-        reads(steps, key).all(|read| shown(read).iter().all(|it| was_added(it, read)))
+        reads(steps, key).all(|read| result_of(read).iter().all(|it| was_added(it, read)))
             && reads(steps, key).last().is_none_or(is_complete)
     };
-    Verdict::from_valid((0..2).all(holds))
+    Verdict::from_valid((0..2).all(is_valid_for_key))
 }
 
 /// Returns whether a set was read. For eventual consistency, the last read must also be nonempty.
 pub(super) fn is_set_tested(steps: &[Step], key: usize, is_eventual: bool) -> bool {
     let last = reads(steps, key).last();
-    last.is_some_and(|read| !is_eventual || !shown(read).is_empty())
+    last.is_some_and(|read| !is_eventual || !result_of(read).is_empty())
 }

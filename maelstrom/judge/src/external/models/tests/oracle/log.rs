@@ -51,8 +51,8 @@ impl Operation {
             .is_some_and(|sent| (sent.key, sent.message) == (record.key, record.message))
     }
 
-    /// Returns `:f` and `:value`. With `lists_all`, a poll also lists the logs that have nothing new.
-    fn fields(&self, kind: Kind, lists_all: bool) -> String {
+    /// Returns `:f` and `:value`. With `lists_empty_logs`, a poll also lists the logs that have nothing new.
+    fn fields(&self, kind: Kind, lists_empty_logs: bool) -> String {
         if let Some(Assignment { keys, seeks }) = self.assignment {
             let keys = Vec::from_iter(0..keys);
             return format!(":f :assign :value {keys:?} :seek-to-beginning? {seeks}");
@@ -70,7 +70,7 @@ impl Operation {
         let log = |key| {
             let records = self.records().filter(|it| it.key == key);
             let pairs = Vec::from_iter(records.map(|it| [it.offset, it.message]));
-            (lists_all || !pairs.is_empty()).then(|| format!("{key} {pairs:?} "))
+            (lists_empty_logs || !pairs.is_empty()).then(|| format!("{key} {pairs:?} "))
         };
         let poll = self.polled.as_ref().map(|_| match kind {
             Kind::Ok => format!("[:poll {{{}}}]", String::from_iter((0..2).filter_map(log))),
@@ -167,14 +167,14 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
 /// The operations in invocation order, and every record that a client saw.
 struct Logs<'a> {
     operations: &'a [Operation],
-    known: Vec<Record>,
+    seen_records: Vec<Record>,
 }
 
 impl Logs<'_> {
     /// Returns whether each offset holds one message, and each message has one offset.
-    fn agree(&self) -> bool {
-        self.known.iter().all(|a| {
-            let mut same_log = self.known.iter().filter(|b| a.key == b.key);
+    fn offsets_agree(&self) -> bool {
+        self.seen_records.iter().all(|a| {
+            let mut same_log = self.seen_records.iter().filter(|b| a.key == b.key);
             same_log.all(|b| (a.offset == b.offset) == (a.message == b.message))
         })
     }
@@ -198,8 +198,14 @@ impl Logs<'_> {
     /// Returns whether each send has a higher offset than its process's earlier acknowledged sends
     /// to that log.
     fn sends_ascend(&self) -> bool {
-        let offset =
-            |it: &Operation| Some(self.known.iter().find(|known| it.sends(**known))?.offset);
+        let offset = |it: &Operation| {
+            Some(
+                self.seen_records
+                    .iter()
+                    .find(|record| it.sends(**record))?
+                    .offset,
+            )
+        };
         self.operations.iter().all(|first| {
             let is_later = |second: &&Operation| {
                 first.span.precedes_in_session(second.span)
@@ -227,7 +233,7 @@ impl Logs<'_> {
             }
             for record in operation.records().filter(|it| it.key == key) {
                 let later = self
-                    .known
+                    .seen_records
                     .iter()
                     .filter(|it| it.key == key && Some(it.offset) > position);
                 if position.is_some() && later.map(|it| it.offset).min() != Some(record.offset) {
@@ -242,26 +248,29 @@ impl Logs<'_> {
     /// Returns whether each acknowledged message appears in some poll.
     fn are_delivered(&self) -> bool {
         let polled = || self.operations.iter().flat_map(Operation::records);
-        self.known
+        self.seen_records
             .iter()
-            .all(|known| polled().any(|it| it == *known))
+            .all(|record| polled().any(|it| it == *record))
     }
 
     /// Returns whether a process has caught up with every send before its last assignment. This is
     /// required only if that assignment rewound its logs and the process ends with three empty
     /// polls.
-    fn are_reached(&self, process: usize) -> bool {
-        let own = Vec::from_iter(
+    fn has_caught_up(&self, process: usize) -> bool {
+        let own_operations = Vec::from_iter(
             self.operations
                 .iter()
                 .filter(|it| it.span.process == process),
         );
-        let Some(at) = own.iter().rposition(|it| it.assignment.is_some()) else {
+        let Some(at) = own_operations
+            .iter()
+            .rposition(|it| it.assignment.is_some())
+        else {
             return true;
         };
-        let Assignment { keys, seeks } = own[at].assignment.unwrap();
+        let Assignment { keys, seeks } = own_operations[at].assignment.unwrap();
         let polls = || {
-            own[at..]
+            own_operations[at..]
                 .iter()
                 .filter(|it| it.is_ok() && it.polled.is_some() && it.sent.is_none())
         };
@@ -269,36 +278,39 @@ impl Logs<'_> {
         let earlier = self
             .operations
             .iter()
-            .filter(|it| it.span.precedes(own[at].span));
+            .filter(|it| it.span.precedes(own_operations[at].span));
         let mut sent = earlier.filter_map(|it| it.sent).filter(|it| it.key < keys);
-        !(seeks && own[at].is_ok() && empty_polls.count() >= 3)
+        !(seeks && own_operations[at].is_ok() && empty_polls.count() >= 3)
             || sent.all(|sent| {
-                let mut polled = own[at..].iter().flat_map(|it| it.records());
+                let mut polled = own_operations[at..].iter().flat_map(|it| it.records());
                 polled.any(|it| it.key == sent.key && it.offset >= sent.offset)
             })
     }
 }
 
 pub(super) fn case(_: &str, _: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
-    let (operations, lists_all) = (generate(rng), rng.random_bool(0.5));
-    let seen = operations.iter().filter(|it| it.is_ok());
+    let (operations, lists_empty_logs) = (generate(rng), rng.random_bool(0.5));
+    let successful = operations.iter().filter(|it| it.is_ok());
     let logs = Logs {
         operations: &operations,
-        known: seen.flat_map(|it| it.records().chain(it.sent)).collect(),
+        seen_records: successful
+            .flat_map(|it| it.records().chain(it.sent))
+            .collect(),
     };
-    let holds = logs.agree()
+    let is_valid = logs.offsets_agree()
         && logs.are_causal()
         && logs.sends_ascend()
         && logs.are_delivered()
         && (0..4).all(|process| {
-            logs.are_reached(process) && (0..2).all(|key| logs.polls_are_consecutive(process, key))
+            logs.has_caught_up(process)
+                && (0..2).all(|key| logs.polls_are_consecutive(process, key))
         });
     let spans: Vec<Span> = operations.iter().map(|it| it.span).collect();
     Case {
         text: to_edn(&spans, |operation, kind| {
-            operations[operation].fields(kind, lists_all)
+            operations[operation].fields(kind, lists_empty_logs)
         }),
-        verdict: Verdict::from_valid(holds),
+        verdict: Verdict::from_valid(is_valid),
         may_be_unknown: operations
             .iter()
             .all(|it| !it.is_ok() || it.assignment.is_some()),

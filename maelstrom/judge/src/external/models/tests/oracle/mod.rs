@@ -40,9 +40,9 @@ impl Span {
     }
 }
 
-/// Generates the spans of up to `most` operations by three processes, in invocation order.
-fn spans(rng: &mut ChaCha8Rng, most: usize) -> Vec<Span> {
-    let count = rng.random_range(2..=most);
+/// Generates the spans of up to `max_count` operations by three processes, in invocation order.
+fn spans(rng: &mut ChaCha8Rng, max_count: usize) -> Vec<Span> {
+    let count = rng.random_range(2..=max_count);
     let (mut spans, mut open) = (Vec::<Span>::new(), [None::<usize>; 3]);
     for time in 0.. {
         let process = rng.random_range(0..3);
@@ -122,11 +122,11 @@ fn any_execution(
     accepts: impl Fn(&[usize]) -> bool,
 ) -> bool {
     (0..1 << spans.len()).any(|subset: usize| {
-        let is_in = |operation: &usize| subset >> operation & 1 == 1;
+        let is_included = |operation: &usize| subset >> operation & 1 == 1;
         let is_possible = spans.iter().enumerate().all(|(operation, span)| {
-            span.outcome == Kind::Info || is_in(&operation) == (span.outcome == Kind::Ok)
+            span.outcome == Kind::Info || is_included(&operation) == (span.outcome == Kind::Ok)
         });
-        let operations = || Vec::from_iter((0..spans.len()).filter(is_in));
+        let operations = || Vec::from_iter((0..spans.len()).filter(is_included));
         is_possible && any_order(&mut operations(), 0, &precedes, &accepts)
     })
 }

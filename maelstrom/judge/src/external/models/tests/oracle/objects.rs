@@ -42,24 +42,24 @@ pub(super) struct Step {
 /// Returns every possible next state and result of a step. Every state is a list of numbers.
 fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
     let [value, to] = step.argument;
-    let becomes = |state: Vec<i64>| vec![(state, Vec::new())];
+    let transition_to = |state: Vec<i64>| vec![(state, Vec::new())];
     let take = |at: usize| ([&state[..at], &state[at + 1..]].concat(), vec![state[at]]);
     match (model, step.f) {
         (_, "read" | "get") => vec![(state.to_vec(), state.to_vec())],
-        (_, "write" | "put") => becomes(vec![value]),
-        (_, "cas") if state == [value] => becomes(vec![to]),
-        (_, "acquire") if state.is_empty() => becomes(vec![1]),
-        (_, "release") if !state.is_empty() => becomes(Vec::new()),
+        (_, "write" | "put") => transition_to(vec![value]),
+        (_, "cas") if state == [value] => transition_to(vec![to]),
+        (_, "acquire") if state.is_empty() => transition_to(vec![1]),
+        (_, "release") if !state.is_empty() => transition_to(Vec::new()),
         (_, "cas" | "acquire" | "release") => Vec::new(),
         ("counter", "add") => vec![(vec![state[0] + value], vec![state[0] + value])],
         ("counter", _) => vec![(vec![state[0] - value], vec![state[0] - value])],
-        ("set", _) => becomes(
+        ("set", _) => transition_to(
             (1..10)
                 .filter(|it| *it == value || state.contains(it))
                 .collect(),
         ),
-        (_, "enqueue" | "push" | "append") => becomes([state, &[value]].concat()),
-        _ if state.is_empty() => becomes(Vec::new()),
+        (_, "enqueue" | "push" | "append") => transition_to([state, &[value]].concat()),
+        _ if state.is_empty() => transition_to(Vec::new()),
         ("queue", _) => vec![take(0)],
         ("stack", _) => vec![take(state.len() - 1)],
         _ => (0..state.len()).map(take).collect(),
@@ -80,14 +80,14 @@ fn can_run(model: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
 }
 
 /// A model with its options.
-struct Setting<'a> {
+struct ConfiguredModel<'a> {
     model: &'a str,
     options: &'a Options<'a>,
     /// The initial state.
     start: Vec<i64>,
 }
 
-impl Setting<'_> {
+impl ConfiguredModel<'_> {
     fn is_register(&self) -> bool {
         self.model.ends_with("register")
     }
@@ -312,7 +312,7 @@ impl Definition {
 
 pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let initial = options.initial.as_int();
-    let setting = Setting {
+    let configured = ConfiguredModel {
         model,
         options,
         start: Vec::from_iter(initial.or((model == "counter").then_some(0))),
@@ -323,10 +323,13 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     }
     // Generate unique values if a transactional model is checked, because those models require them.
     let as_transactions =
-        setting.is_register() && names.iter().any(|name| !Definition::of(name).is_exact);
-    let operations = setting.generate(as_transactions || rng.random_bool(0.6), rng);
+        configured.is_register() && names.iter().any(|name| !Definition::of(name).is_exact);
+    let operations = configured.generate(as_transactions || rng.random_bool(0.6), rng);
     let spans: Vec<Span> = operations.iter().map(|it| it.span).collect();
-    let steps: Vec<Step> = operations.iter().flat_map(|it| setting.steps(it)).collect();
+    let steps: Vec<Step> = operations
+        .iter()
+        .flat_map(|it| configured.steps(it))
+        .collect();
     let is_indeterminate = |f| (steps.iter()).any(|it| it.f == f && it.span.outcome == Kind::Info);
     let is_eventual = names.contains(&"eventual");
     let is_untested = |step: &Step| match model {
@@ -337,11 +340,11 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     Case {
         text: to_edn(&spans, |operation, kind| {
             let step = &operations[operation];
-            keyed(options, step.key, step.f, &setting.value(step, kind))
+            keyed(options, step.key, step.f, &configured.value(step, kind))
         }),
         verdict: names
             .iter()
-            .map(|name| setting.verdict(name, &steps))
+            .map(|name| configured.verdict(name, &steps))
             .max()
             .unwrap(),
         may_be_unknown: is_indeterminate("drain")

@@ -134,8 +134,8 @@ impl Txns {
             let earlier = self.writers(&order[..order.iter().position(|it| *it == txn)?], key);
             let own = self.written(txn, key, step);
             // An append extends the latest version, which the transaction then sees.
-            let least = if own.is_empty() { 0 } else { earlier.len() };
-            let versions = (least..=earlier.len())
+            let min_versions = if own.is_empty() { 0 } else { earlier.len() };
+            let versions = (min_versions..=earlier.len())
                 .find(|n| self.value(&earlier[..*n], key, &own) == *value)?;
             if self.is_list || own.is_empty() {
                 reads.push(Read {
@@ -220,8 +220,8 @@ impl Txns {
         let writers = [0, 1, 2].map(|key| self.writers(order, key));
         let missed = |read: &Read| writers[read.key][read.versions..].to_vec();
         let shows = |read: &Read, txn: usize| {
-            let shown = &writers[read.key][..read.versions];
-            shown.last() == Some(&txn) || (self.is_list && shown.contains(&txn))
+            let visible_writers = &writers[read.key][..read.versions];
+            visible_writers.last() == Some(&txn) || (self.is_list && visible_writers.contains(&txn))
         };
         let commit = Relation::of(order, |a, b| {
             order.iter().find(|it| [a, b].contains(it)) == Some(&a)
@@ -279,10 +279,12 @@ impl Txns {
             // Cerone and Gotsman: every cycle has two adjacent anti-dependencies.
             "snapshot-isolation" => flow.then_maybe(rw).is_acyclic(),
             "update-serializable" => order.iter().all(|&txn| {
-                let is_in =
+                let is_included =
                     |it: usize| it == txn || writers.iter().any(|writers| writers.contains(&it));
-                Relation::of(order, |a, b| is_in(a) && is_in(b) && flow.or(rw).has(a, b))
-                    .is_acyclic()
+                Relation::of(order, |a, b| {
+                    is_included(a) && is_included(b) && flow.or(rw).has(a, b)
+                })
+                .is_acyclic()
             }),
             "repeatable-read" => flow.or(rw).is_acyclic(),
             "serializable" | "view-serializable" | "1SR" => all_see(commit),

@@ -1,6 +1,6 @@
 //! Reads the times of an entry: one timestamp, or the start and the end of a whole operation.
 
-use super::{Draft, Field, Moment, Named, Transcript};
+use super::{Draft, Field, Moment, ResolvedField, Transcript};
 use crate::external::reader::time::Stamp;
 use crate::history::Kind;
 
@@ -32,27 +32,32 @@ impl Draft {
     }
 
     /// Takes the time of an invocation or a completion.
-    pub(super) fn moment(&mut self, to: &mut Transcript) -> Result<Moment, String> {
-        to.time_name = to.time_name.max(self.named(Field::Time).name);
-        let stamp = self.stamp(Field::Time, to)?;
-        Ok(stamp.map_or(Moment::NONE, |stamp| to.times.moment(stamp)))
+    pub(super) fn moment(&mut self, transcript: &mut Transcript) -> Result<Moment, String> {
+        transcript.time_name = transcript
+            .time_name
+            .max(self.resolved_field(Field::Time).name);
+        let stamp = self.stamp(Field::Time, transcript)?;
+        Ok(stamp.map_or(Moment::NONE, |stamp| transcript.times.moment(stamp)))
     }
 
     /// Takes the start time of a whole operation, and its end time if it has one.
-    pub(super) fn span(&mut self, to: &mut Transcript) -> Result<(Moment, Option<Moment>), String> {
+    pub(super) fn span(
+        &mut self,
+        transcript: &mut Transcript,
+    ) -> Result<(Moment, Option<Moment>), String> {
         let has = |field| !self.at(field).is_absent();
         let (start, end) = match (has(Field::Start), has(Field::End), has(Field::Duration)) {
             (false, _, false) => (Field::Time, Field::End),
             (true, false, false) => (Field::Start, Field::Time),
             _ => (Field::Start, Field::End),
         };
-        let (mut start, mut end) = (self.stamp(start, to)?, self.stamp(end, to)?);
+        let (mut start, mut end) = (self.stamp(start, transcript)?, self.stamp(end, transcript)?);
         if start.is_none() || end.is_none() {
-            let name = self.named(Field::Duration).name;
-            if let Some(duration) = self.stamp(Field::Duration, to)? {
-                let moved = |stamp: Stamp, sign| {
-                    stamp.moved(duration, sign).ok_or_else(|| {
-                        let name = to.cells.named(name);
+            let name = self.resolved_field(Field::Duration).name;
+            if let Some(duration) = self.stamp(Field::Duration, transcript)? {
+                let shifted = |stamp: Stamp, sign| {
+                    stamp.shifted(duration, sign).ok_or_else(|| {
+                        let name = transcript.cells.named(name);
                         format!(
                             "the time and :{name} may have different units: put the unit in both names, such as \
                              start_ms and duration_ms"
@@ -60,29 +65,35 @@ impl Draft {
                     })
                 };
                 (start, end) = match (start, end) {
-                    (Some(start), _) => (Some(start), Some(moved(start, 1)?)),
-                    (_, end) => (end.map(|end| moved(end, -1)).transpose()?, end),
+                    (Some(start), _) => (Some(start), Some(shifted(start, 1)?)),
+                    (_, end) => (end.map(|end| shifted(end, -1)).transpose()?, end),
                 };
             }
         }
         let start =
             start.ok_or("an entry for a whole operation needs the time at which it began")?;
         let end = end.filter(|end| !end.means_never(start));
-        let (began, ended) = (to.times.moment(start), end.map(|end| to.times.moment(end)));
+        let (began, ended) = (
+            transcript.times.moment(start),
+            end.map(|end| transcript.times.moment(end)),
+        );
         Ok((began, ended))
     }
 
-    fn stamp(&mut self, field: Field, to: &Transcript) -> Result<Option<Stamp>, String> {
-        let (Named { unit, name, .. }, cell) = (self.named(field), self.take(field));
+    fn stamp(&mut self, field: Field, transcript: &Transcript) -> Result<Option<Stamp>, String> {
+        let (ResolvedField { unit, name, .. }, cell) =
+            (self.resolved_field(field), self.take(field));
         if cell.is_nothing() {
             return Ok(None);
         }
-        Stamp::of(cell, unit, &to.cells).map(Some).ok_or_else(|| {
-            format!(
-                ":{} needs a number or a date such as 2026-12-23T10:00:00.5Z, not {}",
-                to.cells.named(name),
-                to.cells.value(cell)
-            )
-        })
+        Stamp::of(cell, unit, &transcript.cells)
+            .map(Some)
+            .ok_or_else(|| {
+                format!(
+                    ":{} needs a number or a date such as 2026-12-23T10:00:00.5Z, not {}",
+                    transcript.cells.named(name),
+                    transcript.cells.value(cell)
+                )
+            })
     }
 }
