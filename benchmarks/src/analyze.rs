@@ -18,8 +18,8 @@ use crate::memory::status;
 use crate::metrics::{median, processor_time};
 use crate::this_program;
 
-/// The steepest slope that counts as *n* log *n*. Besides the logarithm, it leaves room for cache misses and for
-/// other load on the machine.
+/// The steepest slope that still counts as *n* log *n*. It is higher than the theoretical 1.1 to
+/// allow for cache misses and other load on the machine.
 const SLOPE_MAX: f64 = 1.5;
 
 /// The minimum size for which the slope is checked. A smaller history fits in the CPU caches while

@@ -139,7 +139,7 @@ impl Node for Adder {
                 return;
             }
         }
-        // The receiver is gone if the measurement was aborted.
+        // Ignore a send error, which only means that the measurement was aborted.
         let _ = done.send(processor_time() - begin);
     }
 }

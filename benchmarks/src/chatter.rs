@@ -35,7 +35,7 @@ pub enum Reply {
 #[serde(tag = "type", rename = "chat")]
 struct Chat {}
 
-/// A node that sends a message to others each round, and echoes for clients.
+/// A node that sends a message to other nodes each round, and answers clients' echo requests.
 #[derive(Clone, Copy)]
 pub struct Chatter {
     /// The time between two rounds.

@@ -5,8 +5,8 @@
 //! `benchmarks/judges`.
 //!
 //! Each history is generated and checked in a separate process. The checkers take turns, so that
-//! other load on the machine affects all of them. A checker is stopped after ten seconds, or after
-//! a minute for transactions and for a million operations.
+//! other load on the machine affects all of them alike. A checker is stopped after ten seconds, or
+//! after a minute if the history has transactions or a million operations.
 
 use std::io::Read;
 use std::process::{Command, Stdio};

@@ -40,7 +40,7 @@ pub fn measure(table: &mut Table, rounds: u32, requests: usize) -> Result<()> {
     let mut contenders = [
         contender("this runtime", "echo", true),
         contender("a bare loop over serde_json", "bare-echo", true),
-        // It handles every request in a separate task.
+        // This runtime handles every request in a separate task, so replies may be reordered.
         contender(
             "the crate maelstrom-node",
             "../peer/release/peer-echo",

@@ -23,7 +23,8 @@ const INHERITED: [&str; 6] = [
     "MAELSTROM",
 ];
 
-/// Measures the last commit and adds its rows to the table. The crates' sources are already downloaded.
+/// Measures a clone of the latest commit, and adds its rows to the table. The times exclude
+/// downloads, because the dependencies are already cached.
 ///
 /// # Errors
 ///

@@ -119,8 +119,8 @@ pub fn status(field: &str) -> Result<u64> {
 }
 
 fn long_simulation(messages: u64) -> Result<f64> {
-    // Run 5% longer than the messages need, because a run ends early if no operation is due before
-    // its time limit.
+    // Run 5% longer than it takes to send the messages, because a run ends early if no operation is
+    // due before its time limit.
     let duration = Duration::from_millis(messages.div_ceil(MESSAGES_PER_MS)).mul_f64(1.05);
     let rate = OPERATIONS / duration.as_secs_f64();
     let run = Simulation::new(1)
@@ -202,7 +202,7 @@ impl Node for Caller {
         tokio::time::sleep(Duration::from_millis(1)).await;
         let bytes = || Ok((status("VmRSS")? - before?) as f64 / f64::from(PENDING));
         if let Some(done) = self.done.take() {
-            // The receiver is gone if the measurement was aborted.
+            // Ignore a send error, which only means that the measurement was aborted.
             let _ = done.send(bytes());
         }
     }

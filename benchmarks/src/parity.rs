@@ -12,8 +12,8 @@ use glomers::Context;
 use crate::metrics::{Table, Target};
 use crate::program;
 
-/// Measures two strategies and adds their rows to the table. The cost of `rounds` depends on
-/// timing, and the cost of `tree` does not.
+/// Measures two broadcast strategies and adds their rows to the table. The message count of the
+/// strategy `rounds` depends on timing, and that of `tree` does not.
 ///
 /// # Errors
 ///

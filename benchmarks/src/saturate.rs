@@ -80,8 +80,9 @@ struct Metrics {
     rate: f64,
     p50_ms: f64,
     p99_ms: f64,
-    /// The average number of cores used by all nodes and, below, by the harness.
+    /// The average number of cores used by all nodes together.
     node_cores: f64,
+    /// The average number of cores used by the harness.
     own_cores: f64,
     /// The average number of cores used by all other programs on this machine.
     other_cores: f64,
@@ -164,7 +165,7 @@ impl Usage {
 
 fn children_time() -> Result<Duration> {
     let stat = fs::read_to_string("/proc/self/stat").context("/proc/self/stat")?;
-    // The name of the program comes first and may contain spaces.
+    // Skip past the program name, which is in parentheses and may contain spaces.
     let (_, fields) = stat.rsplit_once(')').context("/proc/self/stat: no name")?;
     let fields = fields.split_whitespace().skip(13).take(2);
     duration(fields)
@@ -173,7 +174,7 @@ fn children_time() -> Result<Duration> {
 fn machine_time() -> Result<Duration> {
     let stat = fs::read_to_string("/proc/stat").context("/proc/stat")?;
     let line = stat.lines().next().context("/proc/stat is empty")?;
-    // After the name: user, nice, system, idle, iowait, irq, softirq.
+    // The fields after the label are user, nice, system, idle, iowait, irq and softirq.
     let busy = |field: &(usize, &str)| matches!(field.0, 1..=3 | 6 | 7);
     let fields = line.split_whitespace().enumerate().filter(busy);
     duration(fields.map(|(_, field)| field))
@@ -218,7 +219,7 @@ fn busiest(before: &[Disk], after: &[Disk]) -> Disk {
     grown.max_by_key(|disk| disk.busy_ms).unwrap_or_default()
 }
 
-/// The main phase of a workload, for any number of clients.
+/// A wrapper that runs only the main phase of a workload, and accepts any number of clients.
 struct Saturated(AnyWorkload);
 
 impl Workload for Saturated {
@@ -244,7 +245,7 @@ impl Workload for Saturated {
 
     fn phases(&self, settings: &Settings) -> Phases {
         match self.name() {
-            // The workload's own generator needs at least ten clients.
+            // Replace lin-kv's own generator, which needs at least ten clients.
             "lin-kv" => Phases::main(Stagger::new(settings.rate, AnyThread(access))),
             _ => Phases {
                 last: None,

@@ -106,7 +106,7 @@ fn compare_speed(
     rounds: u32,
     target: f64,
 ) -> Result<(Run, Run)> {
-    // The time limit sets the length of a real-time run, so one is enough.
+    // Run only once in real time, because the time limit determines how long such a run takes.
     let real = test.run("--seed 1")?;
     let mut runs = (0..rounds)
         .map(|_| test.run("--simulate --seed 1"))

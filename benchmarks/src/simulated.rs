@@ -18,7 +18,7 @@ use crate::metrics::{Table, Target, median, per_second, processor_time};
 /// The sizes of the clusters in which the cost of one message is measured.
 const SIZES: [usize; 4] = [25, 400, 1000, 4000];
 
-/// The total number of messages that such a cluster sends in a run.
+/// The total number of messages that each of these clusters sends in a run.
 const MESSAGES: u32 = 600_000;
 
 /// The maximum acceptable ratio between the cost of a message in a larger cluster and in the smallest.

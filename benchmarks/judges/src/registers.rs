@@ -9,11 +9,11 @@ use crate::rng::Rng;
 /// An operation and its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Op {
-    /// Read this value; `None` before the first write.
+    /// A read that returned this value, which is `None` before the first write.
     Read(Option<u32>),
-    /// Wrote this value.
+    /// A write of this value.
     Write(u32),
-    /// Replaced the first value with the second.
+    /// A compare-and-set from the first value to the second.
     Cas(u32, u32),
 }
 

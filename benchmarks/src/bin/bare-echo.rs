@@ -62,7 +62,8 @@ fn main() -> io::Result<()> {
         };
         serde_json::to_writer(&mut output, &answer)?;
         output.write_all(b"\n")?;
-        // The client may wait for this reply before it sends more.
+        // Flush when no complete request is buffered, because the client may be waiting for this
+        // reply before it sends more.
         if !input.buffer().contains(&b'\n') {
             output.flush()?;
         }

@@ -51,7 +51,7 @@ impl Service for Ids {
     fn apply(&mut self, _: usize, _: &Request, _: &mut Rng) -> (Kind, Value) {
         self.0 += 1;
         // Scramble the IDs, because IDs from different nodes are unordered. Multiplying by an odd
-        // number is a bijection.
+        // number is a bijection, so it creates no duplicates.
         let id = self.0.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 1;
         (Kind::Ok, id.into())
     }

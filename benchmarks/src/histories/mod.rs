@@ -230,7 +230,7 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
             }
         };
     }
-    // As in Eddy's final phases, a fresh client reads.
+    // As in Eddy's workloads, the final phase uses a new client process.
     let process = clients[0].0 + CLIENTS as u64;
     while let Some(request) = service.final_request() {
         let (kind, value) = service.apply(0, &request, &mut rng);

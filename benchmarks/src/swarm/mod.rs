@@ -1,5 +1,5 @@
 //! Runs `eddy test NAME --swarm` on programs with known bugs, which it should find, and on correct
-//! programs.
+//! programs, which it should accept.
 
 mod search;
 
@@ -129,7 +129,7 @@ fn python_raft(flaw: &str) -> Result<Subject> {
         name: format!("raft.py {flaw}"),
         challenge: "lin-kv",
         program: nodes::find_python()?,
-        // Without the `site` module, each node starts sooner.
+        // `-S` skips Python's `site` module, so that each node starts faster.
         arguments: vec![
             "-S".into(),
             nodes::source("flawed/raft.py").into(),

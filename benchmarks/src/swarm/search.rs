@@ -47,7 +47,7 @@ pub struct Failure {
     pub replay: String,
 }
 
-/// The result of shrinking a failure. If no smaller run fails, it describes the whole run.
+/// The result of shrinking a failure. If no smaller run fails, this describes the original run.
 pub struct Shrunk {
     pub seconds: f64,
     pub operations: u64,
@@ -65,7 +65,7 @@ impl Subject {
         self.search_with(&["--json", &seeds])
     }
 
-    /// Runs a seed that fails, and shrinks it.
+    /// Reruns a failing seed, and shrinks the failure.
     pub fn shrink(&self, seed: u64) -> Result<Shrunk> {
         let directory = temporary_directory()?;
         let begin = Instant::now();

@@ -84,7 +84,8 @@ impl Analysis for AvailabilityAnalysis {
         })
     }
 
-    /// Later operations can raise the fraction, but they cannot undo a failure.
+    /// Only a requirement of total availability can be refuted before the run ends. Later
+    /// operations can raise the fraction, but they cannot undo a failure.
     fn proves_anomaly(&self) -> bool {
         self.required == Some(Availability::Total) && self.failed_count > 0
     }

@@ -9,9 +9,9 @@ use super::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The maximum number of disjoint ranges. Beyond it, the verdict is unknown. Each uncertain add can
-/// double the number of ranges, but only if the deltas are so far apart that the ranges do not
-/// merge.
+/// The maximum number of disjoint ranges. If the acceptable values need more ranges, the verdict is
+/// unknown. Each uncertain add can double the number of ranges, but only if the deltas are so far
+/// apart that the ranges do not merge.
 const RANGES_MAX: usize = 1 << 18;
 
 /// The maximum number of wrong reads that an explanation lists.
@@ -133,7 +133,8 @@ impl Analysis for CounterAnalysis {
         }
     }
 
-    // Only final reads are checked, and they start after every add has completed.
+    // A wrong read is conclusive, because only final reads are checked, and they start after every
+    // add has completed.
     fn proves_anomaly(&self) -> bool {
         self.verdict() == Verdict::Invalid
     }

@@ -56,8 +56,8 @@ impl Findings {
         self.findings.push(Finding::new(anomaly, text, operations));
     }
 
-    /// Adds a finding for the replies that do not conform to the protocol, which is a violation in
-    /// itself.
+    /// Adds a finding for the replies that do not conform to the protocol. Such a reply is a
+    /// violation by itself.
     pub fn add_malformed_replies(&mut self, history: &History) {
         let malformed = history.clients().filter(|op| op.exception.is_some());
         let examples = malformed.map(|op| {

@@ -165,8 +165,8 @@ pub trait Analysis: Any + Debug {
         Vec::new()
     }
 
-    /// Returns whether Maelstrom's entire analysis fails on this history. The run's verdict is then
-    /// `unknown` regardless of the other checkers.
+    /// Returns whether Maelstrom's entire analysis would crash on this history. The run's verdict
+    /// is then `unknown` regardless of the other checkers.
     fn aborts_run(&self) -> bool {
         false
     }

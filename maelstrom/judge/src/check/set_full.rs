@@ -47,7 +47,7 @@ pub enum Outcome {
     /// The element was known, but the last reads or a read of the final phase missed it.
     Lost,
     /// The element is neither stable nor lost: no read was required to contain it, and the last
-    /// read did not.
+    /// read missed it.
     NeverRead,
 }
 

@@ -1,7 +1,7 @@
 //! Counts operations by function and outcome.
 //!
-//! A function without a single `ok` was never tested. That makes the run invalid, regardless of the
-//! workload's verdict.
+//! If no operation of some function ended `ok`, that function was never tested. This makes the run
+//! invalid, regardless of the workload's verdict.
 
 use std::collections::BTreeMap;
 

@@ -11,7 +11,7 @@ use foldhash::HashMap;
 
 use super::{Float, Value};
 
-/// A handle to a value, valid only with the [`Cells`] that created it. Equal cells are equal
+/// A handle to a value, valid only with the [`Cells`] that created it. Equal cells represent equal
 /// values, but equal lists may have different cells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Cell(u64);

@@ -168,7 +168,8 @@ impl Value {
                 out.push('{');
                 for (i, (name, value)) in fields(entries).into_iter().enumerate() {
                     out.push_str(if i > 0 { comma } else { "" });
-                    // Field names are always strings, so numeric names need no quotes either.
+                    // Omit the quotes even around a numeric field name. It is unambiguous, because
+                    // field names are always strings.
                     match human_readable && !name.is_empty() && name.chars().all(is_part_of_word) {
                         true => out.push_str(&name),
                         false => write_json_text(&name, out),

@@ -69,7 +69,8 @@ pub enum Value {
     Tagged(Box<(String, Value)>),
 }
 
-/// Values dominate the memory of a long history. At 32 bytes each, it would take a quarter more.
+/// Keep `Value` at 24 bytes. Values dominate the memory of a long history, which would grow by a
+/// quarter if each took 32 bytes.
 const _: () = assert!(size_of::<Value>() == 24);
 
 /// A float with a total order, and equality that agrees with it.

@@ -358,7 +358,7 @@ impl<'t> Reader<'t> {
                     let second = self.four_digits()?.wrapping_sub(0xdc00) % 0x400;
                     code = 0x10000 + ((first - 0xd800) << 10) + second;
                 }
-                // An unpaired surrogate is not a valid character.
+                // Replace an unpaired surrogate, which is not a valid character.
                 char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER)
             }
             Some(c) => c,

@@ -79,7 +79,7 @@ pub struct Operation {
     pub index: usize,
     /// The time since the run's origin.
     pub time: Duration,
-    /// Whether this entry is an invocation, or else the outcome of the operation.
+    /// `Invoke` for an invocation, or the operation's outcome for a completion.
     pub kind: Kind,
     /// The process that performed the operation.
     pub process: Process,
@@ -185,7 +185,8 @@ impl History {
         if position >= SHARING_THRESHOLD {
             self.recent.share(&mut operation.value);
         }
-        // The nemesis records a request and its result, both as `info`.
+        // Nemesis entries are not paired, because both a request and its result are recorded as
+        // `info`.
         let invocation = match operation.process {
             Process::Nemesis => None,
             process => {
@@ -253,8 +254,8 @@ impl History {
         Some(&self.operations[self.position(index)?])
     }
 
-    /// Returns the position of the entry with the given index. The two are equal unless the indices
-    /// have gaps.
+    /// Returns the position of the entry with the given index. Position and index are equal unless
+    /// the indices have gaps.
     fn position(&self, index: usize) -> Option<usize> {
         let is_there = |operation: &Operation| operation.index == index;
         if self.operations.get(index).is_some_and(is_there) {

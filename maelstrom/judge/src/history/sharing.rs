@@ -24,7 +24,7 @@ pub struct Recent {
 }
 
 impl PartialEq for Recent {
-    /// The cache does not affect the equality of histories.
+    /// Always returns `true`, so that the cache does not affect the equality of histories.
     fn eq(&self, _: &Recent) -> bool {
         true
     }

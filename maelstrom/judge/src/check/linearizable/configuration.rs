@@ -19,8 +19,8 @@ use super::problem::{Problem, Step, insert, remove};
 use super::tally::Tally;
 
 /// How often an unanswered call may take effect. All variants except `Counted` relax the problem:
-/// it becomes cheaper to decide and accepts more histories. Only a negative result of a relaxed
-/// problem carries over to the original problem.
+/// it becomes cheaper to decide and accepts more histories. A history that a relaxed problem
+/// rejects is not linearizable, but acceptance proves nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Supply {
     /// At most once. This is the exact problem.
@@ -59,7 +59,8 @@ pub(super) struct Move {
 pub(super) struct UnansweredPaths {
     /// The moves, most promising last.
     pub moves: Vec<Move>,
-    /// More moves would exist only if fewer calls than this had been spent.
+    /// For each class, the limit that blocked a path. More moves could exist only if fewer calls of
+    /// the class than this limit had been spent.
     pub missing: Tally,
     /// The cost of finding the moves, in units of the search budget.
     pub effort: usize,
@@ -101,7 +102,7 @@ impl Problem {
                 }
             }
             if !remove(&mut at.reads, at.layer) && !remove(&mut at.effects, at.layer) {
-                // The spent count of a class is irrelevant once no call can observe that class.
+                // Forget the spent counts of classes that no remaining call can observe.
                 at.spent.retain(|class| self.available(class, at.layer) > 0);
                 break;
             }
@@ -306,9 +307,9 @@ impl Problem {
         useful
     }
 
-    /// Sorts the best guess to the end. The best move satisfies the most returns and then spends
-    /// the fewest unanswered calls. Among those, it spends the fewest writes, which are more useful
-    /// elsewhere because they apply in any state.
+    /// Sorts the moves so that the most promising one is last. The best move reaches the highest
+    /// layer. Ties go to the move that spends the fewest unanswered calls, and then the fewest
+    /// writes. Writes are worth saving because they apply in any state.
     fn sort_most_promising_last(&self, moves: &mut [Move]) {
         let is_write = |class: u32| self.optional[class as usize].op.needs().is_none();
         moves.sort_by_key(|Move { to, steps }| {

@@ -245,8 +245,8 @@ fn describe_possible_values(
         .needs()
         .is_some_and(|needed| possible.contains(&needed))
     {
-        // An unanswered call could have set the needed value, but an earlier call had already used
-        // it up.
+        // An unanswered call could have set the needed value, but that unanswered call was already
+        // needed to explain an earlier result.
         let held = alternatives(key, states);
         return format!(
             ". The register held {held}, and every unanswered operation that could have changed it in time was \

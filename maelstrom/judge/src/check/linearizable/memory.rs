@@ -29,8 +29,8 @@ struct Known {
 }
 
 impl Memory {
-    /// If a known configuration dominates `at`, returns the subset of `at.spent` that is enough for
-    /// it to be dominated.
+    /// If a known configuration dominates `at`, returns the subset of `at.spent` that suffices for
+    /// this dominance.
     pub fn find(&mut self, problem: &Problem, at: &Configuration) -> Option<Tally> {
         let known = self.known.get(&key(at))?;
         for (compared, known) in (1..).zip(known) {

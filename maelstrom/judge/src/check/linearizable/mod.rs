@@ -53,8 +53,8 @@ const BUDGET: usize = 10_000_000;
 
 /// The search budget for a key to which every value was written only once. If the search exceeds
 /// it, the order is derived from the reads instead. This budget is enough for a few hundred
-/// operations. The search runs first because its explanations are better: they show operations that
-/// cannot be ordered regardless of the earlier history.
+/// operations. The search is tried first because it gives better explanations: they show operations
+/// that cannot be ordered regardless of the earlier history.
 const SHORT_BUDGET: usize = 2_000;
 
 /// Whether a history of a key-value store with `read`, `write` and `cas` is linearizable.

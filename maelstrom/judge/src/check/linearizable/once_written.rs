@@ -26,7 +26,7 @@ pub(super) struct OnceWritten<'a> {
     setters: Vec<Option<usize>>,
 }
 
-/// The first call had returned before the second one began.
+/// A pair of calls in which the first returned before the second began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Precedes(pub usize, pub usize);
 
@@ -101,8 +101,9 @@ impl<'a> OnceWritten<'a> {
             Err(conflict) => conflict,
         };
         // A conflict proves that the history is not linearizable once the conflict's last call has
-        // returned. Usually the prefix just before that return is linearizable. If it is not, also
-        // bisect the remaining time range.
+        // returned. Usually the prefix just before that return is linearizable, so the last call is
+        // the first violation. Otherwise, continue with the earlier conflict, and bisect the
+        // remaining time range to bound the number of attempts.
         let mut possible = 0;
         loop {
             let (returned, call) = conflict.last;

@@ -15,7 +15,8 @@ use super::model::{RegisterOp, Symbol};
 pub struct Call {
     /// The operation and its result.
     pub op: RegisterOp,
-    /// The invocation time. Only the order of times matters, so history indices will do.
+    /// The invocation time. Only the order of times matters, so a history index can serve as a
+    /// time.
     pub invoked: usize,
     /// The return time, or `None` if the outcome is unknown.
     pub returned: Option<usize>,
@@ -37,8 +38,8 @@ pub(super) struct Optional {
     pub op: RegisterOp,
     /// The invocation time and the input index of each call, in invocation order.
     pub members: Vec<(usize, usize)>,
-    /// The class of writes that set the same value, if there is one. They can replace the calls of
-    /// this class in any state.
+    /// The class of writes that set the same value, if there is one. Such a write can replace a
+    /// call of this class in any state.
     pub substitute: Option<u32>,
     /// The time after which no call can observe the effect of these calls.
     pub observable_until: usize,

@@ -31,7 +31,7 @@ pub(super) enum Outcome {
 /// call of that layer cannot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Frontier {
-    /// The call that cannot be placed.
+    /// The layer of the call that cannot be placed.
     pub layer: u32,
     /// The possible states just before that call.
     pub states: BTreeSet<Symbol>,
@@ -108,8 +108,8 @@ struct Frame {
     /// The untried moves. Moves with unanswered calls are added after all others have failed.
     moves: Vec<Move>,
     tried_unanswered: bool,
-    /// The cause of the failures so far. Every move tried from here fails or is unavailable
-    /// whenever at least these calls are spent.
+    /// The cause of the failures so far. Whenever at least these unanswered calls are spent, every
+    /// move tried from this frame fails or is unavailable.
     cause: Tally,
 }
 
@@ -148,8 +148,8 @@ impl Search<'_> {
         self.roots.pop()
     }
 
-    /// Pushes a configuration, unless it is a known dead end. It cannot already be on the stack,
-    /// because every move places a required call.
+    /// Pushes a configuration onto the stack, unless it is a known dead end. The configuration
+    /// cannot already be on the stack, because every move places a required call.
     fn enter(&mut self, here: Move) {
         if let Some(cause) = self.dead.find(self.problem, &here.to) {
             self.blame(&cause, &here.steps);

@@ -15,8 +15,8 @@ use super::search::{Outcome, search};
 /// A value that appears in no operation.
 const OTHER: Symbol = Symbol::MAX;
 
-/// The budget of one attempt, in configurations. A proof that needs more would be too hard for a
-/// reader to follow.
+/// The budget of one attempt, in configurations. A proof that needs a larger budget would be too
+/// hard for a reader to follow.
 const BUDGET: usize = 20_000;
 
 /// The maximum length of a window, in operations.

@@ -90,8 +90,8 @@ impl ErrorType {
         }
     }
 
-    /// Returns whether this type is usually a consequence of another anomaly. For example, polls
-    /// skip a lost message and never see it.
+    /// Returns whether this type is usually a consequence of another anomaly. For example, a lost
+    /// message also shows up as skipped and as unseen.
     pub fn is_consequence(self) -> bool {
         use ErrorType::{IntPollSkip, NonmonotonicPoll, PollSkip, Unreached, Unseen};
         matches!(

@@ -52,7 +52,8 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
         });
         let mut messages: Vec<(usize, usize)> = sent.collect();
         let mut links = messages.clone();
-        // A pure write-read cycle needs transactions that both send and poll.
+        // First look for a pure write-read cycle, which can only consist of transactions that both
+        // send and poll.
         let components = Components::of(scc.len(), messages.iter().copied()).members;
         let component = components
             .into_iter()
@@ -65,7 +66,8 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
             }
             None => {
                 time.each_pair(&scc, |first, second| links.push((first, second)));
-                // A message that was polled before its send began makes the shortest cycle.
+                // Add a direct real-time edge wherever a message was polled before its send began,
+                // because that edge gives the shortest possible cycle.
                 let op = |place: usize| &ops[scc[place]];
                 let backwards = messages.iter().map(|&(writer, reader)| (reader, writer));
                 links.extend(backwards.filter(|&(a, b)| op(a).precedes(op(b))));

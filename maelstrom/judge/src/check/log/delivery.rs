@@ -152,7 +152,7 @@ fn own_message(op: &LogOp) -> Option<(Key, Message)> {
     })
 }
 
-/// Finds messages that were never read although some reader got past them.
+/// Finds messages that were never read although a later message of their key was read.
 ///
 /// Every message up to the highest index read must have been read. For a message that was seen at
 /// several indices, the first index counts toward that bound and the last index is compared with

@@ -9,7 +9,8 @@
 
 use crate::edn::Value;
 
-/// Clojure keeps maps with at most this many entries in insertion order instead.
+/// The maximum size of a Clojure array map, which iterates in insertion order instead of hash
+/// order.
 pub(super) const ARRAY_MAP_MAX: usize = 8;
 
 /// Returns a sort key that orders values as Clojure's hash maps and hash sets do.
@@ -22,7 +23,7 @@ pub(super) fn rank(value: &Value) -> u64 {
         Value::Str(s) => hash_string(s),
         _ => 0,
     };
-    // The lowest five bits are the most significant.
+    // Reverse the five-bit groups, so that the lowest bits of the hash are compared first.
     (0..7).fold(0, |rank, level| {
         rank << 5 | u64::from(hash >> (5 * level)) & 0b11111
     })

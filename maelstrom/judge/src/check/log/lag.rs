@@ -79,7 +79,7 @@ pub(super) fn to_edn(worst: Option<&RealtimeLag>) -> Value {
     let Some(worst) = worst else {
         return Value::map([("time", 0.0.into()), ("lag", 0.0.into())]);
     };
-    // Not `as_secs_f64`, which rounds twice.
+    // Divide the nanoseconds instead of calling `as_secs_f64`, which rounds twice.
     let seconds = |duration: Duration| Value::from(duration.as_nanos() as f64 / 1e9);
     Value::map([
         ("time", seconds(worst.time)),
@@ -89,7 +89,8 @@ pub(super) fn to_edn(worst: Option<&RealtimeLag>) -> Value {
     ])
 }
 
-/// Each offset that extended a log, with the time at which it was first observed. Both ascend.
+/// Each offset that extended a log, with the time at which it was first observed. Both the offsets
+/// and the times are in ascending order.
 #[derive(Clone, Default)]
 struct LogEnd(Vec<(i64, Duration)>);
 

@@ -16,7 +16,7 @@ pub(super) struct VersionOrder {
     pub(super) offsets: Vec<i64>,
     /// The messages seen at each index. A correct log has exactly one per index.
     pub(super) seen: Vec<Vec<Message>>,
-    /// The message that represents each index.
+    /// The message that represents each index. If several were seen there, one is chosen.
     pub(super) chosen: Vec<Message>,
     /// For each message, the last index that it represents.
     index_of: Vec<Option<usize>>,
@@ -63,7 +63,8 @@ impl VersionOrder {
                 order.first[message].get_or_insert(index);
                 order.last[message] = Some(index);
             }
-            // Maelstrom takes the first element of a hash set.
+            // Choose the same message as Maelstrom, which takes the first element of a Clojure hash
+            // set.
             let chosen = messages.iter().copied().min_by_key(|&m| ranks[m]);
             let chosen = chosen.expect("an offset is listed because a message was seen there");
             order.index_of[chosen] = Some(index);

@@ -25,7 +25,7 @@ struct Progress {
     between: JumpErrors,
 }
 
-/// The error types for a step of more than one index and a step of less than one index.
+/// The error types for skipping ahead in a log, and for repeating a message or moving backward.
 struct JumpErrors {
     skip: Option<ErrorType>,
     nonmonotonic: ErrorType,

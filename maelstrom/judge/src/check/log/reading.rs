@@ -25,7 +25,7 @@ impl<'h> ParsedHistory<'h> {
             let invocation = history.invocation(operation).unwrap_or(operation);
             parsed.add(invocation, operation, operation.kind)?;
         }
-        // An operation that never completed may have happened.
+        // Treat an operation that never completed as `info`, because it may have taken effect.
         for (invocation, completion) in history.pairs() {
             if completion.is_none() {
                 parsed.add(invocation, invocation, Kind::Info)?;

@@ -249,7 +249,7 @@ impl Report<'_, '_> {
         (Value::map(entries), text)
     }
 
-    /// Describes a jump of a process to a message other than the next one.
+    /// Describes how a process skipped messages or moved backward in a log.
     fn jump(
         &self,
         error: ErrorType,

@@ -1,4 +1,5 @@
-//! Prunes sequences of unanswered calls by caching each call's usual effect.
+//! Prunes sequences of unanswered calls by caching each call's usual effect: the result that the
+//! call has in most states.
 //!
 //! A write produces the same state regardless of the previous state, and a compare-and-set usually
 //! has no effect. After another unanswered call, such a call reaches no state that it could not
@@ -11,14 +12,15 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// If no call had a usual effect in this many states, the cache gives up. The object then probably
-/// accumulates the effects of its calls, like a queue or a counter.
+/// The number of states after which the cache is disabled if it has found no usual effects. The
+/// object then probably accumulates the effects of its calls, like a queue or a counter.
 const STATES_TRIED: usize = 16;
 
 /// The result that each unanswered call has in most states, and the exceptions.
 #[derive(Debug)]
 pub(super) struct UsualEffects<S> {
-    /// The first result of each unanswered call.
+    /// The usual result of each unanswered call, which is taken to be its result in the first state
+    /// tried.
     usual: Vec<Option<Vec<S>>>,
     /// For each state, the number of calls tried and the calls whose result was unusual. The list
     /// is `None` if there are too many such calls.
@@ -36,8 +38,8 @@ impl<S: Clone + Ord> UsualEffects<S> {
     }
 
     /// Returns the calls among the first `count` that have an unusual result in `state`, in
-    /// ascending order. Returns `None` if any call might. `step` returns the result of a call in
-    /// that state.
+    /// ascending order. Returns `None` if the cache cannot narrow down the calls. `step` returns
+    /// the result of a call in that state.
     pub(super) fn exceptions(
         &mut self,
         state: &Rc<S>,

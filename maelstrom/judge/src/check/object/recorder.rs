@@ -107,7 +107,7 @@ impl<I, O> Recorder<I, O> {
     }
 
     fn entries(&self) -> MutexGuard<'_, Entries<I, O>> {
-        // The history is still consistent after another thread has panicked.
+        // Ignore poisoning, because the history stays consistent if another thread panics.
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

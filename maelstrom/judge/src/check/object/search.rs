@@ -134,7 +134,7 @@ struct Search<'a, M: Model> {
     equal: Equal<'a, M::Op>,
     /// The maximum length of a sequence of unanswered calls.
     longest: usize,
-    /// Whether that limit cut off a sequence.
+    /// Whether the length limit cut off a sequence of unanswered calls.
     is_limited: bool,
     is_stopped: bool,
     path: Vec<Frame<M::State>>,

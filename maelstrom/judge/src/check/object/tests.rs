@@ -109,7 +109,8 @@ fn contradiction_omits_irrelevant_calls() {
     else {
         panic!("{answer:?}");
     };
-    // The write of the value that was read, any later write, and the read.
+    // The contradiction consists of the write of the value that was read, one later write, and the
+    // read.
     assert!(matches!(needed[..], [7, 8..20, 21]), "{needed:?}");
     assert_eq!(states, [19]);
 }

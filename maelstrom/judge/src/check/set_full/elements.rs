@@ -9,15 +9,16 @@ use crate::edn::Value;
 #[derive(Clone, Debug)]
 pub(super) struct Element<'h> {
     pub value: &'h Value,
-    /// The invocation of its first add.
+    /// The index of the invocation of the element's first add.
     added: usize,
-    /// The completion that first proved its existence.
+    /// The index of the first completion that proved that the element exists.
     pub known: Option<usize>,
-    /// The last read that listed it.
+    /// The last read that contained the element.
     pub last_present: Option<usize>,
-    /// The last read that did not.
+    /// The last read that missed the element.
     pub last_absent: Option<usize>,
-    /// Whether it was known when the final phase began, and a read of that phase misses it.
+    /// Whether the element was known when the final phase began, and a read in that phase missed
+    /// it.
     pub is_missed_at_end: bool,
     /// The highest number of copies in a single read.
     pub copies_max: usize,
@@ -79,9 +80,9 @@ impl<'h> Elements<'h> {
     /// Processes the reads. All adds must have been recorded first.
     ///
     /// Reads are processed in reverse invocation order. The first read found to miss an element is
-    /// therefore the last read that missed it, and the element needs no further visits. Every
-    /// earlier visit is paid for by a read that lists the element. The running time is thus linear
-    /// in the total length of all reads, even if many reads are short.
+    /// therefore the last read that missed it, and the element needs no further visits. Until then,
+    /// the element is visited only for reads that contain it. The running time is thus linear in
+    /// the total length of all reads, even if many reads are short.
     pub fn follow(&mut self, mut reads: Vec<Read<'h>>) {
         reads.sort_by_key(|read| Reverse(read.invocation));
         let mut never_missed = Remaining::all(self.elements.len());
@@ -102,7 +103,7 @@ impl<'h> Elements<'h> {
         }
     }
 
-    /// Records the elements that a read lists. Ignores values whose add had not begun.
+    /// Records the elements that a read contains. Ignores values whose add had not begun.
     fn list(&mut self, read: &Read<'_>) {
         for value in read.listed {
             let Some(place) = self.places.get(value) else {

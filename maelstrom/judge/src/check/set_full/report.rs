@@ -222,7 +222,8 @@ impl Analysis for SetAnalysis {
                 "worst-stale",
                 Value::list(self.worst_stale.iter().map(StaleElement::to_edn)),
             ),
-            // Maelstrom intends to list repeated elements here, but never does.
+            // These two fields are always empty, to match Maelstrom, which has them but never fills
+            // them in.
             ("duplicated-count", 0.into()),
             ("duplicated", Value::map([])),
         ];

@@ -327,7 +327,8 @@ fn names<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Vec<&'static s
 }
 
 impl Analysis for TxnAnalysis {
-    /// Maelstrom's search for dirty updates crashes on an element that was never appended.
+    /// Returns `true` if reads agree on an element that was never appended, because Maelstrom's
+    /// search for dirty updates crashes on such an element.
     fn aborts_run(&self) -> bool {
         self.failure.as_ref().is_some_and(|failure| failure.fatal)
     }

@@ -245,7 +245,7 @@ impl<'h> Explainer<'_, 'h> {
 
     fn reason(&self, a: &str, b: &str, link: &Link<'h>) -> String {
         let key = self.txns.keys[link.key as usize];
-        // Only read dependencies have no `next` version.
+        // `next` is missing only for read dependencies, whose reasons do not use it.
         let [version, next] = [link.version, link.next].map(|it| it.unwrap_or(&Value::Nil));
         match (self.data, link.relation) {
             (DataType::List, Relation::Ww) => {

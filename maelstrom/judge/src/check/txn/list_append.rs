@@ -65,7 +65,8 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
         if txn.is_failed() {
             return;
         }
-        // An append depends on the previous append, and on every read that ends just before it.
+        // An append depends on the previous append, and on every read that returned the list as it
+        // was just before this append.
         for (step, append) in txn.writes() {
             let (second, key) = (Access::new(node, step), self.versions.key(append.key));
             let length = self.versions.length(second);

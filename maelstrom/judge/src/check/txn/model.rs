@@ -1,7 +1,7 @@
 //! The consistency models, with the anomalies that each forbids and the weaker models that it
 //! implies.
 //!
-//! A model forbids the anomalies in its own row and everything that the weaker models it contains
+//! A model forbids the anomalies in its own table row, plus everything that its weaker models
 //! forbid. One table therefore determines both whether an anomaly matters to the requested models,
 //! and which models a run violates. The models come from Adya's thesis ("Weak Consistency", 1999)
 //! and from Cerone, Bernardi and Gotsman ("A Framework for Transactional Consistency Models with

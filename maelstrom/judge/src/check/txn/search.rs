@@ -131,7 +131,8 @@ impl<'a> Component<'a> {
             let Some(walk) = self.find(class) else {
                 continue;
             };
-            // In rare cases, the cycle has a different class than the one searched for.
+            // Classify the cycle again, because in rare cases it has a different class than the one
+            // searched for.
             let cycle = self.classified(&walk, class.order);
             let cycle = cycle.expect("a cycle follows allowed links");
             if !found.iter().any(|other| other.class.implies(cycle.class)) {

@@ -82,8 +82,8 @@ impl<'h> Transactions<'h> {
     /// # Errors
     ///
     /// Returns an error that names the first invalid operation. An operation is invalid if it is
-    /// not a sequence of `[f k v]` in which `f` is `r` or `write`, or if it ended ok with different
-    /// steps than it requested.
+    /// not a sequence of `[f k v]` in which `f` is `r` or the write function, or if it ended ok
+    /// with different steps than it requested.
     pub fn parse(history: &'h History, write: &str) -> Result<Transactions<'h>, String> {
         let mut parsed = Transactions::default();
         let mut keys = Numbers::default();

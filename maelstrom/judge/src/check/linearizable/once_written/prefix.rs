@@ -141,7 +141,7 @@ impl<'a> Prefix<'a> {
         let mut placed = 0;
         if first_read.is_some() || replaced_by.is_some() {
             blocks.push(self.block(NIL, &mut placed)?);
-            // No call sets the initial value, so it does not count.
+            // No call sets the initial value, so exclude it from the count of placed values.
             placed -= 1;
         }
         for value in 0..self.values.len() as Symbol {
@@ -275,8 +275,8 @@ impl<'a> Prefix<'a> {
         self.conflict(Reason::Cycle, &calls)
     }
 
-    /// Builds a conflict from `calls`, and adds the calls that prove that the unanswered calls took
-    /// effect.
+    /// Builds a conflict from `calls`, and adds a witness for each unanswered call: a call that
+    /// proves that it took effect.
     fn conflict(&self, reason: Reason, calls: &[usize]) -> Conflict {
         let mut all = BTreeSet::new();
         for &call in calls {

@@ -218,7 +218,7 @@ fn value_set_once_too_often_is_found_among_hundreds_of_unanswered_cas() {
     let cas = pairs
         .zip(0..)
         .map(|((from, to), process)| format!("{process} invoke cas [{from} {to}]"));
-    // The reads use up every cas to 0, and then need one more.
+    // The reads observe 0 once more often than there are cas operations that set 0.
     let walk = (0..VALUES).flat_map(|i| [0, 1 + i % 3, 4 + i % 7]);
     let reads = walk.map(|value| format!("1000 invoke read\n1000 ok read {value}"));
     let start = ["1000 invoke write 19\n1000 ok write 19".to_owned()].into_iter();

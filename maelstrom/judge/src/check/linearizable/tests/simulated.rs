@@ -51,13 +51,13 @@ struct Pending {
 }
 
 enum Stage {
-    /// Will take effect, and then be answered or not.
+    /// The operation will take effect. `answered` is whether the client will get a reply.
     Waiting { answered: bool },
-    /// Has taken effect or failed, and the reply is in flight.
+    /// The operation has taken effect or failed, and the reply is in flight.
     Done(Kind, Value),
-    /// Will never take effect or be answered.
+    /// The operation will never take effect or be answered.
     Lost,
-    /// Will take effect although the client has given up.
+    /// The operation will take effect although the client has given up.
     Late,
 }
 

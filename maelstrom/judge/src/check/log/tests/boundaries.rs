@@ -87,7 +87,8 @@ fn a_send_without_a_known_offset_proves_nothing_about_the_order() {
 
 #[test]
 fn a_conflicting_offset_is_represented_by_the_same_message_as_in_maelstrom() {
-    // Clojure's set #{3 4} starts with 4. So 3 has no index, and polls of 3 are not compared.
+    // Clojure's set #{3 4} starts with 4. So message 3 has no index, and polls of it are not
+    // compared.
     let history = |message| {
         format!(
             r#"0 ok send [[:send "x" [0 1]]]
@@ -109,7 +110,8 @@ fn a_conflicting_offset_is_represented_by_the_same_message_as_in_maelstrom() {
 
 #[test]
 fn a_duplicate_makes_nothing_else_look_lost() {
-    // 7 is at 0 and at 2, and 8 at 1: reading 7 does not prove that a reader passed 8.
+    // Message 7 is at offsets 0 and 2, and message 8 is at offset 1. A read of message 7 therefore
+    // does not prove that the reader moved past message 8.
     let history = r#"0 info txn [[:send "x" [1 8]] [:send "y" [0 1]]]
                      0 ok send [[:send "x" [0 7]]]
                      1 ok poll [[:poll {"x" [[2 7]], "y" [[0 1]]}]]"#;

@@ -111,7 +111,7 @@ impl<M: Model> Search<'_, M> {
     }
 
     /// Returns the unanswered calls that have an unusual result in one of `states`, or `None` if
-    /// any call might.
+    /// the cache cannot narrow down the calls.
     fn exceptions(&mut self, layer: u32, states: [&Rc<M::State>; 2]) -> Option<Vec<u32>> {
         let (model, layout, calls) = (self.model, self.layout, self.calls);
         let count = layout.available(layer);

@@ -186,8 +186,9 @@ fn internal<'h>(txns: &Transactions<'h>, txn: &Transaction<'h>, found: &mut Foun
                 let read = (mop, list_in_words(mop.value));
                 Finding::of_read(txns, txn, read, vec![("expected", expected)], what)
             });
-            // Later reads prove nothing after a contradiction. Continue only after `nil`, which the
-            // older Elle accepts, so that the findings include all of that version's findings.
+            // Stop at the first contradiction, because later reads prove nothing. The exception is
+            // a contradiction after a read of `nil`. The older Elle accepts that and continues, so
+            // continue too in order to report everything that it reports.
             if !key.is_read || !key.elements.is_empty() {
                 return;
             }

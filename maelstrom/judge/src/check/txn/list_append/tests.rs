@@ -170,7 +170,7 @@ fn a_transaction_must_agree_with_itself() {
         &["internal"],
     );
     finds(&[before, "[[:r x [1]] [:append x 2] [:r x [1 2]]]"], &[]);
-    // Without a read, only the end of the list is known.
+    // Before its first read, a transaction knows only the end of the list: its own appends.
     finds(&[before, "[[:append x 2] [:r x [1]]]"], &["internal"]);
     finds(&[before, "[[:append x 2] [:r x [1 2]]]"], &[]);
     // A key that changes between two reads is also read skew.

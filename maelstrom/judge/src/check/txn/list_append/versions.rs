@@ -256,8 +256,8 @@ impl<'h> Versions<'h> {
     }
 }
 
-/// Records a disagreement for each disputed key. With the key's reads sorted by length, it is the
-/// first read that is not a prefix of the next one.
+/// Records a disagreement for each disputed key. The key's reads are sorted by length, and the
+/// disagreement is the first adjacent pair in which one read is not a prefix of the other.
 fn find_disagreements<'h>(txns: &Transactions<'h>, keys: &mut [ListKey<'h>]) {
     let mut reads: BTreeMap<Key, Vec<(&'h [Value], Node)>> = BTreeMap::new();
     if keys.iter().any(|key| key.is_disputed) {

@@ -85,8 +85,9 @@ fn internal(txns: &Transactions<'_>, txn: &Transaction<'_>, found: &mut Found) {
                 let more = vec![("expected", expected.clone())];
                 Finding::of_read(txns, txn, (mop, mop.value.words()), more, what)
             });
-            // Later reads prove nothing after a contradiction. Continue only after `nil`, which the
-            // older Elle accepts, so that the findings include all of that version's findings.
+            // Stop at the first contradiction, because later reads prove nothing. The exception is
+            // a contradiction after a read of `nil`. The older Elle accepts that and continues, so
+            // continue too in order to report everything that it reports.
             if !expected.is_nil() {
                 return;
             }

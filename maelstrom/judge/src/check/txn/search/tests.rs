@@ -87,7 +87,8 @@ fn each_component_is_searched_separately() {
 
 #[test]
 fn each_relation_of_a_link_can_close_a_cycle() {
-    // Each overwrote what the other had read, and the first had ended before the second began.
+    // Each transaction overwrote what the other had read, and the first had ended before the second
+    // began.
     let skew = [(0, 1, Rw), (0, 1, Realtime), (1, 0, Rw)];
     assert_eq!(
         found(2, &skew),
