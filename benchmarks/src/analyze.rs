@@ -24,7 +24,7 @@ const SLOPE_MAX: f64 = 1.5;
 
 /// The minimum size for which the slope is checked. A smaller history fits in the CPU caches while
 /// the next size does not, which inflates the slope.
-const SLOPE_FROM: usize = 100_000;
+const SLOPE_MIN_SIZE: usize = 100_000;
 
 /// The memory limit for checking a history, including the history itself, in MiB.
 const MEMORY_MAX: f64 = 1024.0;
@@ -159,14 +159,14 @@ pub fn measure(names: &[String], sizes: &[usize], rounds: u32) -> Result<bool> {
         }
     }
     println!(
-        "targets: slope ≤ {SLOPE_MAX} from {SLOPE_FROM} operations on, peak ≤ {MEMORY_MAX} MiB"
+        "targets: slope ≤ {SLOPE_MAX} from {SLOPE_MIN_SIZE} operations on, peak ≤ {MEMORY_MAX} MiB"
     );
     Ok(all_met)
 }
 
 fn measure_shape(shape: &Shape, sizes: &[usize], rounds: u32) -> Result<bool> {
     let mut all_met = true;
-    let mut smaller: Option<(usize, f64)> = None;
+    let mut previous: Option<(usize, f64)> = None;
     for &operations in sizes {
         let job = Job {
             shape: shape.name.to_owned(),
@@ -175,23 +175,24 @@ fn measure_shape(shape: &Shape, sizes: &[usize], rounds: u32) -> Result<bool> {
         let costs: Vec<Cost> = (0..rounds)
             .map(|_| job.perform_in_child())
             .collect::<Result<_>>()?;
-        let median_of = |of: fn(&Cost) -> f64| median(&costs.iter().map(of).collect::<Vec<_>>());
+        let median_of =
+            |metric: fn(&Cost) -> f64| median(&costs.iter().map(metric).collect::<Vec<_>>());
         let (seconds, peak) = (median_of(|cost| cost.seconds), median_of(|cost| cost.peak));
-        let slope = smaller
+        let slope = previous
             .map(|(size, time)| (seconds / time).ln() / (operations as f64 / size as f64).ln());
-        let is_steep = smaller.is_some_and(|(size, _)| size >= SLOPE_FROM)
+        let is_steep = previous.is_some_and(|(size, _)| size >= SLOPE_MIN_SIZE)
             && slope.is_some_and(|slope| slope > SLOPE_MAX);
-        let missed = is_steep || peak > MEMORY_MAX;
-        all_met &= !missed;
+        let is_missed = is_steep || peak > MEMORY_MAX;
+        all_met &= !is_missed;
         println!(
             "{:<18} {operations:>10} {:>12} {seconds:>10.3} {:>6} {:>12.0} {peak:>9.0}{}",
             shape.name,
             median_of(|cost| cost.values),
             slope.map_or(String::new(), |slope| format!("{slope:.2}")),
             median_of(|cost| cost.history),
-            if missed { "  MISSED" } else { "" },
+            if is_missed { "  MISSED" } else { "" },
         );
-        smaller = Some((operations, seconds));
+        previous = Some((operations, seconds));
     }
     println!("  {}", shape.description);
     Ok(all_met)

@@ -24,25 +24,25 @@ const CALLS: u64 = 200_000;
 ///
 /// Returns an error if a node stops early or a call fails.
 pub fn measure(table: &mut Table, rounds: u32) -> anyhow::Result<()> {
-    let widths = [1, 100];
-    let mut rates = widths.map(|_| Vec::new());
+    let concurrencies = [1, 100];
+    let mut rates = concurrencies.map(|_| Vec::new());
     for _ in 0..rounds {
-        for (width, rates) in widths.iter().zip(&mut rates) {
-            rates.push(per_second(CALLS, time_of_calls(*width)?));
+        for (concurrency, rates) in concurrencies.iter().zip(&mut rates) {
+            rates.push(per_second(CALLS, time_calls(*concurrency)?));
         }
     }
-    for (width, rates) in widths.iter().zip(&rates) {
-        let what = match width {
+    for (concurrency, rates) in concurrencies.iter().zip(&rates) {
+        let label = match concurrency {
             1 => "calls between two nodes, one at a time".to_owned(),
-            _ => format!("calls between two nodes, {width} concurrent"),
+            _ => format!("calls between two nodes, {concurrency} concurrent"),
         };
-        table.row(&what, "calls/s", rates, Target::None);
+        table.row(&label, "calls/s", rates, Target::None);
     }
     Ok(())
 }
 
 /// Returns the CPU time of all calls, made by `concurrency` tasks.
-fn time_of_calls(concurrency: u64) -> anyhow::Result<Duration> {
+fn time_calls(concurrency: u64) -> anyhow::Result<Duration> {
     let runtime = Builder::new_current_thread()
         .enable_time()
         .build_local(Default::default())?;
@@ -55,8 +55,8 @@ fn time_of_calls(concurrency: u64) -> anyhow::Result<Duration> {
             let init = json!({"src": "c0", "dest": name, "body": body});
             inbox.send(init.to_string().into_bytes())?;
         }
-        let (done, time) = oneshot::channel();
-        let task = RefCell::new(Some((concurrency, done)));
+        let (time_sender, time) = oneshot::channel();
+        let task = RefCell::new(Some((concurrency, time_sender)));
         let link = |inbound, other| Link {
             inbound,
             outbound: Box::new(Wire(other)),
@@ -126,7 +126,7 @@ impl Node for Adder {
     }
 
     async fn background(&self, cx: &Context) {
-        let Some((concurrency, done)) = self.task.take() else {
+        let Some((concurrency, time_sender)) = self.task.take() else {
             return;
         };
         let begin = processor_time();
@@ -140,7 +140,7 @@ impl Node for Adder {
             }
         }
         // Ignore a send error, which only means that the measurement was aborted.
-        let _ = done.send(processor_time() - begin);
+        let _ = time_sender.send(processor_time() - begin);
     }
 }
 

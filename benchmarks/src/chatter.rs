@@ -57,12 +57,12 @@ impl Node for Chatter {
 
     async fn background(&self, cx: &Context) {
         let nodes = cx.nodes();
-        let own = nodes.iter().position(|node| **node == *cx.id());
-        let after = own.map_or(0, |own| own + 1);
+        let own_index = nodes.iter().position(|node| **node == *cx.id());
+        let first_receiver = own_index.map_or(0, |own_index| own_index + 1);
         let receivers: Vec<_> = nodes
             .iter()
             .cycle()
-            .skip(after)
+            .skip(first_receiver)
             .take(self.receivers)
             .collect();
         loop {

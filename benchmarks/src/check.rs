@@ -126,11 +126,12 @@ pub fn measure(rounds: u32) -> Result<()> {
         "seconds / MiB (? = timeout or wrong verdict)", "eddy"
     );
     for row in &ROWS {
-        let ours = measure_checker("eddy", row, rounds)?.context("eddy did not answer in time")?;
-        let mut line = format!("{:<58} {:>18}", row.name, text(ours));
+        let eddy_cost =
+            measure_checker("eddy", row, rounds)?.context("eddy did not answer in time")?;
+        let mut line = format!("{:<58} {:>18}", row.name, text(eddy_cost));
         for &peer in row.peers {
             let cost = measure_checker(peer, row, rounds)?;
-            let ratio = cost.map(|(seconds, _)| format!(" ({:.1} times)", seconds / ours.0));
+            let ratio = cost.map(|(seconds, _)| format!(" ({:.1} times)", seconds / eddy_cost.0));
             let cost = cost.map_or("?".to_owned(), text);
             line += &format!("  {peer} {cost}{}", ratio.unwrap_or_default());
         }
@@ -150,7 +151,7 @@ fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64,
     let file = std::env::temp_dir().join(format!("eddy-bench-{}.edn", std::process::id()));
     for seed in 1..=rounds {
         let seed = seed.to_string();
-        let generated = row.history.split(' ').chain([&*seed]);
+        let history_arguments = row.history.split(' ').chain([&*seed]);
         let line = match checker {
             "eddy" => {
                 let (path, model) = (
@@ -158,13 +159,16 @@ fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64,
                         .context("the path of the temporary directory is not UTF-8")?,
                     row.model(),
                 );
-                let written = run_judges(["write", path].into_iter().chain(generated), row.limit);
-                let line = written
+                let write_result = run_judges(
+                    ["write", path].into_iter().chain(history_arguments),
+                    row.limit,
+                );
+                let line = write_result
                     .and_then(|_| run_judges(["eddy", "file", path, model].into_iter(), row.limit));
                 std::fs::remove_file(&file).context("the history was not written")?;
                 line?
             }
-            peer => run_judges([peer].into_iter().chain(generated), row.limit)?,
+            peer => run_judges([peer].into_iter().chain(history_arguments), row.limit)?,
         };
         let Some(line) = line else {
             return Ok(None);

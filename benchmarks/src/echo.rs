@@ -48,7 +48,7 @@ pub fn measure(table: &mut Table, rounds: u32, requests: usize) -> Result<()> {
         ),
     ];
     let input = requests_of_about_100_bytes(requests);
-    let mut starts = Vec::new();
+    let mut startup_times = Vec::new();
     for _ in 0..rounds {
         for contender in &mut contenders {
             let time = exchange(contender, &input, requests)
@@ -56,12 +56,12 @@ pub fn measure(table: &mut Table, rounds: u32, requests: usize) -> Result<()> {
             contender.rates.push(per_second(requests as u64, time));
         }
         for _ in 0..STARTS {
-            starts.push(milliseconds(start("echo")?));
+            startup_times.push(milliseconds(startup_time("echo")?));
         }
     }
     for contender in &contenders {
-        let what = format!("echo through pipes: {}", contender.name);
-        table.row(&what, "replies/s", &contender.rates, Target::None);
+        let label = format!("echo through pipes: {}", contender.name);
+        table.row(&label, "replies/s", &contender.rates, Target::None);
     }
     let [ours, bare, peer] = contenders.map(|contender| median(&contender.rates));
     table.row(
@@ -76,7 +76,12 @@ pub fn measure(table: &mut Table, rounds: u32, requests: usize) -> Result<()> {
         &[ours / peer],
         Target::AtLeast(10.0),
     );
-    table.row("from process start to init_ok", "ms", &starts, Target::None);
+    table.row(
+        "from process start to init_ok",
+        "ms",
+        &startup_times,
+        Target::None,
+    );
     Ok(())
 }
 
@@ -171,9 +176,9 @@ fn verify(output: &[u8], requests: usize, in_order: bool) -> Result<()> {
         let Message { src, dest, body } =
             serde_json::from_str(line).with_context(|| format!("not a message: {line}"))?;
         let id = body.in_reply_to;
-        let right = (src, dest, body.kind) == ("n1", "c2", "echo_ok")
+        let is_correct = (src, dest, body.kind) == ("n1", "c2", "echo_ok")
             && body.echo == format!("Please echo {id:07}");
-        ensure!(right, "wrong reply: {line}");
+        ensure!(is_correct, "wrong reply: {line}");
         ensure!(
             !in_order || position == id,
             "reply {id} is at position {position}"
@@ -189,7 +194,7 @@ fn verify(output: &[u8], requests: usize, in_order: bool) -> Result<()> {
 }
 
 /// Returns the time from the start of a process to its `init_ok`.
-fn start(path: &str) -> Result<Duration> {
+fn startup_time(path: &str) -> Result<Duration> {
     let begin = Instant::now();
     let mut child = spawn(path)?;
     let mut stdin = child.stdin.take().context("stdin was piped")?;

@@ -57,26 +57,26 @@ struct Forward {
 #[derive(Default)]
 pub struct Flood {
     neighbors: RefCell<Vec<String>>,
-    known: RefCell<Known>,
+    known: RefCell<KnownValues>,
 }
 
 /// The known values, both as a set and as the serialized content of a JSON list, which makes reads
 /// cheap.
 #[derive(Default)]
-struct Known {
+struct KnownValues {
     values: BTreeSet<u64>,
-    listed: String,
+    serialized: String,
 }
 
 impl Flood {
     /// Stores and forwards a value, if it is new.
-    fn learn(&self, message: u64, cx: &Context) {
-        let Known { values, listed } = &mut *self.known.borrow_mut();
+    fn store_and_forward(&self, message: u64, cx: &Context) {
+        let KnownValues { values, serialized } = &mut *self.known.borrow_mut();
         if !values.insert(message) {
             return;
         }
-        let comma = if listed.is_empty() { "" } else { "," };
-        write!(listed, "{comma}{message}").expect("writing to a string cannot fail");
+        let comma = if serialized.is_empty() { "" } else { "," };
+        write!(serialized, "{comma}{message}").expect("writing to a string cannot fail");
         let neighbors = self.neighbors.borrow();
         for neighbor in neighbors.iter().filter(|name| *name != cx.sender()) {
             cx.send(neighbor, &Forward { message });
@@ -96,15 +96,15 @@ impl Node for Flood {
                 Some(Reply::TopologyOk)
             }
             Request::Broadcast { message } => {
-                self.learn(message, cx);
+                self.store_and_forward(message, cx);
                 Some(Reply::BroadcastOk)
             }
             Request::Flood { message } => {
-                self.learn(message, cx);
+                self.store_and_forward(message, cx);
                 None
             }
             Request::Read => {
-                let list = format!("[{}]", self.known.borrow().listed);
+                let list = format!("[{}]", self.known.borrow().serialized);
                 let messages = RawValue::from_string(list).expect("a list of numbers is JSON");
                 Some(Reply::ReadOk { messages })
             }

@@ -47,7 +47,7 @@ impl FromStr for IsolatedMetric {
     fn from_str(name: &str) -> Result<IsolatedMetric, String> {
         [IsolatedMetric::PendingCalls, IsolatedMetric::LongSimulation]
             .into_iter()
-            .find(|alone| alone.name() == name)
+            .find(|metric| metric.name() == name)
             .ok_or_else(|| format!("unknown metric {name}"))
     }
 }
@@ -94,14 +94,14 @@ pub fn measure(table: &mut Table, messages: u64) -> Result<()> {
         return Ok(());
     }
     let bytes = IsolatedMetric::PendingCalls.measure_in_child(messages)?;
-    let what = "memory per pending call, each in its own task";
-    table.row(what, "bytes", &[bytes], Target::None);
+    let label = "memory per pending call, each in its own task";
+    table.row(label, "bytes", &[bytes], Target::None);
     let short = IsolatedMetric::LongSimulation.measure_in_child(messages / 10)?;
     let long = IsolatedMetric::LongSimulation.measure_in_child(messages)?;
-    let what = format!("peak memory of a simulation of {messages} messages");
-    table.row(&what, "MiB", &[long], Target::None);
-    let what = "  relative to one with a tenth of the messages";
-    table.row(what, "×", &[long / short], Target::AtMost(1.2));
+    let label = format!("peak memory of a simulation of {messages} messages");
+    table.row(&label, "MiB", &[long], Target::None);
+    let label = "  relative to one with a tenth of the messages";
+    table.row(label, "×", &[long / short], Target::AtMost(1.2));
     Ok(())
 }
 
@@ -155,10 +155,10 @@ fn pending_calls() -> Result<f64> {
             ..Seams::simulated(1)
         };
         let (done, metric) = oneshot::channel();
-        let patient = Caller {
+        let caller = Caller {
             done: Some(done).into(),
         };
-        let node = tokio::task::spawn_local(glomers::serve(link, seams, |_| patient));
+        let node = tokio::task::spawn_local(glomers::serve(link, seams, |_| caller));
         let metric = metric.await.context("the node stopped early")?;
         node.abort();
         metric
@@ -189,10 +189,10 @@ impl Node for Caller {
         for n in 0..PENDING {
             let caller = cx.clone();
             cx.spawn(async move {
-                let question = json!({"type": "question"});
+                let request = json!({"type": "question"});
                 let hour = Duration::from_secs(3600);
-                let answer = caller.call_within::<Value>(hour, "n2", &question).await;
-                caller.log(&format!("unexpected reply: {answer:?}"));
+                let reply = caller.call_within::<Value>(hour, "n2", &request).await;
+                caller.log(&format!("unexpected reply: {reply:?}"));
             });
             if n % 1000 == 0 {
                 // Let the output drain, so that its buffers are not counted as memory of the calls.

@@ -16,14 +16,14 @@ pub enum Target {
 /// Prints rows as they are measured, and counts missed targets.
 #[derive(Default)]
 pub struct Table {
-    begun: bool,
+    has_header: bool,
     missed: usize,
 }
 
 impl Table {
     /// Adds a row with the median, minimum and maximum of the samples, and the target.
-    pub fn row(&mut self, what: &str, unit: &str, samples: &[f64], target: Target) {
-        if !std::mem::replace(&mut self.begun, true) {
+    pub fn row(&mut self, label: &str, unit: &str, samples: &[f64], target: Target) {
+        if !std::mem::replace(&mut self.has_header, true) {
             println!(
                 "{:<58} {:>12} {:>12} {:>12}  {:<11} target",
                 "", "median", "min", "max", "unit"
@@ -31,15 +31,15 @@ impl Table {
         }
         let mut sorted = samples.to_vec();
         sorted.sort_by(f64::total_cmp);
-        let [least, .., most] = sorted[..] else {
-            return self.print(what, unit, sorted[0], None, target);
+        let [min, .., max] = sorted[..] else {
+            return self.print(label, unit, sorted[0], None, target);
         };
-        self.print(what, unit, median(samples), Some((least, most)), target);
+        self.print(label, unit, median(samples), Some((min, max)), target);
     }
 
     fn print(
         &mut self,
-        what: &str,
+        label: &str,
         unit: &str,
         value: f64,
         range: Option<(f64, f64)>,
@@ -47,8 +47,8 @@ impl Table {
     ) {
         let (met, target) = match target {
             Target::None => (true, String::new()),
-            Target::AtLeast(least) => (value >= least, format!("≥ {}", number(least))),
-            Target::AtMost(most) => (value <= most, format!("≤ {}", number(most))),
+            Target::AtLeast(min) => (value >= min, format!("≥ {}", number(min))),
+            Target::AtMost(max) => (value <= max, format!("≤ {}", number(max))),
         };
         let verdict = match (target.is_empty(), met) {
             (true, _) => "",
@@ -56,11 +56,10 @@ impl Table {
             (false, false) => " MISSED",
         };
         self.missed += usize::from(!met);
-        let (least, most) = range.map_or_else(Default::default, |(least, most)| {
-            (number(least), number(most))
-        });
+        let (min, max) =
+            range.map_or_else(Default::default, |(min, max)| (number(min), number(max)));
         println!(
-            "{what:<58} {:>12} {least:>12} {most:>12}  {unit:<11} {target}{verdict}",
+            "{label:<58} {:>12} {min:>12} {max:>12}  {unit:<11} {target}{verdict}",
             number(value)
         );
     }

@@ -19,7 +19,7 @@ use crate::program;
 const TIME_LIMIT: Duration = Duration::from_secs(5);
 
 /// The number of nodes in the flooding test.
-const FLOODERS: usize = 25;
+const FLOOD_NODES: usize = 25;
 
 /// A rate above the capacity of any node, in operations per second.
 const SATURATING_RATE: f64 = 1e6;
@@ -44,7 +44,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         {
             let outcome = saturate(Arc::new(Echo), "echo", 5, round, messages)?;
             echoes[variant].push(per_second(outcome.operations() as u64, TIME_LIMIT));
-            let outcome = saturate(Arc::new(Broadcast), "flood", FLOODERS, round, messages)?;
+            let outcome = saturate(Arc::new(Broadcast), "flood", FLOOD_NODES, round, messages)?;
             floods[variant].push(throughput(&outcome)?);
         }
         overheads.push(overhead()?);
@@ -135,7 +135,7 @@ fn saturate(
 /// backlog.
 fn throughput(outcome: &Outcome) -> Result<f64> {
     let between_nodes =
-        |event: &&Event| event.message.src.index().max(event.message.dest.index()) < FLOODERS;
+        |event: &&Event| event.message.src.index().max(event.message.dest.index()) < FLOOD_NODES;
     let mut events = outcome.journal.events().iter().filter(between_nodes);
     let first = events
         .next()

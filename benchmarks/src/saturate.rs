@@ -56,18 +56,18 @@ pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
         for &clients in clients {
             let runs = (0..rounds).map(|round| run(&workload, name, nodes, clients, round));
             let runs: Vec<Metrics> = runs.collect::<Result<_>>()?;
-            let of =
+            let median_of =
                 |metric: fn(&Metrics) -> f64| median(&runs.iter().map(metric).collect::<Vec<_>>());
             println!(
                 "| {clients} | {:.0} | {:.1} ms | {:.1} ms | {:.2} | {:.2} | {:.2} | {:.0} % | {:.3} |",
-                of(|run| run.rate),
-                of(|run| run.p50_ms),
-                of(|run| run.p99_ms),
-                of(|run| run.node_cores),
-                of(|run| run.own_cores),
-                of(|run| run.other_cores),
-                of(|run| run.disk_busy * 100.0),
-                of(|run| run.syncs_per_operation),
+                median_of(|run| run.rate),
+                median_of(|run| run.p50_ms),
+                median_of(|run| run.p99_ms),
+                median_of(|run| run.node_cores),
+                median_of(|run| run.harness_cores),
+                median_of(|run| run.other_cores),
+                median_of(|run| run.disk_busy * 100.0),
+                median_of(|run| run.syncs_per_operation),
             );
         }
     }
@@ -83,7 +83,7 @@ struct Metrics {
     /// The average number of cores used by all nodes together.
     node_cores: f64,
     /// The average number of cores used by the harness.
-    own_cores: f64,
+    harness_cores: f64,
     /// The average number of cores used by all other programs on this machine.
     other_cores: f64,
     /// The fraction of the time for which the busiest disk was serving requests from any program.
@@ -118,12 +118,16 @@ fn run(
     }
     let after = Usage::now()?;
     let elapsed = (after.time - before.time).as_secs_f64();
-    let cores = |of: fn(&Usage) -> Duration| (of(&after) - of(&before)).as_secs_f64() / elapsed;
-    let (own_cores, node_cores) = (cores(|usage| usage.own), cores(|usage| usage.children));
+    let cores = |counter: fn(&Usage) -> Duration| {
+        (counter(&after) - counter(&before)).as_secs_f64() / elapsed
+    };
+    let (harness_cores, node_cores) = (cores(|usage| usage.own), cores(|usage| usage.children));
     let disk = busiest(&before.disks, &after.disks);
     let latencies = outcome.history.ok_latencies(None);
-    let milliseconds = |share| -> Result<f64> {
-        let latency = latencies.quantile(share).context("no operation was ok")?;
+    let milliseconds = |quantile| -> Result<f64> {
+        let latency = latencies
+            .quantile(quantile)
+            .context("no operation was ok")?;
         Ok(latency.as_secs_f64() * 1000.0)
     };
     let operations = latencies.len() as f64;
@@ -132,8 +136,8 @@ fn run(
         p50_ms: milliseconds(0.5)?,
         p99_ms: milliseconds(0.99)?,
         node_cores,
-        own_cores,
-        other_cores: (cores(|usage| usage.machine) - own_cores - node_cores).max(0.0),
+        harness_cores,
+        other_cores: (cores(|usage| usage.machine) - harness_cores - node_cores).max(0.0),
         disk_busy: disk.busy_ms as f64 / 1000.0 / elapsed,
         syncs_per_operation: disk.syncs as f64 / operations,
     })
@@ -212,11 +216,13 @@ fn disks() -> Result<Vec<Disk>> {
 
 /// Returns the increase in the counters of the busiest disk.
 fn busiest(before: &[Disk], after: &[Disk]) -> Disk {
-    let grown = before.iter().zip(after).map(|(before, after)| Disk {
+    let increases = before.iter().zip(after).map(|(before, after)| Disk {
         busy_ms: after.busy_ms.saturating_sub(before.busy_ms),
         syncs: after.syncs.saturating_sub(before.syncs),
     });
-    grown.max_by_key(|disk| disk.busy_ms).unwrap_or_default()
+    increases
+        .max_by_key(|disk| disk.busy_ms)
+        .unwrap_or_default()
 }
 
 /// A wrapper that runs only the main phase of a workload, and accepts any number of clients.
@@ -246,7 +252,7 @@ impl Workload for Saturated {
     fn phases(&self, settings: &Settings) -> Phases {
         match self.name() {
             // Replace lin-kv's own generator, which needs at least ten clients.
-            "lin-kv" => Phases::main(Stagger::new(settings.rate, AnyThread(access))),
+            "lin-kv" => Phases::main(Stagger::new(settings.rate, AnyThread(random_operation))),
             _ => Phases {
                 last: None,
                 ..self.0.phases(settings)
@@ -268,7 +274,7 @@ impl Workload for Saturated {
 }
 
 /// Generates a read or a write of a random key, with equal probability.
-fn access(rng: &mut ChaCha8Rng) -> Invocation {
+fn random_operation(rng: &mut ChaCha8Rng) -> Invocation {
     let key = Value::from(rng.random_range(0..KEYS));
     let (f, value) = match rng.random_bool(0.5) {
         true => ("read", Value::Nil),

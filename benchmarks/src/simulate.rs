@@ -113,18 +113,18 @@ fn compare_speed(
         .collect::<Result<Vec<Run>>>()?;
     let seconds: Vec<f64> = runs.iter().map(|run| run.seconds).collect();
     let speedups: Vec<f64> = seconds.iter().map(|time| real.seconds / time).collect();
-    let what = format!(
+    let label = format!(
         "{name}: {:.2} s simulated, {:.1} s in real time",
         median(&seconds),
         real.seconds
     );
-    table.row(&what, "× faster", &speedups, Target::AtLeast(target));
+    table.row(&label, "× faster", &speedups, Target::AtLeast(target));
     Ok((real, runs.swap_remove(0)))
 }
 
 fn compare_metrics(table: &mut Table, real: &Run, simulated: &Run) -> Result<()> {
-    let both = |name: &str| anyhow::Ok([real.metric(name)?, simulated.metric(name)?]);
-    let [expected, actual] = both("msgs/op")?;
+    let real_and_simulated = |name: &str| anyhow::Ok([real.metric(name)?, simulated.metric(name)?]);
+    let [expected, actual] = real_and_simulated("msgs/op")?;
     table.row(
         &format!("  msgs/op: {actual:.2} simulated, {expected:.2} in real time"),
         "% apart",
@@ -132,7 +132,7 @@ fn compare_metrics(table: &mut Table, real: &Run, simulated: &Run) -> Result<()>
         Target::AtMost(5.0),
     );
     for name in ["median", "max"] {
-        let [expected, actual] = both(&format!("{name} ms"))?;
+        let [expected, actual] = real_and_simulated(&format!("{name} ms"))?;
         table.row(
             &format!("  {name} stable latency: {actual} simulated, {expected} in real time"),
             "ms apart",
@@ -175,11 +175,11 @@ fn with_busy_cores<T>(work: impl FnOnce() -> T) -> T {
 impl Test<'_> {
     fn run(self, more_options: &str) -> Result<Run> {
         let node = self.node.to_string_lossy();
-        let mut words = vec!["test", "--json", "--bin", &node];
-        words.extend(self.options.split(' ').chain(more_options.split(' ')));
-        words.push("--");
-        words.extend(self.arguments);
-        run_eddy(&words)
+        let mut argv = vec!["test", "--json", "--bin", &node];
+        argv.extend(self.options.split(' ').chain(more_options.split(' ')));
+        argv.push("--");
+        argv.extend(self.arguments);
+        run_eddy(&argv)
     }
 }
 
@@ -192,11 +192,11 @@ impl Run {
     }
 }
 
-fn run_eddy(words: &[&str]) -> Result<Run> {
+fn run_eddy(argv: &[&str]) -> Result<Run> {
     let directory = tempfile::tempdir().context("creating a temporary directory")?;
     let begin = Instant::now();
     let output = Command::new(program("eddy")?)
-        .args(words)
+        .args(argv)
         .current_dir(directory.path())
         .output()
         .context("starting eddy")?;
@@ -204,7 +204,7 @@ fn run_eddy(words: &[&str]) -> Result<Run> {
     ensure!(
         output.status.success(),
         "eddy {} ended with {}: {}",
-        words.join(" "),
+        argv.join(" "),
         output.status,
         String::from_utf8_lossy(&output.stderr)
     );

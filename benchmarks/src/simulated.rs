@@ -31,17 +31,17 @@ const MAX_GROWTH: f64 = 1.3;
 /// Returns an error if a run fails or is not valid.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let (mut rates, mut times, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
-    let busy = Load::of(workload::Broadcast)
+    let heavy_load = Load::of(workload::Broadcast)
         .rate(100.0)
         .time_limit(secs(10))
         .topology(Topology::Total);
-    let official = Load::of(workload::Broadcast)
+    let official_load = Load::of(workload::Broadcast)
         .rate(100.0)
         .time_limit(secs(30));
     for round in 0..rounds {
-        let (run, time) = simulate(round, busy.clone())?;
+        let (run, time) = simulate(round, heavy_load.clone())?;
         rates.push(per_second(run.journal().servers.sent, time));
-        let (run, time) = simulate(round, official.clone())?;
+        let (run, time) = simulate(round, official_load.clone())?;
         times.push(time.as_secs_f64());
         ratios.push(run.virtual_time().as_secs_f64() / time.as_secs_f64());
     }
@@ -82,19 +82,19 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
 /// Returns the CPU time per message in a cluster of this size, in microseconds, excluding node
 /// startup. Every node sends identical messages to its successor.
 fn message_cost(seed: u32, size: usize) -> Result<f64> {
-    let (started, duration) = (secs(2), secs(20));
+    let (warmup, duration) = (secs(2), secs(20));
     let chatter = Chatter {
         interval: duration * size as u32 / MESSAGES,
         receivers: 1,
     };
     let begin = Rc::new(Cell::new(None));
-    let mark = begin.clone();
+    let begin_for_script = begin.clone();
     let run = Simulation::new(u64::from(seed))
         .nodes(size, move |_: &Context| chatter)
         .latency(Latency::constant(ms(100)))
         .script(move |_| async move {
-            sleep(started).await;
-            mark.set(Some(processor_time()));
+            sleep(warmup).await;
+            begin_for_script.set(Some(processor_time()));
         })
         .run(Load::of(workload::Echo).rate(1.0).time_limit(duration));
     let end = processor_time();
@@ -102,8 +102,8 @@ fn message_cost(seed: u32, size: usize) -> Result<f64> {
         bail!("the simulation failed: {failure:#}");
     }
     let begin = begin.get().context("the simulation ended too early")?;
-    let share = (run.virtual_time() - started).div_duration_f64(run.virtual_time());
-    let messages = run.journal().all().sent as f64 * share;
+    let measured_fraction = (run.virtual_time() - warmup).div_duration_f64(run.virtual_time());
+    let messages = run.journal().all().sent as f64 * measured_fraction;
     Ok((end - begin).as_secs_f64() * 1e6 / messages)
 }
 

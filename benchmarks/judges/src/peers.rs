@@ -16,9 +16,9 @@ use crate::transactions::{Step, each_entry};
 #[derive(Clone, Debug)]
 struct Register;
 
-type Answered = (Op, bool);
+type ModelOp = (Op, bool);
 
-fn step(&(op, is_answered): &Answered, state: Option<u32>) -> (bool, Option<u32>) {
+fn step(&(op, is_answered): &ModelOp, state: Option<u32>) -> (bool, Option<u32>) {
     match op {
         Op::Read(value) => (value == state, state),
         Op::Write(value) => (true, Some(value)),
@@ -29,7 +29,7 @@ fn step(&(op, is_answered): &Answered, state: Option<u32>) -> (bool, Option<u32>
 
 impl Model for Register {
     type State = Option<u32>;
-    type Op = Answered;
+    type Op = ModelOp;
     type Metadata = u32;
 
     fn partition_operations(history: &[Operation<Self>]) -> Vec<Vec<Operation<Self>>> {
@@ -47,20 +47,20 @@ impl Model for Register {
         None
     }
 
-    fn step(state: &Option<u32>, op: &Answered) -> (bool, Option<u32>) {
+    fn step(state: &Option<u32>, op: &ModelOp) -> (bool, Option<u32>) {
         step(op, *state)
     }
 }
 
 impl Specification for Register {
     type State = Option<u32>;
-    type Operation = Answered;
+    type Operation = ModelOp;
 
     fn init() -> Option<u32> {
         None
     }
 
-    fn apply(op: &Answered, state: &Option<u32>) -> (bool, Option<u32>) {
+    fn apply(op: &ModelOp, state: &Option<u32>) -> (bool, Option<u32>) {
         step(op, *state)
     }
 }
@@ -86,7 +86,7 @@ pub fn porcupine(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
 /// is checked in turn.
 pub fn todc(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
     let keys = calls.iter().map(|call| call.key + 1).max().unwrap_or(0);
-    let mut actions: Vec<Vec<(usize, usize, Action<Answered>)>> = vec![Vec::new(); keys as usize];
+    let mut actions: Vec<Vec<(usize, usize, Action<ModelOp>)>> = vec![Vec::new(); keys as usize];
     for call in calls {
         let (op, process) = ((call.op, call.returned.is_some()), call.process as usize);
         let returned = call.returned.unwrap_or(usize::MAX);
@@ -115,16 +115,16 @@ pub fn todc(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
 pub fn adya(transactions: usize, seed: u64) -> impl FnOnce() -> Option<bool> {
     let (mut operations, mut names) = (Vec::new(), Interner::default());
     each_entry(transactions, seed, |entry| {
-        let mut name = |number: u32| names.intern(Scalar::Int(number.into()));
+        let mut intern = |number: u32| names.intern(Scalar::Int(number.into()));
         let steps = entry.steps.iter().map(|step| match step {
             Step::Append(key, element) => Mop::Append {
-                key: name(*key),
-                value: name(*element),
+                key: intern(*key),
+                value: intern(*element),
             },
             Step::Read(key, list) => Mop::Read {
-                key: name(*key),
+                key: intern(*key),
                 value: match entry.completes {
-                    true => ReadValue::List(list.iter().map(|element| name(*element)).collect()),
+                    true => ReadValue::List(list.iter().map(|element| intern(*element)).collect()),
                     false => ReadValue::Nil,
                 },
             },

@@ -56,7 +56,7 @@ pub struct Registers {
 struct Client {
     process: u32,
     call: Option<usize>,
-    is_done: bool,
+    has_taken_effect: bool,
 }
 
 impl Registers {
@@ -79,16 +79,16 @@ impl Registers {
     pub fn calls(&self, seed: u64) -> Vec<Call> {
         let mut rng = Rng::new(seed);
         let mut calls: Vec<Call> = Vec::with_capacity(self.operations);
-        let mut refused: Vec<bool> = Vec::with_capacity(self.operations);
+        let mut failed: Vec<bool> = Vec::with_capacity(self.operations);
         let mut state: Vec<Option<u32>> = vec![None; self.keys];
         let client = |process| Client {
             process,
             call: None,
-            is_done: false,
+            has_taken_effect: false,
         };
         let mut clients: Vec<Client> = (0..self.clients as u32).map(client).collect();
-        let (mut moment, mut next_value, mut lost) = (0, 0, 0);
-        let (mut next_process, mut is_stale) = (self.clients as u32, !self.stale);
+        let (mut moment, mut next_value, mut unanswered_count) = (0, 0, 0);
+        let (mut next_process, mut is_stale_read_done) = (self.clients as u32, !self.stale);
         while calls.len() < self.operations || clients.iter().any(|client| client.call.is_some()) {
             let client = &mut clients[rng.below(self.clients)];
             moment += 1;
@@ -106,12 +106,12 @@ impl Registers {
                 };
                 let op = match (moment % 3, state[key as usize]) {
                     (0, _) => Op::Read(None),
-                    (1, Some(now)) if self.values == 0 => Op::Cas(now, value()),
+                    (1, Some(current)) if self.values == 0 => Op::Cas(current, value()),
                     (1, Some(_)) => Op::Cas(value(), value()),
                     _ => Op::Write(value()),
                 };
-                (client.call, client.is_done) = (Some(calls.len()), false);
-                refused.push(false);
+                (client.call, client.has_taken_effect) = (Some(calls.len()), false);
+                failed.push(false);
                 calls.push(Call {
                     key,
                     process: client.process,
@@ -121,46 +121,49 @@ impl Registers {
                 });
                 continue;
             };
-            let begun = calls.len();
+            let invoked_count = calls.len();
             let call = &mut calls[number];
-            let now = &mut state[call.key as usize];
-            if !client.is_done {
-                let is_due = lost < self.unanswered
-                    && begun * (self.unanswered + 1) > lost * self.operations;
+            let current = &mut state[call.key as usize];
+            if !client.has_taken_effect {
+                let is_due = unanswered_count < self.unanswered
+                    && invoked_count * (self.unanswered + 1) > unanswered_count * self.operations;
                 if is_due && call.op.sets().is_some() {
-                    lost += 1;
+                    unanswered_count += 1;
                     let takes_effect = match call.op {
-                        Op::Cas(from, _) => *now == Some(from),
+                        Op::Cas(from, _) => *current == Some(from),
                         _ => true,
                     };
-                    if lost % 2 == 0 && takes_effect {
-                        *now = call.op.sets();
+                    if unanswered_count % 2 == 0 && takes_effect {
+                        *current = call.op.sets();
                     }
                     (client.call, client.process) = (None, next_process);
                     next_process += 1;
                     continue;
                 }
-                client.is_done = true;
+                client.has_taken_effect = true;
                 match &mut call.op {
-                    Op::Read(value) => *value = *now,
-                    Op::Cas(from, _) if *now != Some(*from) => refused[number] = true,
-                    op => *now = op.sets(),
+                    Op::Read(value) => *value = *current,
+                    Op::Cas(from, _) if *current != Some(*from) => failed[number] = true,
+                    op => *current = op.sets(),
                 }
                 continue;
             }
             client.call = None;
             call.returned = Some(moment);
-            if !is_stale && 10 * begun > 9 * self.operations && matches!(call.op, Op::Read(_)) {
+            if !is_stale_read_done
+                && 10 * invoked_count > 9 * self.operations
+                && matches!(call.op, Op::Read(_))
+            {
                 let read = *call;
-                if let Some(value) = overwritten(&calls, &refused, read) {
+                if let Some(value) = stale_value(&calls, &failed, read) {
                     calls[number].op = Op::Read(Some(value));
-                    is_stale = true;
+                    is_stale_read_done = true;
                 }
             }
         }
-        assert!(is_stale, "no read could be made stale");
-        let mut refused = refused.into_iter();
-        calls.retain(|_| refused.next() == Some(false));
+        assert!(is_stale_read_done, "no read could be made stale");
+        let mut failed = failed.into_iter();
+        calls.retain(|_| failed.next() == Some(false));
         calls
     }
 }
@@ -168,7 +171,7 @@ impl Registers {
 /// Returns the most recent value that would be stale for `read`. A value is stale if all its writes
 /// had returned before a write of another value began, and that write had returned before the read
 /// began.
-fn overwritten(calls: &[Call], refused: &[bool], read: Call) -> Option<u32> {
+fn stale_value(calls: &[Call], failed: &[bool], read: Call) -> Option<u32> {
     let mut last_return: BTreeMap<u32, usize> = BTreeMap::new();
     let mut latest: [Option<(usize, u32)>; 2] = [None; 2];
     for (number, call) in calls.iter().enumerate() {
@@ -178,12 +181,12 @@ fn overwritten(calls: &[Call], refused: &[bool], read: Call) -> Option<u32> {
         let returned = call.returned.unwrap_or(usize::MAX);
         let last = last_return.entry(value).or_default();
         *last = returned.max(*last);
-        if returned < read.invoked && !refused[number] {
-            let this = Some((call.invoked, value));
+        if returned < read.invoked && !failed[number] {
+            let candidate = Some((call.invoked, value));
             match latest {
-                [Some((_, first)), _] if first == value => latest[0] = this.max(latest[0]),
-                [first, _] if this > first => latest = [this, first],
-                [first, second] => latest = [first, this.max(second)],
+                [Some((_, first)), _] if first == value => latest[0] = candidate.max(latest[0]),
+                [first, _] if candidate > first => latest = [candidate, first],
+                [first, second] => latest = [first, candidate.max(second)],
             }
         }
     }

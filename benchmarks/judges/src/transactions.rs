@@ -26,17 +26,17 @@ pub fn each_entry(transactions: usize, seed: u64, mut yield_entry: impl FnMut(En
     let mut lists: Vec<(u32, Vec<u32>)> = (0..KEYS as u32).map(|key| (key, Vec::new())).collect();
     let mut next_key = KEYS as u32;
     let mut clients: Vec<Option<Vec<Step>>> = vec![None; 10];
-    let (mut begun, mut open) = (0, 0);
-    while begun < transactions || open > 0 {
+    let (mut started, mut in_progress) = (0, 0);
+    while started < transactions || in_progress > 0 {
         let process = rng.below(clients.len());
         if let Some(steps) = clients[process].take() {
-            open -= 1;
+            in_progress -= 1;
             yield_entry(Entry {
                 process,
                 completes: true,
                 steps,
             });
-        } else if begun < transactions {
+        } else if started < transactions {
             // The transaction takes effect at its invocation, which is a valid linearization point.
             let steps = (0..=rng.below(4)).map(|_| {
                 let (key, list) = &mut lists[rng.below(KEYS)];
@@ -57,7 +57,7 @@ pub fn each_entry(transactions: usize, seed: u64, mut yield_entry: impl FnMut(En
                 steps: steps.clone(),
             });
             clients[process] = Some(steps);
-            (begun, open) = (begun + 1, open + 1);
+            (started, in_progress) = (started + 1, in_progress + 1);
         }
     }
 }

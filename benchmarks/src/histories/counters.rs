@@ -10,7 +10,7 @@ use super::{CLIENTS, Request, Service};
 #[derive(Default)]
 pub struct Counter {
     sum: i64,
-    last_reads: usize,
+    final_reads: usize,
 }
 
 impl Service for Counter {
@@ -34,8 +34,8 @@ impl Service for Counter {
     }
 
     fn final_request(&mut self) -> Option<Request> {
-        self.last_reads += 1;
-        (self.last_reads <= CLIENTS).then(|| Request::new("read", Value::Nil))
+        self.final_reads += 1;
+        (self.final_reads <= CLIENTS).then(|| Request::new("read", Value::Nil))
     }
 }
 

@@ -10,7 +10,7 @@ use super::pool::{Pool, Rng};
 use super::{CLIENTS, Request, Service};
 
 /// The maximum number of messages per key in one poll.
-const POLLED_MAX: usize = 100;
+const POLL_LIMIT: usize = 100;
 
 /// The number of messages before the end of the log at which a new assignment starts.
 const BACKLOG: usize = 4;
@@ -49,12 +49,12 @@ impl Logs {
             *positions = self.logs.keys().map(|&key| (key, 0)).collect();
             return;
         }
-        let before = std::mem::take(positions);
+        let old_positions = std::mem::take(positions);
         for key in keys {
-            let key = number(key);
+            let key = key_from_value(key);
             let end = self.logs.get(&key).map_or(0, Vec::len);
-            let kept = before.get(&key).copied();
-            positions.insert(key, kept.unwrap_or(end.saturating_sub(BACKLOG)));
+            let old_position = old_positions.get(&key).copied();
+            positions.insert(key, old_position.unwrap_or(end.saturating_sub(BACKLOG)));
         }
     }
 
@@ -62,15 +62,15 @@ impl Logs {
         let mut polled = Vec::new();
         for (key, next) in &mut self.positions[client] {
             let log = self.logs.get(key).map_or(&[][..], |log| log);
-            let end = log.len().min(*next + POLLED_MAX);
+            let end = log.len().min(*next + POLL_LIMIT);
             if *next < end {
                 let pairs = (*next..end)
                     .map(|offset| Value::Vector([offset.into(), log[offset].into()].into()));
-                polled.push((text(*key), Value::Vector(pairs.collect())));
+                polled.push((key_to_value(*key), Value::Vector(pairs.collect())));
                 *next = end;
             }
         }
-        step([
+        single_step_txn([
             Value::keyword("poll"),
             Value::Map(polled.into_iter().collect()),
         ])
@@ -81,10 +81,10 @@ impl Logs {
         let Some([f, key, message]) = steps.first().and_then(Value::as_seq) else {
             unreachable!("a send has a key and a message");
         };
-        let log = self.logs.entry(number(key)).or_default();
+        let log = self.logs.entry(key_from_value(key)).or_default();
         log.push(message.as_int().unwrap_or_default() as u64);
         let record = Value::Vector([(log.len() - 1).into(), message.clone()].into());
-        step([f.clone(), key.clone(), record])
+        single_step_txn([f.clone(), key.clone(), record])
     }
 }
 
@@ -92,15 +92,15 @@ impl Service for Logs {
     fn next_request(&mut self, client: usize, rng: &mut Rng) -> Request {
         if self.positions[client].is_empty() || rng.one_in(64) {
             let key = self.pool.read(rng);
-            return Request::new("assign", Value::Vector([text(key)].into()));
+            return Request::new("assign", Value::Vector([key_to_value(key)].into()));
         }
         if rng.one_in(2) {
-            return Request::new("poll", step([Value::keyword("poll")]));
+            return Request::new("poll", single_step_txn([Value::keyword("poll")]));
         }
         let (key, message) = self.pool.write(rng);
         Request::new(
             "send",
-            step([Value::keyword("send"), text(key), message.into()]),
+            single_step_txn([Value::keyword("send"), key_to_value(key), message.into()]),
         )
     }
 
@@ -128,15 +128,18 @@ impl Service for Logs {
         match self.final_phase {
             FinalPhase::Assign => {
                 self.final_phase = FinalPhase::Poll;
-                let keys = self.logs.keys().map(|&key| text(key));
+                let keys = self.logs.keys().map(|&key| key_to_value(key));
                 Some(Request::new("assign", Value::Vector(keys.collect())))
             }
             FinalPhase::Poll => {
-                let ends = |(key, next): (&u64, &usize)| self.logs[key].len() == *next;
-                if self.positions[0].iter().all(ends) {
+                let is_at_end = |(key, next): (&u64, &usize)| self.logs[key].len() == *next;
+                if self.positions[0].iter().all(is_at_end) {
                     self.final_phase = FinalPhase::Over;
                 }
-                Some(Request::new("poll", step([Value::keyword("poll")])))
+                Some(Request::new(
+                    "poll",
+                    single_step_txn([Value::keyword("poll")]),
+                ))
             }
             FinalPhase::Over => None,
         }
@@ -144,15 +147,15 @@ impl Service for Logs {
 }
 
 /// Returns a transaction with a single step.
-fn step(parts: impl Into<Arc<[Value]>>) -> Value {
+fn single_step_txn(parts: impl Into<Arc<[Value]>>) -> Value {
     Value::Vector([Value::Vector(parts.into())].into())
 }
 
-fn text(key: u64) -> Value {
+fn key_to_value(key: u64) -> Value {
     key.to_string().into()
 }
 
-fn number(key: &Value) -> u64 {
+fn key_from_value(key: &Value) -> u64 {
     key.as_str()
         .and_then(|key| key.parse().ok())
         .unwrap_or_default()

@@ -182,12 +182,12 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
     let mut rng = Rng::new(operations as u64);
     let mut history = History::default();
     let mut clients: Vec<(u64, State)> = (0..CLIENTS as u64).map(|id| (id, State::Idle)).collect();
-    let (mut begun, mut busy) = (0, 0);
-    while begun < operations || busy > 0 {
+    let (mut started, mut in_progress) = (0, 0);
+    while started < operations || in_progress > 0 {
         let client = rng.below(CLIENTS as u64) as usize;
         let (process, state) = &mut clients[client];
         *state = match std::mem::replace(state, State::Idle) {
-            State::Idle if begun == operations => continue,
+            State::Idle if started == operations => continue,
             State::Idle => {
                 let request = service.next_request(client, &mut rng);
                 push(
@@ -198,8 +198,8 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
                     request.argument.clone(),
                     false,
                 );
-                begun += 1;
-                busy += 1;
+                started += 1;
+                in_progress += 1;
                 State::Invoked(request)
             }
             State::Invoked(request) if rng.one_in(service.lost_one_in()) => {
@@ -216,7 +216,7 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
                 );
                 service.restart(client);
                 *process += CLIENTS as u64;
-                busy -= 1;
+                in_progress -= 1;
                 State::Idle
             }
             State::Invoked(request) => {
@@ -225,7 +225,7 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
             }
             State::Applied(f, kind, value) => {
                 push(&mut history, *process, kind, f, value, false);
-                busy -= 1;
+                in_progress -= 1;
                 State::Idle
             }
         };
@@ -284,8 +284,13 @@ mod tests {
             let (history, workload) = (shape.history(5_000), shape.workload());
             let settings = Settings::of_history(&*workload);
             let results = check::check(&history, &*workload, &settings, None);
-            let why = results.explanation();
-            assert_eq!(results.verdict(), shape.verdict, "{}: {why:?}", shape.name);
+            let explanation = results.explanation();
+            assert_eq!(
+                results.verdict(),
+                shape.verdict,
+                "{}: {explanation:?}",
+                shape.name
+            );
         }
     }
 

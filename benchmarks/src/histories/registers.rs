@@ -50,18 +50,21 @@ impl Service for Registers {
             unreachable!("every request has a key and an argument");
         };
         let number = key.as_int().unwrap_or_default() as u64;
-        let [before, now] = self.values.entry(number).or_default();
+        let [previous, current] = self.values.entry(number).or_default();
         let is_stale = self.stale_one_in > 0 && rng.one_in(self.stale_one_in);
         let to = match (request.f, argument.as_seq()) {
             ("read", _) => {
-                let shown = if is_stale { before } else { now };
-                return (Kind::Ok, Value::Vector([key.clone(), shown.clone()].into()));
+                let observed = if is_stale { previous } else { current };
+                return (
+                    Kind::Ok,
+                    Value::Vector([key.clone(), observed.clone()].into()),
+                );
             }
-            ("cas", Some([from, to])) if from == now => to,
+            ("cas", Some([from, to])) if from == current => to,
             ("cas", _) => return (Kind::Fail, request.argument.clone()),
             _ => argument,
         };
-        *before = std::mem::replace(now, to.clone());
+        *previous = std::mem::replace(current, to.clone());
         (Kind::Ok, request.argument.clone())
     }
 

@@ -12,7 +12,7 @@ pub struct Complete {
     requests: usize,
     operations_per_read: usize,
     elements: Vec<Value>,
-    is_over: bool,
+    has_final_read: bool,
 }
 
 impl Complete {
@@ -23,7 +23,7 @@ impl Complete {
             requests: 0,
             operations_per_read: operations.div_ceil(5),
             elements: Vec::new(),
-            is_over: false,
+            has_final_read: false,
         }
     }
 }
@@ -46,8 +46,8 @@ impl Service for Complete {
     }
 
     fn final_request(&mut self) -> Option<Request> {
-        let is_over = std::mem::replace(&mut self.is_over, true);
-        (!is_over).then(|| Request::new("read", Value::Nil))
+        let has_final_read = std::mem::replace(&mut self.has_final_read, true);
+        (!has_final_read).then(|| Request::new("read", Value::Nil))
     }
 }
 

@@ -67,8 +67,8 @@ impl Service for Lists {
             if value.is_nil() {
                 let is_stale = self.stale_one_in > 0 && rng.one_in(self.stale_one_in);
                 let missed = if is_stale { 1 + rng.below(2) } else { 0 };
-                let shown = list.len().saturating_sub(missed as usize);
-                return Value::Vector(list[..shown].into());
+                let visible_length = list.len().saturating_sub(missed as usize);
+                return Value::Vector(list[..visible_length].into());
             }
             list.push(value.clone());
             value.clone()

@@ -71,7 +71,8 @@ struct Bug<'a> {
 /// swarm ends without an assessment.
 pub fn measure(table: &mut Table, names: &[String], seeds: u64) -> Result<()> {
     check_names(names)?;
-    let is_selected = |name: &str| names.is_empty() || names.iter().any(|given| given == name);
+    let is_selected =
+        |name: &str| names.is_empty() || names.iter().any(|selected| selected == name);
 
     let rafts = RAFT_FLAWS.into_iter().filter(|flaw| is_selected(flaw));
     let rafts: Vec<Subject> = rafts.map(python_raft).collect::<Result<_>>()?;
@@ -107,7 +108,7 @@ pub fn measure(table: &mut Table, names: &[String], seeds: u64) -> Result<()> {
 }
 
 fn check_names(names: &[String]) -> Result<()> {
-    let known: Vec<&str> = RAFT_FLAWS
+    let known_names: Vec<&str> = RAFT_FLAWS
         .into_iter()
         .chain([STALE_READ_COMMIT])
         .chain(GO_FLAWS.map(|(flaw, _)| flaw))
@@ -116,9 +117,9 @@ fn check_names(names: &[String]) -> Result<()> {
         .collect();
     for name in names {
         ensure!(
-            known.contains(&name.as_str()),
+            known_names.contains(&name.as_str()),
             "swarm has no program {name:?}; it has {}",
-            known.join(", ")
+            known_names.join(", ")
         );
     }
     Ok(())
@@ -148,7 +149,7 @@ fn go_node(flaw: &str, challenge: &'static str) -> Result<Subject> {
 }
 
 /// Adds a row for each flawed program and one for their total. Returns the bugs that were found.
-fn find_flaws<'a>(table: &mut Table, what: &str, subjects: &'a [Subject]) -> Result<Vec<Bug<'a>>> {
+fn find_flaws<'a>(table: &mut Table, label: &str, subjects: &'a [Subject]) -> Result<Vec<Bug<'a>>> {
     let mut bugs = Vec::new();
     for subject in subjects {
         let search = subject.search()?;
@@ -162,7 +163,7 @@ fn find_flaws<'a>(table: &mut Table, what: &str, subjects: &'a [Subject]) -> Res
     }
     if !subjects.is_empty() {
         let all = Target::AtLeast(subjects.len() as f64);
-        table.row(&format!("{what} found"), "bugs", &[bugs.len() as f64], all);
+        table.row(&format!("{label} found"), "bugs", &[bugs.len() as f64], all);
     }
     Ok(bugs)
 }
@@ -179,8 +180,8 @@ fn shrink_rafts(table: &mut Table, bugs: &[Bug<'_>]) -> Result<()> {
             seconds,
             operations,
         } = bug.subject.shrink(bug.seed)?;
-        let what = format!("{}: shrunk to {operations} operations", bug.subject.name);
-        table.row(&what, "s", &[seconds], Target::None);
+        let label = format!("{}: shrunk to {operations} operations", bug.subject.name);
+        table.row(&label, "s", &[seconds], Target::None);
         longest = longest.max(seconds);
         largest = largest.max(operations);
     }
@@ -212,8 +213,8 @@ fn find_stale_read(table: &mut Table) -> Result<()> {
         arguments: Vec::new(),
     };
     if let [bug] = &find_flaws(table, "old stale read", &[subject])?[..] {
-        let what = "time to find the old stale read";
-        table.row(what, "s", &[bug.seconds], Target::AtMost(30.0));
+        let label = "time to find the old stale read";
+        table.row(label, "s", &[bug.seconds], Target::AtMost(30.0));
     }
     Ok(())
 }
@@ -230,7 +231,7 @@ fn count_false_alarms(table: &mut Table, subject: &Subject, seeds: u64) -> Resul
         alarms += 1;
         first = failure.seed + 1;
     }
-    let what = format!("{}: false alarms in {seeds} seeds", subject.name);
-    table.row(&what, "seeds", &[f64::from(alarms)], Target::AtMost(0.0));
+    let label = format!("{}: false alarms in {seeds} seeds", subject.name);
+    table.row(&label, "seeds", &[f64::from(alarms)], Target::AtMost(0.0));
     Ok(())
 }

@@ -80,7 +80,7 @@ impl Analysis for AvailabilityAnalysis {
         Verdict::from_valid(match self.required {
             None => true,
             Some(Availability::Total) => self.ok_fraction() == 1.0,
-            Some(Availability::Fraction(least)) => f64::from(self.ok_fraction()) >= least,
+            Some(Availability::Fraction(minimum)) => f64::from(self.ok_fraction()) >= minimum,
         })
     }
 
@@ -104,7 +104,9 @@ impl Analysis for AvailabilityAnalysis {
         let (ok, invoked) = (self.ok_count, self.invoke_count);
         let required = match self.required? {
             Availability::Total => "all".to_owned(),
-            Availability::Fraction(least) => format!("at least {}%", (least * 1e6).round() / 1e4),
+            Availability::Fraction(minimum) => {
+                format!("at least {}%", (minimum * 1e6).round() / 1e4)
+            }
         };
         Some(format!(
             "{ok} of {invoked} operations succeeded, but {required} must succeed"
@@ -134,17 +136,17 @@ mod tests {
 
     #[test]
     fn three_successes_of_four_meet_at_most_75_percent() {
-        for enough in [None, Some("0"), Some("3/4"), Some("0.75")] {
-            let analysis = three_of_four(enough);
-            assert_eq!(analysis.verdict(), Verdict::Valid, "{enough:?}");
+        for met_target in [None, Some("0"), Some("3/4"), Some("0.75")] {
+            let analysis = three_of_four(met_target);
+            assert_eq!(analysis.verdict(), Verdict::Valid, "{met_target:?}");
             assert_eq!(
                 analysis.to_edn(),
                 value("{:valid? true, :ok-fraction 0.75}")
             );
         }
-        for more in ["0.7500001", "1", "1.0", "total"] {
-            let analysis = three_of_four(Some(more));
-            assert_eq!(analysis.verdict(), Verdict::Invalid, "{more}");
+        for missed_target in ["0.7500001", "1", "1.0", "total"] {
+            let analysis = three_of_four(Some(missed_target));
+            assert_eq!(analysis.verdict(), Verdict::Invalid, "{missed_target}");
             assert!(
                 analysis
                     .explanation()

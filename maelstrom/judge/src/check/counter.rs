@@ -52,7 +52,7 @@ pub fn check(history: &History) -> CounterAnalysis {
         .filter(|op| op.kind == Kind::Ok && op.is_final())
         .cloned()
         .collect();
-    let fits = |op: &&Operation| match (&op.value, &acceptable) {
+    let is_acceptable = |op: &&Operation| match (&op.value, &acceptable) {
         (_, None) => true,
         (Value::Int(n), Some(ranges)) => contains(ranges, n.get()),
         _ => false,
@@ -60,7 +60,11 @@ pub fn check(history: &History) -> CounterAnalysis {
     CounterAnalysis {
         certain,
         uncertain_count: uncertain.len(),
-        errors: final_reads.iter().filter(|op| !fits(op)).cloned().collect(),
+        errors: final_reads
+            .iter()
+            .filter(|op| !is_acceptable(op))
+            .cloned()
+            .collect(),
         acceptable,
         final_reads,
     }
@@ -76,11 +80,11 @@ fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     // Small deltas go first because they fill gaps, which keeps the number of ranges low.
     deltas.sort_by_key(|delta| (delta.unsigned_abs(), *delta));
     let mut ranges = vec![(base, base)];
-    for equal in deltas.chunk_by(|a, b| a == b) {
-        let (mut left, mut group) = (equal.len(), 1);
-        while left > 0 {
-            group = left.min(group);
-            let delta = equal[0] * group as i128;
+    for equal_deltas in deltas.chunk_by(|a, b| a == b) {
+        let (mut remaining, mut group) = (equal_deltas.len(), 1);
+        while remaining > 0 {
+            group = remaining.min(group);
+            let delta = equal_deltas[0] * group as i128;
             let shifted = ranges
                 .iter()
                 .map(|(lo, hi)| (lo + delta, hi + delta))
@@ -89,7 +93,7 @@ fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
             if ranges.len() > RANGES_MAX {
                 return None;
             }
-            left -= group;
+            remaining -= group;
             group *= 2;
         }
     }
@@ -191,22 +195,22 @@ impl Analysis for CounterAnalysis {
         if self.errors.is_empty() {
             return None;
         }
-        let shown = acceptable
+        let ranges_text = acceptable
             .iter()
             .take(MAX_EXPLAINED)
             .map(|(lo, hi)| match lo == hi {
                 true => lo.to_string(),
                 false => format!("{lo} to {hi}"),
             });
-        let more = if acceptable.len() > MAX_EXPLAINED {
+        let ellipsis = if acceptable.len() > MAX_EXPLAINED {
             " or …"
         } else {
             ""
         };
-        let shown = shown.collect::<Vec<_>>().join(" or ");
-        let wrong = indented(self.errors.iter().map(describe), MAX_EXPLAINED);
+        let ranges_text = ranges_text.collect::<Vec<_>>().join(" or ");
+        let wrong_reads = indented(self.errors.iter().map(describe), MAX_EXPLAINED);
         Some(format!(
-            "a final read must return {shown}{more}, because {adds}. These did not:{wrong}"
+            "a final read must return {ranges_text}{ellipsis}, because {adds}. These did not:{wrong_reads}"
         ))
     }
 }

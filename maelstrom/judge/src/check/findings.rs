@@ -29,7 +29,7 @@ impl Example {
 }
 
 /// The maximum number of examples per anomaly that are kept as contradictions.
-const KEPT_MAX: usize = 20;
+const CONTRADICTIONS_MAX: usize = 20;
 
 /// The findings of a checker, most important first.
 #[derive(Clone, Debug, Default)]
@@ -47,10 +47,10 @@ impl Findings {
         }
         let texts = examples.iter().map(|example| &example.text);
         let text = format!("{anomaly}: {meaning}{}", indented(texts, EXAMPLES_MAX));
-        let kept = examples.iter().take(KEPT_MAX).cloned();
-        let kept =
-            kept.map(|Example { text, operations }| Contradiction::new(anomaly, text, operations));
-        self.contradictions.extend(kept);
+        let contradictions = examples.iter().take(CONTRADICTIONS_MAX).cloned();
+        let contradictions = contradictions
+            .map(|Example { text, operations }| Contradiction::new(anomaly, text, operations));
+        self.contradictions.extend(contradictions);
         let operations = examples.into_iter().flat_map(|example| example.operations);
         let operations: Vec<usize> = operations.collect();
         self.findings.push(Finding::new(anomaly, text, operations));
@@ -92,17 +92,17 @@ impl Findings {
     }
 }
 
-/// Formats up to `shown_max` items as indented lines, followed by the number of omitted items.
+/// Formats up to `max_lines` items as indented lines, followed by the number of omitted items.
 #[doc(hidden)]
 pub fn indented(
     lines: impl ExactSizeIterator<Item = impl std::fmt::Display>,
-    shown_max: usize,
+    max_lines: usize,
 ) -> String {
-    let more = lines.len().saturating_sub(shown_max);
-    let shown = lines.take(shown_max);
-    let mut text: String = shown.map(|line| format!("\n  {line}")).collect();
-    if more > 0 {
-        text += &format!("\n  … and {more} more");
+    let omitted = lines.len().saturating_sub(max_lines);
+    let visible_lines = lines.take(max_lines);
+    let mut text: String = visible_lines.map(|line| format!("\n  {line}")).collect();
+    if omitted > 0 {
+        text += &format!("\n  … and {omitted} more");
     }
     text
 }

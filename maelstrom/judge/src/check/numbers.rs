@@ -6,7 +6,7 @@ use crate::edn::Value;
 
 /// An interner that numbers values in order of first appearance.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Numbers<'h> {
+pub(super) struct Interner<'h> {
     pub(super) values: Vec<&'h Value>,
     /// A direct lookup table for small integers. Nearly all keys and elements are small integers,
     /// because generators count from 0.
@@ -14,7 +14,7 @@ pub(super) struct Numbers<'h> {
     other: BTreeMap<&'h Value, u32>,
 }
 
-impl<'h> Numbers<'h> {
+impl<'h> Interner<'h> {
     /// Returns the number of a value, and assigns the next free number if the value is new.
     pub(super) fn of(&mut self, value: &'h Value) -> usize {
         self.get(value).unwrap_or_else(|| {

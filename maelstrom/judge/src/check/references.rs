@@ -106,8 +106,8 @@ fn take<'t>(rest: &mut &'t str, length: usize) -> &'t str {
     taken
 }
 
-fn take_while<'t>(rest: &mut &'t str, belongs: impl Fn(char) -> bool) -> &'t str {
-    take(rest, rest.find(|c| !belongs(c)).unwrap_or(rest.len()))
+fn take_while<'t>(rest: &mut &'t str, predicate: impl Fn(char) -> bool) -> &'t str {
+    take(rest, rest.find(|c| !predicate(c)).unwrap_or(rest.len()))
 }
 
 /// Consumes a list of numbers such as ` 12, 14 and 15`.

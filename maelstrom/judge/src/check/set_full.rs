@@ -150,7 +150,7 @@ pub fn check_with_nodes(history: &History, add: &str, node_of: &NodeOf<'_>) -> S
             }
             (Kind::Ok, Some(invocation)) if op.f == "read" => {
                 reads.push(Read {
-                    listed: op.value.as_seq().unwrap_or_default(),
+                    values: op.value.as_seq().unwrap_or_default(),
                     invocation: invocation.index,
                     completion: op.index,
                 });
@@ -158,7 +158,7 @@ pub fn check_with_nodes(history: &History, add: &str, node_of: &NodeOf<'_>) -> S
             _ => {}
         }
     }
-    elements.follow(reads);
+    elements.process_reads(reads);
     let finals = history.clients().find(|op| op.f == "read" && op.is_final());
     let elements = elements.sorted(finals.map(|op| op.index));
     report::analyze(history, add, elements, node_of)

@@ -126,7 +126,7 @@ impl Analysis for StatsAnalysis {
             .never_succeeded()
             .map(|(f, Counts { fail, info, .. })| {
                 let error = match self.errors.get(f) {
-                    Some(error) => format!(". The first error: {}", plain(error)),
+                    Some(error) => format!(". The first error: {}", describe_error(error)),
                     None => String::new(),
                 };
                 format!("no {f} succeeded ({fail} failed, {info} with unknown outcome){error}")
@@ -137,7 +137,7 @@ impl Analysis for StatsAnalysis {
 }
 
 /// Formats an operation's error without Jepsen's jargon.
-fn plain(error: &Value) -> String {
+fn describe_error(error: &Value) -> String {
     match &*error.words() {
         "net-timeout" => "timed out waiting for a reply".to_owned(),
         words => words.trim_start_matches("indeterminate: ").to_owned(),

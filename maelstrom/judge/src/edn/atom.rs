@@ -4,7 +4,7 @@ use super::{Float, Value};
 
 /// Parses `nil`, `true` and `false` in any letter case, and also accepts `null` and `none`. Any
 /// other token is a symbol.
-pub(super) fn any_spelling(token: &str) -> Value {
+pub(super) fn lenient_constant(token: &str) -> Value {
     match token.to_lowercase().as_str() {
         "nil" | "null" | "none" => Value::Nil,
         "true" => Value::Bool(true),
@@ -23,8 +23,8 @@ pub(super) fn looks_numeric(token: &str) -> bool {
 /// Parses a numeric token.
 pub(super) fn number(token: &str) -> Option<Value> {
     // Fast path: most numbers fit into an `i64`, which parses three times as fast.
-    if let Ok(short) = token.parse::<i64>() {
-        return Some(Value::from(short));
+    if let Ok(small) = token.parse::<i64>() {
+        return Some(Value::from(small));
     }
     let digits = token.trim_start_matches('+');
     if let Some(integer) = Value::integer(digits.trim_end_matches('N')) {
@@ -35,7 +35,7 @@ pub(super) fn number(token: &str) -> Option<Value> {
         return (d != 0.0).then_some(Value::Float(Float(n / d)));
     }
     if let Some(decimal) = digits.strip_suffix('M') {
-        return exact(decimal);
+        return exact_decimal(decimal);
     }
     if let Some(address) = digits.strip_prefix("0x") {
         let address = i128::from_str_radix(address, 16).ok()?;
@@ -46,7 +46,7 @@ pub(super) fn number(token: &str) -> Option<Value> {
 
 /// Parses an exact decimal into a normalized symbol: `0.10M` equals `0.1M`, and neither equals a
 /// float.
-fn exact(decimal: &str) -> Option<Value> {
+fn exact_decimal(decimal: &str) -> Option<Value> {
     decimal.parse::<f64>().ok()?;
     let shortest = match decimal.contains('.') && !decimal.contains(['e', 'E']) {
         true => decimal.trim_end_matches('0').trim_end_matches('.'),

@@ -254,8 +254,8 @@ impl Cells {
 
     /// Copies all values of `others` into this arena. Returns the mapping from their old cells to
     /// their new cells.
-    pub fn append(&mut self, others: &Cells) -> Renamed {
-        let renamed = Renamed {
+    pub fn append(&mut self, others: &Cells) -> CellMapping {
+        let mapping = CellMapping {
             elements: self.elements.len(),
             texts: others.texts.iter().map(|text| self.text(text)).collect(),
             others: others
@@ -267,8 +267,8 @@ impl Cells {
         self.elements.reserve_exact(others.elements.len());
         let elements = others.elements.iter();
         self.elements
-            .extend(elements.map(|cell| renamed.cell(*cell)));
-        renamed
+            .extend(elements.map(|cell| mapping.cell(*cell)));
+        mapping
     }
 
     /// Returns whether two cells hold equal values.
@@ -285,14 +285,14 @@ impl Cells {
 
 /// Translates the cells of an appended arena into cells of the combined arena.
 #[derive(Debug)]
-pub(crate) struct Renamed {
+pub(crate) struct CellMapping {
     /// The offset of the appended list elements.
     elements: usize,
     texts: Vec<u32>,
     others: Vec<u32>,
 }
 
-impl Renamed {
+impl CellMapping {
     /// Translates the ID of an interned string.
     pub fn text(&self, text: u32) -> u32 {
         self.texts.get(text as usize).copied().unwrap_or(0)

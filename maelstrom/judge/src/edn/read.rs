@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use super::atom::{any_spelling, looks_numeric, number};
+use super::atom::{lenient_constant, looks_numeric, number};
 use super::{Cell, Cells, Float, Instant, Map, Value};
 
 /// The maximum nesting depth of EDN and JSON values. Each consecutive `#_` counts as a level. The
@@ -13,7 +13,7 @@ use super::{Cell, Cells, Float, Instant, Map, Value};
 pub const MAX_DEPTH: usize = 512;
 
 /// 2^53, above which an `f64` cannot represent every integer.
-const MAX_WHOLE: f64 = 9_007_199_254_740_992.0;
+const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 
 /// A syntax error in EDN text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -447,12 +447,15 @@ impl<'t> Reader<'t> {
             "false" => Some(Value::Bool(false)),
             _ if looks_numeric(token) => number(token),
             _ if is_json => None,
-            _ if self.is_lenient => Some(any_spelling(token)),
+            _ if self.is_lenient => Some(lenient_constant(token)),
             _ => Some(Value::Symbol(token.into())),
         };
         match value {
             Some(Value::Float(Float(x)))
-                if is_json && self.is_lenient && x.fract() == 0.0 && x.abs() < MAX_WHOLE =>
+                if is_json
+                    && self.is_lenient
+                    && x.fract() == 0.0
+                    && x.abs() < MAX_EXACT_INTEGER =>
             {
                 Ok(cells.cell(&Value::from(x as i64)))
             }

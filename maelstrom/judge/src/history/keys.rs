@@ -43,13 +43,13 @@ impl History {
 /// Returns `None` if the key is in the value or the function is unknown.
 fn has_key_field(invocation: &Operation) -> Option<bool> {
     let has_field = key_field(invocation).is_some();
-    let names_no_key = match (&*invocation.f, pair(&invocation.value)) {
+    let has_no_key_in_value = match (&*invocation.f, pair(&invocation.value)) {
         // A cas with a key has the value [key [from to]].
         ("cas", Some([_, to])) => pair(to).is_none(),
         (_, argument) => argument.is_none(),
     };
     let is_known = FUNCTIONS.contains(&&*invocation.f);
-    (is_known && (has_field || names_no_key)).then_some(has_field)
+    (is_known && (has_field || has_no_key_in_value)).then_some(has_field)
 }
 
 fn key_field(operation: &Operation) -> Option<&Value> {

@@ -18,14 +18,14 @@ pub struct Latencies(Vec<u64>);
 
 impl Latencies {
     /// Returns a [`quantile`] of the latencies, or `None` if there are no operations.
-    pub fn quantile(&self, share: f64) -> Option<Duration> {
-        quantile(&self.0, share).map(Duration::from_nanos)
+    pub fn quantile(&self, fraction: f64) -> Option<Duration> {
+        quantile(&self.0, fraction).map(Duration::from_nanos)
     }
 
     /// Returns a [`quantile`] of the latencies in milliseconds, or `None` if there are no
     /// operations.
-    pub fn quantile_ms(&self, share: f64) -> Option<f64> {
-        Some(self.quantile(share)?.as_secs_f64() * 1000.0)
+    pub fn quantile_ms(&self, fraction: f64) -> Option<f64> {
+        Some(self.quantile(fraction)?.as_secs_f64() * 1000.0)
     }
 
     /// Returns the number of operations.
@@ -45,7 +45,7 @@ impl History {
     pub fn ok_latencies(&self, f: Option<&str>) -> Latencies {
         let by_f = self.latencies.iter();
         let by_f = by_f.filter(|(name, _)| f.is_none_or(|f| *name == f));
-        let mut latencies: Vec<u64> = by_f.flat_map(|(_, took)| took).copied().collect();
+        let mut latencies: Vec<u64> = by_f.flat_map(|(_, nanos)| nanos).copied().collect();
         latencies.sort_unstable();
         Latencies(latencies)
     }
@@ -57,7 +57,7 @@ mod tests {
 
     #[test]
     fn quantile_is_the_value_at_the_floor_of_the_rank() {
-        let of_four = |share| quantile(&[1, 2, 3, 4], share);
+        let of_four = |fraction| quantile(&[1, 2, 3, 4], fraction);
         assert_eq!([0.0, 0.49, 0.5, 1.0].map(of_four), [1, 2, 3, 4].map(Some));
         assert_eq!(quantile::<u32>(&[], 0.5), None);
     }

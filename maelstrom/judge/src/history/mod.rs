@@ -205,8 +205,8 @@ impl History {
             self.counterparts[invocation] = Some(position as u32);
             if operation.kind == Kind::Ok {
                 let Operation { time, f, .. } = &self.operations[invocation];
-                let took = operation.time.saturating_sub(*time).as_nanos() as u64;
-                self.latencies.entry(f.clone()).or_default().push(took);
+                let latency = operation.time.saturating_sub(*time).as_nanos() as u64;
+                self.latencies.entry(f.clone()).or_default().push(latency);
             }
         }
         self.end = self.end.max(operation.time);
@@ -257,8 +257,8 @@ impl History {
     /// Returns the position of the entry with the given index. Position and index are equal unless
     /// the indices have gaps.
     fn position(&self, index: usize) -> Option<usize> {
-        let is_there = |operation: &Operation| operation.index == index;
-        if self.operations.get(index).is_some_and(is_there) {
+        let has_index = |operation: &Operation| operation.index == index;
+        if self.operations.get(index).is_some_and(has_index) {
             return Some(index);
         }
         let found = self.operations.binary_search_by_key(&index, |op| op.index);

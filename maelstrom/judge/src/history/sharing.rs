@@ -41,8 +41,8 @@ impl Recent {
         }
         let slot = FixedState::default().hash_one(&*value) as usize % SLOTS;
         // A list equals a vector but prints differently, so compare the variants too.
-        let is_alike = discriminant(&self.slots[slot]) == discriminant(value);
-        if is_alike && self.slots[slot] == *value {
+        let is_same_variant = discriminant(&self.slots[slot]) == discriminant(value);
+        if is_same_variant && self.slots[slot] == *value {
             *value = self.slots[slot].clone();
             return;
         }

@@ -108,7 +108,7 @@ fn compact_json_repeats_only_what_json_cannot_represent_and_reads_back_the_same(
         1 ok echo {"a" #{1}}
     "#;
     let others = format!("{}\n", others.trim());
-    for (text, copies) in [
+    for (text, edn_fields) in [
         (plain.to_owned(), 0),
         (format!("{plain}{others}"), 8),
         (format!("{others}{plain}"), 8),
@@ -119,7 +119,7 @@ fn compact_json_repeats_only_what_json_cannot_represent_and_reads_back_the_same(
             operation.write_compact_json(&mut line);
             line
         });
-        assert_eq!(json.matches(r#""edn":"#).count(), copies, "{json}");
+        assert_eq!(json.matches(r#""edn":"#).count(), edn_fields, "{json}");
         assert_eq!(read_jsonl(&json).unwrap(), history);
     }
 }

@@ -41,7 +41,7 @@ impl NotWellFormed {
     /// Checks a client's next entry against the invocation that its process has open, and returns
     /// the violation if there is one.
     pub(super) fn between(open: Option<&Operation>, next: &Operation) -> Option<NotWellFormed> {
-        let named =
+        let describe =
             |operation: &Operation| format!("operation {} ({})", operation.index, operation.f);
         let process = next.process;
         let reason = match (open, next.kind) {
@@ -49,19 +49,19 @@ impl NotWellFormed {
             (Some(open), Kind::Invoke) => format!(
                 "process {process} began {} before {} had completed. A process runs one operation at a time, so \
                  concurrent clients need separate processes",
-                named(next),
-                named(open),
+                describe(next),
+                describe(open),
             ),
             (None, _) => format!(
                 "process {process} completed {} without having begun it. A completion needs an invocation by the same \
                  process before it",
-                named(next),
+                describe(next),
             ),
             (Some(open), _) if open.f == next.f => return None,
             (Some(open), _) => format!(
                 "process {process} began {} and completed {}. A completion must have the same function as its invocation",
-                named(open),
-                named(next),
+                describe(open),
+                describe(next),
             ),
         };
         Some(NotWellFormed {

@@ -76,7 +76,7 @@ fn verdicts_on_small_histories_match_adya() {
         Isolation::Stale,
         Isolation::Snapshot,
         Isolation::ReadCommitted,
-        Isolation::Nothing,
+        Isolation::Unisolated,
     ];
     let mut verdicts = [0; 3];
     let mut differences = Vec::new();

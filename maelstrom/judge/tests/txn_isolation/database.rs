@@ -20,7 +20,7 @@ pub enum Isolation {
     /// Each read sees the values committed at that time. Writes take effect at commit.
     ReadCommitted,
     /// Each step takes effect at once and is visible to all.
-    Nothing,
+    Unisolated,
 }
 
 /// The type of the values.
@@ -57,7 +57,7 @@ impl State {
     }
 
     /// Returns whether the key was written after commit number `commits`.
-    fn is_newer(&self, key: u64, commits: u64) -> bool {
+    fn was_written_after(&self, key: u64, commits: u64) -> bool {
         let last = self.keys.get(&key).and_then(|all| all.last());
         last.is_some_and(|(commit, _)| *commit > commits)
     }
@@ -129,13 +129,13 @@ impl Database {
             let count = self.written.entry(key).or_default();
             *count += u64::from(!is_read);
             // Switch to a fresh key after every 16 writes.
-            let (age, value) = (count.saturating_sub(1) / 16, *count);
-            (is_read, key + 10 * age, value)
+            let (generation, value) = (count.saturating_sub(1) / 16, *count);
+            (is_read, key + 10 * generation, value)
         });
         let txn: Vec<_> = txn.collect();
         self.record(self.clients[client].process, Kind::Invoke, &txn, &[]);
-        let this = &mut self.clients[client];
-        (this.txn, this.snapshot) = (txn, self.state.commits);
+        let client_state = &mut self.clients[client];
+        (client_state.txn, client_state.snapshot) = (txn, self.state.commits);
     }
 
     /// Performs the next step of a client's transaction, or ends it.
@@ -155,30 +155,30 @@ impl Database {
 
     fn step(&mut self, client: usize, (is_read, key, value): (bool, u64, u64)) {
         let buffered = self.is_buffered();
-        let this = &mut self.clients[client];
-        this.step += 1;
+        let client_state = &mut self.clients[client];
+        client_state.step += 1;
         if !is_read {
             if !buffered {
                 self.state.write(key, value);
             }
             return;
         }
-        let read_only = this.txn.iter().all(|step| step.0);
+        let read_only = client_state.txn.iter().all(|step| step.0);
         let mut elements = self.state.read(
             key,
             match self.isolation {
-                Isolation::Snapshot => this.snapshot,
+                Isolation::Snapshot => client_state.snapshot,
                 Isolation::Stale if read_only => self.state.commits.saturating_sub(5),
                 _ => u64::MAX,
             },
         );
         if self.isolation == Isolation::Snapshot {
-            let own = this.txn[..this.step]
+            let own = client_state.txn[..client_state.step]
                 .iter()
                 .filter(|step| !step.0 && step.1 == key);
             elements.extend(own.map(|step| step.2));
         }
-        this.reads.push(match self.data {
+        client_state.reads.push(match self.data {
             Data::Lists if elements.is_empty() => Value::Nil,
             Data::Lists => Value::vector(elements),
             Data::Registers => elements.last().copied().into(),
@@ -186,16 +186,16 @@ impl Database {
     }
 
     fn end(&mut self, client: usize, outcome_sample: u8) {
-        let this = &mut self.clients[client];
+        let client_state = &mut self.clients[client];
         let (txn, reads) = (
-            std::mem::take(&mut this.txn),
-            std::mem::take(&mut this.reads),
+            std::mem::take(&mut client_state.txn),
+            std::mem::take(&mut client_state.reads),
         );
-        let (process, snapshot) = (this.process, this.snapshot);
-        this.step = 0;
+        let (process, snapshot) = (client_state.process, client_state.snapshot);
+        client_state.step = 0;
         let writes = || txn.iter().filter(|step| !step.0);
         let conflict = self.isolation == Isolation::Snapshot
-            && writes().any(|step| self.state.is_newer(step.1, snapshot));
+            && writes().any(|step| self.state.was_written_after(step.1, snapshot));
         if self.is_buffered() && !conflict {
             self.state.commits += 1;
             writes().for_each(|&(_, key, value)| self.state.write(key, value));

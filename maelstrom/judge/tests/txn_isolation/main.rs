@@ -25,9 +25,9 @@ fn check(data: Data, history: &History, model: &str) -> TxnAnalysis {
 fn assert_permitted(data: Data, history: &History, model: &str) {
     let analysis = check(data, history, model);
     let types = analysis.anomaly_types();
-    let fine = types.is_empty() || types == ["empty-transaction-graph"];
+    let is_permitted = types.is_empty() || types == ["empty-transaction-graph"];
     assert!(
-        fine,
+        is_permitted,
         "{model}: {}",
         analysis.explanation().unwrap_or_default()
     );
@@ -141,8 +141,13 @@ fn each_level_is_distinguished_from_the_next() {
             "snapshot-isolation",
             "lost-update",
         ),
-        (Isolation::Nothing, Data::Lists, "read-uncommitted", "G0"),
-        (Isolation::Nothing, Data::Registers, "read-committed", "G1b"),
+        (Isolation::Unisolated, Data::Lists, "read-uncommitted", "G0"),
+        (
+            Isolation::Unisolated,
+            Data::Registers,
+            "read-committed",
+            "G1b",
+        ),
     ] {
         let history = run(isolation, data, &txns, &schedule);
         let analysis = check(data, &history, model);
@@ -167,7 +172,7 @@ fn hundred_thousand_transactions_get_a_verdict() {
     for (isolation, verdict) in [
         (Isolation::Serial, Verdict::Valid),
         (Isolation::Stale, Verdict::Invalid),
-        (Isolation::Nothing, Verdict::Invalid),
+        (Isolation::Unisolated, Verdict::Invalid),
     ] {
         let history = run(isolation, Data::Lists, &txns, &schedule);
         let analysis = check(Data::Lists, &history, "strict-serializable");

@@ -18,16 +18,16 @@ use super::model::Symbol;
 use super::problem::{Problem, Step, insert, remove};
 use super::tally::Tally;
 
-/// How often an unanswered call may take effect. All variants except `Counted` relax the problem:
+/// How often an unanswered call may take effect. All variants except `Once` relax the problem:
 /// it becomes cheaper to decide and accepts more histories. A history that a relaxed problem
 /// rejects is not linearizable, but acceptance proves nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Supply {
+pub(super) enum ReuseLimit {
     /// At most once. This is the exact problem.
-    Counted,
+    Once,
     /// Calls that set this state share one limit: their total number. All other calls may take
     /// effect any number of times.
-    CountedInto(Symbol),
+    SharedFor(Symbol),
     /// Any number of times.
     Unlimited,
 }
@@ -61,7 +61,7 @@ pub(super) struct UnansweredPaths {
     pub moves: Vec<Move>,
     /// For each class, the limit that blocked a path. More moves could exist only if fewer calls of
     /// the class than this limit had been spent.
-    pub missing: Tally,
+    pub blocking_limits: Tally,
     /// The cost of finding the moves, in units of the search budget.
     pub effort: usize,
 }
@@ -88,49 +88,55 @@ impl Problem {
             reads,
             spent,
         };
-        self.settled(root, Vec::new())
+        self.place_reads(root, Vec::new())
     }
 
     /// Places the calls that involve no choice, layer by layer: pending reads that match the state.
-    fn settled(&self, mut at: Configuration, mut steps: Vec<Step>) -> Move {
-        while at.layer < self.layers() {
-            for read in self.pending(at.layer, false) {
-                if self.op(read).needs() == Some(at.state) && at.reads.binary_search(&read).is_err()
+    fn place_reads(&self, mut config: Configuration, mut steps: Vec<Step>) -> Move {
+        while config.layer < self.layers() {
+            for read in self.pending(config.layer, false) {
+                if self.op(read).needs() == Some(config.state)
+                    && config.reads.binary_search(&read).is_err()
                 {
-                    insert(&mut at.reads, read);
+                    insert(&mut config.reads, read);
                     steps.push(Step::Required(read));
                 }
             }
-            if !remove(&mut at.reads, at.layer) && !remove(&mut at.effects, at.layer) {
+            if !remove(&mut config.reads, config.layer)
+                && !remove(&mut config.effects, config.layer)
+            {
                 // Forget the spent counts of classes that no remaining call can observe.
-                at.spent.retain(|class| self.available(class, at.layer) > 0);
+                config
+                    .spent
+                    .retain(|class| self.available(class, config.layer) > 0);
                 break;
             }
-            at.layer += 1;
+            config.layer += 1;
         }
-        Move { to: at, steps }
+        Move { to: config, steps }
     }
 
     /// Places one required call that changes the state.
-    fn place(&self, at: &Configuration, call: u32, path: UnansweredPath) -> Move {
+    fn place(&self, config: &Configuration, call: u32, path: UnansweredPath) -> Move {
         let state = self.op(call).sets().unwrap_or(path.state);
         let mut to = Configuration {
             state,
-            ..after(at, &path)
+            ..with_path_spent(config, &path)
         };
         insert(&mut to.effects, call);
         let mut steps = path.steps;
         steps.push(Step::Required(call));
-        self.settled(to, steps)
+        self.place_reads(to, steps)
     }
 
     /// Returns the pending state-changing calls that may be placed next. Among equal calls, only
     /// the first to return is a candidate.
-    fn candidates(&self, at: &Configuration) -> Vec<u32> {
+    fn candidates(&self, config: &Configuration) -> Vec<u32> {
         let mut candidates: Vec<u32> = Vec::new();
-        for call in self.pending(at.layer, true) {
-            let known = |earlier: &u32| self.op(*earlier) == self.op(call);
-            if at.effects.binary_search(&call).is_err() && !candidates.iter().any(known) {
+        for call in self.pending(config.layer, true) {
+            let is_duplicate = |earlier: &u32| self.op(*earlier) == self.op(call);
+            if config.effects.binary_search(&call).is_err() && !candidates.iter().any(is_duplicate)
+            {
                 candidates.push(call);
             }
         }
@@ -138,15 +144,15 @@ impl Problem {
     }
 
     /// Returns the moves that use no unanswered call, most promising last.
-    pub fn moves(&self, at: &Configuration) -> Vec<Move> {
-        let here = UnansweredPath {
-            state: at.state,
+    pub fn moves(&self, config: &Configuration) -> Vec<Move> {
+        let empty_path = UnansweredPath {
+            state: config.state,
             ..UnansweredPath::default()
         };
-        let fits = |&call: &u32| self.op(call).step(at.state).is_some();
-        let candidates = self.candidates(at).into_iter().filter(fits);
+        let is_legal = |&call: &u32| self.op(call).step(config.state).is_some();
+        let candidates = self.candidates(config).into_iter().filter(is_legal);
         let mut moves: Vec<_> = candidates
-            .map(|call| self.place(at, call, here.clone()))
+            .map(|call| self.place(config, call, empty_path.clone()))
             .collect();
         self.sort_most_promising_last(&mut moves);
         moves
@@ -156,22 +162,22 @@ impl Problem {
     /// than `effort_max`. The number of paths can be exponential in the number of unanswered calls.
     pub fn unanswered_paths(
         &self,
-        at: &Configuration,
-        supply: Supply,
+        config: &Configuration,
+        reuse_limit: ReuseLimit,
         effort_max: usize,
     ) -> Option<UnansweredPaths> {
-        let candidates = self.candidates(at);
-        let reads = self.pending(at.layer, false);
+        let candidates = self.candidates(config);
+        let reads = self.pending(config.layer, false);
         let reads: Vec<u32> = reads
-            .filter(|read| at.reads.binary_search(read).is_err())
+            .filter(|read| config.reads.binary_search(read).is_err())
             .collect();
         let needs = |&call: &u32| self.op(call).needs();
         let needed: BTreeSet<Symbol> = candidates.iter().chain(&reads).filter_map(needs).collect();
-        let useful = self.useful(at, &candidates, needed.clone());
+        let useful_classes = self.useful_classes(config, &candidates, needed.clone());
         let mut paths = UnansweredPaths::default();
-        let found = self.explore(at, &useful, supply, effort_max, &mut paths)?;
+        let reached = self.explore(config, &useful_classes, reuse_limit, effort_max, &mut paths)?;
         let moves = &mut paths.moves;
-        for path in found
+        for path in reached
             .into_iter()
             .skip(1)
             .filter(|path| needed.contains(&path.state))
@@ -180,14 +186,14 @@ impl Problem {
                 .iter()
                 .filter(|&call| needs(call) == Some(path.state))
             {
-                moves.push(self.place(at, *call, path.clone()));
+                moves.push(self.place(config, *call, path.clone()));
             }
             if reads.iter().any(|read| needs(read) == Some(path.state)) {
                 let to = Configuration {
                     state: path.state,
-                    ..after(at, &path)
+                    ..with_path_spent(config, &path)
                 };
-                moves.push(self.settled(to, path.steps));
+                moves.push(self.place_reads(to, path.steps));
             }
         }
         self.sort_most_promising_last(moves);
@@ -196,63 +202,65 @@ impl Problem {
 
     /// Returns the paths through calls of `classes`, starting with the empty path. A path is
     /// skipped if a known path reaches the same state with a subset of its calls. Records the cost
-    /// in `effort`, and the limits that blocked further paths in `missing`.
+    /// in `effort`, and the limits that blocked further paths in `blocking_limits`.
     fn explore(
         &self,
-        at: &Configuration,
+        config: &Configuration,
         classes: &[(u32, u32)],
-        supply: Supply,
+        reuse_limit: ReuseLimit,
         effort_max: usize,
         UnansweredPaths {
-            missing, effort, ..
+            blocking_limits,
+            effort,
+            ..
         }: &mut UnansweredPaths,
     ) -> Option<Vec<UnansweredPath>> {
         let start = UnansweredPath {
-            state: at.state,
+            state: config.state,
             ..UnansweredPath::default()
         };
-        let mut found = vec![start];
-        let (mut next, mut compared) = (0, 0);
-        while next < found.len() {
-            if compared / COMPARISONS_PER_CONFIGURATION > effort_max {
+        let mut reached = vec![start];
+        let (mut next, mut comparisons) = (0, 0);
+        while next < reached.len() {
+            if comparisons / COMPARISONS_PER_CONFIGURATION > effort_max {
                 return None;
             }
             for &(class, available) in classes {
-                let here = &found[next];
+                let path = &reached[next];
                 let op = self.optional[class as usize].op;
                 // A call without a precondition is useful only at the start of a path.
                 if next > 0 && op.needs().is_none() {
                     continue;
                 }
-                let Some(state) = op.step(here.state) else {
+                let Some(state) = op.step(path.state) else {
                     continue;
                 };
-                let mut used = here.used.clone();
-                let counter = self.counter(class, available, state, at.layer, supply);
+                let mut used = path.used.clone();
+                let counter = self.counter(class, available, state, config.layer, reuse_limit);
                 if let Some((counter, _)) = counter {
                     used.add(counter, 1);
                 }
-                compared += found.len();
-                if found
+                comparisons += reached.len();
+                if reached
                     .iter()
                     .any(|other| other.state == state && other.used.at_most(&used))
                 {
                     continue;
                 }
                 if let Some((counter, available)) = counter
-                    && at.spent.of(counter) + used.of(counter) > available
+                    && config.spent.of(counter) + used.of(counter) > available
                 {
-                    missing.raise(counter, available - here.used.of(counter));
+                    blocking_limits.raise(counter, available - path.used.of(counter));
                     continue;
                 }
-                let mut steps = here.steps.clone();
+                let mut steps = path.steps.clone();
                 steps.push(Step::Optional(class));
-                found.push(UnansweredPath { state, used, steps });
+                reached.push(UnansweredPath { state, used, steps });
             }
             next += 1;
         }
-        *effort = compared / COMPARISONS_PER_CONFIGURATION;
-        Some(found)
+        *effort = comparisons / COMPARISONS_PER_CONFIGURATION;
+        Some(reached)
     }
 
     /// For a call of `class` that sets `state`, returns the class that the call is counted under
@@ -263,48 +271,51 @@ impl Problem {
         available: u32,
         state: Symbol,
         layer: u32,
-        supply: Supply,
+        reuse_limit: ReuseLimit,
     ) -> Option<(u32, u32)> {
-        match supply {
-            Supply::Counted => Some((class, available)),
-            Supply::CountedInto(counted) if counted == state => {
+        match reuse_limit {
+            ReuseLimit::Once => Some((class, available)),
+            ReuseLimit::SharedFor(limited_state) if limited_state == state => {
                 let classes = self.leading_to(state);
                 // Count under the class with the earliest invocation, which becomes available
                 // first.
-                let first = |class: &u32| self.optional[*class as usize].members[0];
-                let all = classes.iter().map(|&class| self.available(class, layer));
-                Some((classes.iter().copied().min_by_key(first)?, all.sum()))
+                let first_invocation = |class: &u32| self.optional[*class as usize].members[0];
+                let counts = classes.iter().map(|&class| self.available(class, layer));
+                Some((
+                    classes.iter().copied().min_by_key(first_invocation)?,
+                    counts.sum(),
+                ))
             }
-            Supply::CountedInto(_) | Supply::Unlimited => None,
+            ReuseLimit::SharedFor(_) | ReuseLimit::Unlimited => None,
         }
     }
 
     /// Returns the classes of unanswered calls that can help to reach one of the `wanted` states,
     /// each with its number of available calls. A class that equals a candidate is excluded,
     /// because the candidate is placed first.
-    fn useful(
+    fn useful_classes(
         &self,
-        at: &Configuration,
+        config: &Configuration,
         candidates: &[u32],
         mut wanted: BTreeSet<Symbol>,
     ) -> Vec<(u32, u32)> {
         let op = |class: u32| self.optional[class as usize].op;
         let is_useful = |class: &u32| {
-            self.available(*class, at.layer) > 0
+            self.available(*class, config.layer) > 0
                 && candidates.iter().all(|&call| self.op(call) != op(*class))
         };
-        let mut useful = Vec::new();
-        let mut new: Vec<Symbol> = wanted.iter().copied().collect();
-        while !new.is_empty() {
-            let leading = new.drain(..).flat_map(|state| self.leading_to(state));
-            let mut classes: Vec<u32> = leading.copied().filter(is_useful).collect();
+        let mut useful_classes = Vec::new();
+        let mut unvisited: Vec<Symbol> = wanted.iter().copied().collect();
+        while !unvisited.is_empty() {
+            let setters = unvisited.drain(..).flat_map(|state| self.leading_to(state));
+            let mut classes: Vec<u32> = setters.copied().filter(is_useful).collect();
             classes.sort_unstable();
             for class in classes {
-                useful.push((class, self.available(class, at.layer)));
-                new.extend(op(class).needs().filter(|state| wanted.insert(*state)));
+                useful_classes.push((class, self.available(class, config.layer)));
+                unvisited.extend(op(class).needs().filter(|state| wanted.insert(*state)));
             }
         }
-        useful
+        useful_classes
     }
 
     /// Sorts the moves so that the most promising one is last. The best move reaches the highest
@@ -325,11 +336,11 @@ impl Problem {
     }
 }
 
-/// Returns a copy of `at` in which the calls of `path` are spent.
-fn after(at: &Configuration, path: &UnansweredPath) -> Configuration {
-    let mut after = at.clone();
+/// Returns a copy of `config` in which the calls of `path` are spent.
+fn with_path_spent(config: &Configuration, path: &UnansweredPath) -> Configuration {
+    let mut next = config.clone();
     for (class, count) in path.used.iter() {
-        after.spent.add(class, count);
+        next.spent.add(class, count);
     }
-    after
+    next
 }

@@ -37,9 +37,9 @@ pub(super) struct Explanation {
 pub(super) fn violation(key: &KeyHistory<'_>, violation: Violation) -> Explanation {
     let stuck = violation.call;
     let returned = key.calls[stuck].returned;
-    let before = key.calls.iter().filter(|call| call.returned.is_some());
-    let before = before.filter(|call| call.returned < returned).count();
-    let (calls, hidden) = shown(&violation);
+    let earlier = key.calls.iter().filter(|call| call.returned.is_some());
+    let earlier = earlier.filter(|call| call.returned < returned).count();
+    let (calls, omitted) = calls_to_draw(&violation);
     let window = Window {
         calls,
         indeterminate: Vec::new(),
@@ -48,12 +48,12 @@ pub(super) fn violation(key: &KeyHistory<'_>, violation: Violation) -> Explanati
     let mut text = format!(
         "{}.\n{}{}\nNo other operation sets these values, so these operations cannot be ordered:\n{}",
         headline(key, stuck),
-        ordered_before(before),
+        ordered_before(earlier),
         contradiction(key, &violation.conflict.reason),
         drawing(key, &window, stuck)
     );
-    if hidden > 0 {
-        text += &format!("  and {hidden} more operations that link these values\n");
+    if omitted > 0 {
+        text += &format!("  and {omitted} more operations that link these values\n");
     }
     Explanation {
         text,
@@ -70,7 +70,7 @@ pub(super) fn overwritten(key: &KeyHistory<'_>, found: Overwritten) -> Explanati
         setter,
         by,
     } = found;
-    let since = match setter {
+    let origin_text = match setter {
         Some(setter) => last_to_set(key, setter),
         None => format!("The register held {} only initially.", needed(key, stuck)),
     };
@@ -80,7 +80,7 @@ pub(super) fn overwritten(key: &KeyHistory<'_>, found: Overwritten) -> Explanati
         from_start: setter.is_none(),
     };
     let text = format!(
-        "{}.\n{since} Then {} overwrote it, and ended before this operation began.\nSo these operations cannot \
+        "{}.\n{origin_text} Then {} overwrote it, and ended before this operation began.\nSo these operations cannot \
          be ordered:\n{}",
         headline(key, stuck),
         key.name(&key.calls[by]),
@@ -119,10 +119,10 @@ fn last_to_set(key: &KeyHistory<'_>, setter: usize) -> String {
 }
 
 /// Returns the calls of a conflict that are drawn, and the number of omitted calls.
-fn shown(violation: &Violation) -> (Vec<usize>, usize) {
+fn calls_to_draw(violation: &Violation) -> (Vec<usize>, usize) {
     let mut calls = violation.conflict.calls.clone();
-    let all = calls.len();
-    if all > MAX_DRAWN {
+    let total = calls.len();
+    if total > MAX_DRAWN {
         let named = match violation.conflict.reason {
             Reason::NeverSet(call) => vec![call],
             Reason::ReplacedTwice(calls) => calls.to_vec(),
@@ -130,16 +130,16 @@ fn shown(violation: &Violation) -> (Vec<usize>, usize) {
             Reason::TooEarly(Precedes(a, b)) => vec![a, b],
             Reason::Interleaved([Precedes(a, b), Precedes(c, d)]) => vec![a, b, c, d],
         };
-        let mut others = MAX_DRAWN - named.len() - 1;
+        let mut free_slots = MAX_DRAWN - named.len() - 1;
         calls.retain(|call| {
             let is_named = named.contains(call) || *call == violation.call;
-            let is_drawn = is_named || others > 0;
-            others -= usize::from(is_drawn && !is_named);
+            let is_drawn = is_named || free_slots > 0;
+            free_slots -= usize::from(is_drawn && !is_named);
             is_drawn
         });
     }
-    let hidden = all - calls.len();
-    (calls, hidden)
+    let omitted = total - calls.len();
+    (calls, omitted)
 }
 
 /// Describes the reason for a conflict.
@@ -239,7 +239,7 @@ fn describe_possible_values(
     states: &BTreeSet<Symbol>,
 ) -> String {
     let call = &key.calls[stuck];
-    let possible = with_unanswered(key, states, call.returned);
+    let possible = reachable_states(key, states, call.returned);
     if call
         .op
         .needs()
@@ -247,19 +247,19 @@ fn describe_possible_values(
     {
         // An unanswered call could have set the needed value, but that unanswered call was already
         // needed to explain an earlier result.
-        let held = alternatives(key, states);
+        let values_text = alternatives(key, states);
         return format!(
-            ". The register held {held}, and every unanswered operation that could have changed it in time was \
+            ". The register held {values_text}, and every unanswered operation that could have changed it in time was \
              needed earlier."
         );
     }
-    let held = alternatives(key, &possible);
-    format!(": the register could only hold {held}.")
+    let values_text = alternatives(key, &possible);
+    format!(": the register could only hold {values_text}.")
 }
 
 /// Returns the states that are reachable from `states` if unanswered calls may take effect any
 /// number of times.
-fn with_unanswered(
+fn reachable_states(
     key: &KeyHistory<'_>,
     states: &BTreeSet<Symbol>,
     before: Option<usize>,
@@ -313,11 +313,11 @@ fn origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option
         return Some(format!("No operation sets it to {value}."));
     };
     if Some(first.invoked) > call.returned {
-        let begun = key.history.get(first.invoked)?;
+        let invocation = key.history.get(first.invoked)?;
         return Some(format!(
             "It is set only later: at {}, process {} sets it to {value} with {}.",
-            milliseconds(begun.time),
-            begun.process,
+            milliseconds(invocation.time),
+            invocation.process,
             key.describe(first.op),
         ));
     }
@@ -335,12 +335,12 @@ fn context(key: &KeyHistory<'_>, stuck: usize) -> Window {
     let mut before: Vec<(usize, usize)> = Vec::new();
     let mut indeterminate = Vec::new();
     for (call, other) in key.calls.iter().enumerate() {
-        let changes = other.op.sets().is_some();
+        let changes_state = other.op.sets().is_some();
         match other.returned {
-            Some(at) if Some(at) < returned && (at > invoked || changes) => {
+            Some(at) if Some(at) < returned && (at > invoked || changes_state) => {
                 before.push((at, call));
             }
-            at if at != returned && changes && Some(other.invoked) < returned => {
+            at if at != returned && changes_state && Some(other.invoked) < returned => {
                 indeterminate.push(call)
             }
             _ => {}
@@ -366,10 +366,10 @@ fn indeterminate(key: &KeyHistory<'_>, window: &Window) -> String {
         kinds.entry(key.calls[call].op).or_default().push(call);
     }
     let mut text = String::new();
-    let each = window.indeterminate.len() <= MAX_LISTED;
+    let is_listed_individually = window.indeterminate.len() <= MAX_LISTED;
     for (op, calls) in kinds {
         let name = key.describe(op);
-        if each {
+        if is_listed_individually {
             for call in calls {
                 text += &format!("    {name}  {}\n", key.when(&key.calls[call]));
             }

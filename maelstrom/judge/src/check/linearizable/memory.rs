@@ -18,12 +18,12 @@ type Key = (u32, Symbol, Box<[u32]>);
 /// A set of known configurations.
 #[derive(Default)]
 pub(super) struct Memory {
-    known: foldhash::HashMap<Key, Vec<Known>>,
+    stored: foldhash::HashMap<Key, Vec<StoredConfiguration>>,
     comparisons: usize,
 }
 
 /// The parts of a configuration that are compared to decide dominance.
-struct Known {
+struct StoredConfiguration {
     reads: Box<[u32]>,
     spent: Tally,
 }
@@ -32,37 +32,38 @@ impl Memory {
     /// If a known configuration dominates `at`, returns the subset of `at.spent` that suffices for
     /// this dominance.
     pub fn find(&mut self, problem: &Problem, at: &Configuration) -> Option<Tally> {
-        let known = self.known.get(&key(at))?;
-        for (compared, known) in (1..).zip(known) {
-            if contains(&known.reads, &at.reads)
-                && let Some(part) = covering_subset(problem, &known.spent, &at.spent)
+        let stored = self.stored.get(&key(at))?;
+        for (compared, stored) in (1..).zip(stored) {
+            if contains(&stored.reads, &at.reads)
+                && let Some(part) = covering_subset(problem, &stored.spent, &at.spent)
             {
                 self.comparisons += compared;
                 return Some(part);
             }
         }
-        self.comparisons += known.len();
+        self.comparisons += stored.len();
         None
     }
 
     /// Stores `at` as if it had spent only `spent`, and removes the configurations that it
     /// dominates.
-    pub fn learn(&mut self, problem: &Problem, at: &Configuration, spent: Tally) {
-        let known = self.known.entry(key(at)).or_default();
-        self.comparisons += known.len();
-        known.retain(|known| {
-            !contains(&at.reads, &known.reads)
-                || covering_subset(problem, &spent, &known.spent).is_none()
+    pub fn record_configuration(&mut self, problem: &Problem, at: &Configuration, spent: Tally) {
+        let stored = self.stored.entry(key(at)).or_default();
+        self.comparisons += stored.len();
+        stored.retain(|stored| {
+            !contains(&at.reads, &stored.reads)
+                || covering_subset(problem, &spent, &stored.spent).is_none()
         });
         let reads = at.reads.as_slice().into();
-        known.push(Known { reads, spent });
+        stored.push(StoredConfiguration { reads, spent });
     }
 
     /// Returns whether exactly this configuration is currently stored.
     pub fn contains_exactly(&self, at: &Configuration) -> bool {
-        let same = |known: &Known| *known.reads == *at.reads && known.spent == at.spent;
-        let known = self.known.get(&key(at));
-        known.is_some_and(|known| known.iter().any(same))
+        let same =
+            |stored: &StoredConfiguration| *stored.reads == *at.reads && stored.spent == at.spent;
+        let stored = self.stored.get(&key(at));
+        stored.is_some_and(|stored| stored.iter().any(same))
     }
 
     /// Returns the number of configuration comparisons so far, which counts against the search
@@ -82,18 +83,18 @@ fn key(at: &Configuration) -> Key {
 fn covering_subset(problem: &Problem, other: &Tally, spent: &Tally) -> Option<Tally> {
     // This loop rejects most inputs before anything is allocated.
     for (class, count) in other.iter() {
-        let short = count.saturating_sub(spent.of(class));
-        if short > 0 && spent.of(problem.optional[class as usize].substitute?) < short {
+        let shortfall = count.saturating_sub(spent.of(class));
+        if shortfall > 0 && spent.of(problem.optional[class as usize].substitute?) < shortfall {
             return None;
         }
     }
-    let mut part = Tally::default();
+    let mut subset = Tally::default();
     for (class, count) in other.iter() {
-        let same = count.min(spent.of(class));
-        part.add(class, same);
-        if same < count {
-            part.add(problem.optional[class as usize].substitute?, count - same);
+        let shared = count.min(spent.of(class));
+        subset.add(class, shared);
+        if shared < count {
+            subset.add(problem.optional[class as usize].substitute?, count - shared);
         }
     }
-    part.at_most(spent).then_some(part)
+    subset.at_most(spent).then_some(subset)
 }

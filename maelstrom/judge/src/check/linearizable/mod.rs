@@ -30,7 +30,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use self::configuration::Supply;
+use self::configuration::ReuseLimit;
 use self::once_written::OnceWritten;
 use self::problem::Problem;
 use self::register::KeyHistory;
@@ -142,13 +142,15 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     if let Some(operation) = key.unsupported {
         return report::not_a_register(key, operation);
     }
-    let by_reads = |once_written: &OnceWritten<'_>| match once_written.decide() {
+    let decide_from_reads = |once_written: &OnceWritten<'_>| match once_written.decide() {
         Ok(order) => report::ordered(key, Some(&order)),
         Err(violation) => report::unordered(key, explain::violation(key, violation)),
     };
     let once_written = OnceWritten::new(&key.calls, key.symbols.values.len());
     let first_budget = match &once_written {
-        Some(once_written) if key.calls.len() > SHORT_BUDGET => return by_reads(once_written),
+        Some(once_written) if key.calls.len() > SHORT_BUDGET => {
+            return decide_from_reads(once_written);
+        }
         Some(_) => SHORT_BUDGET.min(budget),
         None => budget / 50,
     };
@@ -156,7 +158,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     let mut outcome = search(&problem, [NIL], first_budget);
     if outcome == Outcome::Undecided {
         if let Some(once_written) = &once_written {
-            return by_reads(once_written);
+            return decide_from_reads(once_written);
         }
         if let Some(overwritten) = overwritten::find(&key.calls) {
             return report::unordered(key, explain::overwritten(key, overwritten));
@@ -189,17 +191,18 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 fn decide(problem: &Problem, budget: usize) -> Outcome {
     let states = problem.optional_states();
     let share = budget / 4 / states.len().max(1);
-    let supplies = [
-        (Supply::Unlimited, budget / 2),
-        (Supply::Counted, budget / 10),
+    let reuse_limits = [
+        (ReuseLimit::Unlimited, budget / 2),
+        (ReuseLimit::Once, budget / 10),
     ];
-    let supplies = supplies.into_iter();
-    for (supply, budget) in supplies.chain(states.map(|state| (Supply::CountedInto(state), share)))
+    let reuse_limits = reuse_limits.into_iter();
+    for (reuse_limit, budget) in
+        reuse_limits.chain(states.map(|state| (ReuseLimit::SharedFor(state), share)))
     {
-        match sweep(problem, supply, budget) {
+        match sweep(problem, reuse_limit, budget) {
             Outcome::Undecided => {}
             // This result is inconclusive, because a relaxed sweep may use a call more than once.
-            Outcome::Ordered(_) if supply != Supply::Counted => {}
+            Outcome::Ordered(_) if reuse_limit != ReuseLimit::Once => {}
             decided => return decided,
         }
     }

@@ -96,7 +96,7 @@ impl<'a> OnceWritten<'a> {
     /// Returns a linearization of the calls that took effect, or the first call that cannot be
     /// linearized.
     pub fn decide(&self) -> Result<Vec<usize>, Violation> {
-        let mut conflict = match self.until(usize::MAX) {
+        let mut conflict = match self.blocks_until(usize::MAX) {
             Ok((prefix, blocks)) => return Ok(prefix.order(blocks)),
             Err(conflict) => conflict,
         };
@@ -104,10 +104,10 @@ impl<'a> OnceWritten<'a> {
         // returned. Usually the prefix just before that return is linearizable, so the last call is
         // the first violation. Otherwise, continue with the earlier conflict, and bisect the
         // remaining time range to bound the number of attempts.
-        let mut possible = 0;
+        let mut linearizable_until = 0;
         loop {
             let (returned, call) = conflict.last;
-            match self.until(returned) {
+            match self.blocks_until(returned) {
                 Ok((_, blocks)) => {
                     return Err(Violation {
                         call,
@@ -117,9 +117,9 @@ impl<'a> OnceWritten<'a> {
                 }
                 Err(earlier) => conflict = earlier,
             }
-            let middle = usize::midpoint(possible, conflict.last.0);
-            match self.until(middle) {
-                Ok(_) => possible = middle,
+            let middle = usize::midpoint(linearizable_until, conflict.last.0);
+            match self.blocks_until(middle) {
+                Ok(_) => linearizable_until = middle,
                 Err(earlier) => conflict = earlier,
             }
         }
@@ -127,11 +127,11 @@ impl<'a> OnceWritten<'a> {
 
     /// Returns the blocks of the history up to time `end`. Calls that returned later count as
     /// unanswered.
-    fn until(&self, end: usize) -> Result<(Prefix<'_>, Vec<Block>), Conflict> {
+    fn blocks_until(&self, end: usize) -> Result<(Prefix<'_>, Vec<Block>), Conflict> {
         let prefix = Prefix::new(self, end)?;
         let mut blocks = prefix.blocks()?;
         blocks.sort_unstable_by_key(|block| block.returned.0);
-        match crossing(&blocks) {
+        match find_interleaved(&blocks) {
             Some([first, second]) => Err(prefix.interleaved(first, second)),
             None => Ok((prefix, blocks)),
         }
@@ -154,7 +154,7 @@ fn latest(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
 }
 
 /// Finds two blocks that must each precede the other. `blocks` must be sorted by earliest return.
-fn crossing(blocks: &[Block]) -> Option<[Block; 2]> {
+fn find_interleaved(blocks: &[Block]) -> Option<[Block; 2]> {
     let latest = latest(blocks);
     (0..blocks.len()).find_map(|number| {
         let block = blocks[number];

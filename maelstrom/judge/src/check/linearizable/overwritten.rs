@@ -23,33 +23,33 @@ pub(super) struct Overwritten {
 /// Returns the first call, in invocation order, that needs an overwritten value.
 pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
     let setters = Setters::new(calls);
-    let mut needing: Vec<(usize, Symbol)> = Vec::new();
-    let mut setting: Vec<(usize, usize, Symbol)> = Vec::new();
+    let mut readers: Vec<(usize, Symbol)> = Vec::new();
+    let mut writes: Vec<(usize, usize, Symbol)> = Vec::new();
     for (number, call) in calls.iter().enumerate() {
         if let (Some(value), Some(_)) = (call.op.needs(), call.returned) {
-            needing.push((number, value));
+            readers.push((number, value));
         }
         if let (Some(value), Some(returned)) = (call.op.sets(), call.returned) {
-            setting.push((returned, number, value));
+            writes.push((returned, number, value));
         }
     }
-    needing.sort_unstable_by_key(|(number, _)| calls[*number].invoked);
-    setting.sort_unstable();
-    let mut setting = setting.into_iter().peekable();
+    readers.sort_unstable_by_key(|(number, _)| calls[*number].invoked);
+    writes.sort_unstable();
+    let mut writes = writes.into_iter().peekable();
     let mut latest = Latest::default();
-    for (number, value) in needing {
+    for (number, value) in readers {
         let invoked = calls[number].invoked;
-        while let Some((_, setter, value)) = setting.next_if(|(returned, ..)| *returned < invoked) {
+        while let Some((_, setter, value)) = writes.next_if(|(returned, ..)| *returned < invoked) {
             latest.add(calls[setter].invoked, setter, value);
         }
-        let Some((began, by)) = latest.other_than(value) else {
+        let Some((overwrite_invoked, by)) = latest.other_than(value) else {
             continue;
         };
-        let Some(set) = setters.last(value, calls[number].returned) else {
+        let Some(last_setter) = setters.last(value, calls[number].returned) else {
             continue;
         };
-        if Some(began) > set.returned {
-            let setter = set.call;
+        if Some(overwrite_invoked) > last_setter.returned {
+            let setter = last_setter.call;
             let call = number;
             return Some(Overwritten { call, setter, by });
         }
@@ -83,14 +83,14 @@ impl Setters {
             let Some(value) = call.op.sets() else {
                 continue;
             };
-            let of_value: &mut Vec<(usize, Setter)> = setters.entry(value).or_default();
-            let set = Setter {
+            let entries: &mut Vec<(usize, Setter)> = setters.entry(value).or_default();
+            let setter = Setter {
                 returned: Some(call.returned.unwrap_or(usize::MAX)),
                 call: Some(number),
             };
-            let before = of_value.last().map(|(_, before)| *before);
-            let last = before.filter(|before| before.returned > set.returned);
-            of_value.push((call.invoked, last.unwrap_or(set)));
+            let previous = entries.last().map(|(_, previous)| *previous);
+            let last = previous.filter(|previous| previous.returned > setter.returned);
+            entries.push((call.invoked, last.unwrap_or(setter)));
         }
         Setters(setters)
     }
@@ -98,9 +98,9 @@ impl Setters {
     /// Returns the setter of `value` that returned last, among the calls invoked before the time
     /// `before`.
     fn last(&self, value: Symbol, before: Option<usize>) -> Option<Setter> {
-        let of_value = self.0.get(&value)?;
-        let count = of_value.partition_point(|(invoked, _)| Some(*invoked) < before);
-        Some(of_value[count.checked_sub(1)?].1)
+        let entries = self.0.get(&value)?;
+        let count = entries.partition_point(|(invoked, _)| Some(*invoked) < before);
+        Some(entries[count.checked_sub(1)?].1)
     }
 }
 

@@ -129,14 +129,14 @@ impl Problem {
         self.required.len() as u32
     }
 
-    /// Returns the required calls that are pending at a layer, in ascending order. `change` selects
-    /// either the calls that change the state or the calls that do not.
-    pub fn pending(&self, layer: u32, change: bool) -> impl Iterator<Item = u32> {
+    /// Returns the required calls that are pending at a layer, in ascending order. `changes_state`
+    /// selects either the calls that change the state or the calls that do not.
+    pub fn pending(&self, layer: u32, changes_state: bool) -> impl Iterator<Item = u32> {
         let layer = layer as usize;
         let start = layer.checked_sub(1).map_or(0, |before| self.ends[before]);
         let calls = &self.pending[start as usize..self.ends[layer] as usize];
         let calls = calls.iter().copied();
-        calls.filter(move |&call| self.op(call).sets().is_some() == change)
+        calls.filter(move |&call| self.op(call).sets().is_some() == changes_state)
     }
 
     /// Returns the classes of unanswered calls that set `state`, in ascending order.
@@ -204,17 +204,17 @@ fn observable_classes(
         until.filter(|&until| invoked < until)
     };
     loop {
-        let mut settled = true;
+        let mut is_fixed_point = true;
         for &(op, invoked, _) in &unanswered {
             if let Some(until) = last_observation(&last_need, op, invoked)
                 && let Some(needed) = op.needs()
                 && last_need.get(&needed).is_none_or(|&last| last < until)
             {
                 last_need.insert(needed, until);
-                settled = false;
+                is_fixed_point = false;
             }
         }
-        if settled {
+        if is_fixed_point {
             break;
         }
     }

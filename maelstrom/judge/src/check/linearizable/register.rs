@@ -4,7 +4,7 @@ use super::Options;
 use super::drawing::milliseconds;
 use super::model::{RegisterOp, Symbol};
 use super::problem::Call;
-use crate::check::numbers::Numbers;
+use crate::check::numbers::Interner;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
@@ -21,7 +21,7 @@ pub(super) struct KeyHistory<'a> {
     /// The operations that a linearization must explain. Their times are indices into the history.
     pub calls: Vec<Call>,
     /// The interned values.
-    pub symbols: Numbers<'a>,
+    pub symbols: Interner<'a>,
     /// Whether a read of `nil` means that the register was empty.
     pub nil_is_a_value: bool,
     /// The first operation that is not a valid register operation.
@@ -32,7 +32,7 @@ pub(super) struct KeyHistory<'a> {
 /// (locality: Herlihy and Wing 1990). Entries whose value is not a `[key argument]` pair are
 /// ignored.
 pub(super) fn by_key<'a>(history: &'a History, options: &'a Options<'_>) -> Vec<KeyHistory<'a>> {
-    let mut numbers = Numbers::default();
+    let mut numbers = Interner::default();
     let mut keys: Vec<KeyHistory<'_>> = Vec::new();
     for (invocation, completion) in history.pairs() {
         if let Some((key, _)) = key_and_argument(&invocation.value) {
@@ -65,7 +65,7 @@ pub(super) fn key_and_argument(value: &Value) -> Option<(&Value, &Value)> {
 
 impl<'a> KeyHistory<'a> {
     fn new(history: &'a History, key: &'a Value, options: &'a Options<'_>) -> KeyHistory<'a> {
-        let mut symbols = Numbers::default();
+        let mut symbols = Interner::default();
         symbols.of(&options.initial);
         KeyHistory {
             history,
@@ -163,7 +163,7 @@ impl<'a> KeyHistory<'a> {
     pub fn when(&self, call: &Call) -> String {
         let operation = |index| self.history.get(index);
         let invocation = operation(call.invoked).expect("a call's times are history indices");
-        let (process, begun) = (invocation.process, invocation.time);
+        let (process, invoked_at) = (invocation.process, invocation.time);
         match call.returned.and_then(operation) {
             // Print an index if the history has no timestamps, or only small logical ones.
             Some(completion)
@@ -177,10 +177,13 @@ impl<'a> KeyHistory<'a> {
             }
             Some(completion) => format!(
                 "process {process}, {:.3}–{}",
-                begun.as_secs_f64() * 1e3,
+                invoked_at.as_secs_f64() * 1e3,
                 milliseconds(completion.time)
             ),
-            None => format!("process {process}, {}, unanswered", milliseconds(begun)),
+            None => format!(
+                "process {process}, {}, unanswered",
+                milliseconds(invoked_at)
+            ),
         }
     }
 

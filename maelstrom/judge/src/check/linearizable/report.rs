@@ -84,13 +84,13 @@ pub(super) fn unordered(key: &KeyHistory<'_>, explanation: Explanation) -> KeyAn
         examples().map(|&state| configuration(key, state, previous.clone(), pending.clone()));
     let step = |op: Value, model: Value| Value::map([("op", op), ("model", model)]);
     let paths = examples().map(|&state| {
-        let held = key.value(state);
-        let what = key.describe(call.op);
-        let why = format!("can't {what} when the register is {held}");
+        let current_value = key.value(state);
+        let description = key.describe(call.op);
+        let message = format!("can't {description} when the register is {current_value}");
         let before = previous.clone().map(|op| step(op, register(key, state)));
-        let refused = record("Inconsistent", "msg", why.into());
-        let refused = step(completion.clone().into(), refused);
-        Value::vector(before.into_iter().chain([refused]))
+        let illegal_step = record("Inconsistent", "msg", message.into());
+        let illegal_step = step(completion.clone().into(), illegal_step);
+        Value::vector(before.into_iter().chain([illegal_step]))
     });
     let linearizable = Value::map([
         ("valid?", Value::Bool(false)),
@@ -137,11 +137,11 @@ pub(super) fn not_a_register(key: &KeyHistory<'_>, operation: &Operation) -> Key
     ))
 }
 
-fn unknown(why: String) -> KeyAnalysis {
+fn unknown(reason: String) -> KeyAnalysis {
     KeyAnalysis {
         verdict: Verdict::Unknown,
-        linearizable: CheckerError::new(&*why).to_edn(),
-        problem: Some(Contradiction::new("undecided", why, [])),
+        linearizable: CheckerError::new(&*reason).to_edn(),
+        problem: Some(Contradiction::new("undecided", reason, [])),
     }
 }
 

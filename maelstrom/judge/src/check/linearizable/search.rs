@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use super::configuration::{Configuration, Move, Supply};
+use super::configuration::{Configuration, Move, ReuseLimit};
 use super::memory::Memory;
 use super::model::Symbol;
 use super::problem::{Problem, Step};
@@ -63,21 +63,21 @@ pub(super) fn search(
         problem,
         path: Vec::new(),
         roots: from.into_iter().map(|state| problem.root(state)).collect(),
-        dead: Memory::default(),
+        dead_ends: Memory::default(),
         frontier: Frontier::default(),
         budget,
         effort: 0,
     };
-    while search.left() > 0 {
+    while search.remaining_budget() > 0 {
         let Some(next) = search.next_move() else {
             // The search space is exhausted, unless the budget ran out first.
-            return match search.left() {
+            return match search.remaining_budget() {
                 0 => Outcome::Undecided,
                 _ => Outcome::Stuck(search.frontier),
             };
         };
         if next.to.layer == problem.layers() {
-            let path = search.path.iter().flat_map(|frame| &frame.here.steps);
+            let path = search.path.iter().flat_map(|frame| &frame.last_move.steps);
             return Outcome::Ordered(Some(path.chain(&next.steps).copied().collect()));
         }
         search.enter(next);
@@ -94,17 +94,17 @@ struct Search<'a> {
     /// The initial moves that have not been tried yet.
     roots: Vec<Move>,
     /// The dead ends. Each is stored with only the spent calls that cause it.
-    dead: Memory,
+    dead_ends: Memory,
     frontier: Frontier,
     budget: usize,
-    /// The budget used so far, excluding the comparisons in `dead`.
+    /// The budget used so far, excluding the comparisons in `dead_ends`.
     effort: usize,
 }
 
 /// An entry of the search stack.
 struct Frame {
     /// The move that led to this configuration.
-    here: Move,
+    last_move: Move,
     /// The untried moves. Moves with unanswered calls are added after all others have failed.
     moves: Vec<Move>,
     tried_unanswered: bool,
@@ -115,8 +115,8 @@ struct Frame {
 
 impl Search<'_> {
     /// Returns the remaining budget.
-    fn left(&self) -> usize {
-        let spent = self.effort + self.dead.comparisons();
+    fn remaining_budget(&self) -> usize {
+        let spent = self.effort + self.dead_ends.comparisons();
         self.budget.saturating_sub(spent)
     }
 
@@ -124,7 +124,7 @@ impl Search<'_> {
     /// remains or the budget is exhausted.
     fn next_move(&mut self) -> Option<Move> {
         while !self.path.is_empty() {
-            let left = self.left();
+            let remaining_budget = self.remaining_budget();
             let frame = self.path.last_mut()?;
             if let Some(next) = frame.moves.pop() {
                 return Some(next);
@@ -133,15 +133,18 @@ impl Search<'_> {
                 self.leave();
                 continue;
             }
-            let at = &frame.here.to;
-            let Some(paths) = self.problem.unanswered_paths(at, Supply::Counted, left) else {
+            let at = &frame.last_move.to;
+            let Some(paths) = self
+                .problem
+                .unanswered_paths(at, ReuseLimit::Once, remaining_budget)
+            else {
                 self.effort = self.budget;
                 return None;
             };
             self.effort += paths.effort;
             frame.moves = paths.moves;
             frame.tried_unanswered = true;
-            for (class, count) in paths.missing.iter() {
+            for (class, count) in paths.blocking_limits.iter() {
                 frame.cause.raise(class, count);
             }
         }
@@ -150,15 +153,15 @@ impl Search<'_> {
 
     /// Pushes a configuration onto the stack, unless it is a known dead end. The configuration
     /// cannot already be on the stack, because every move places a required call.
-    fn enter(&mut self, here: Move) {
-        if let Some(cause) = self.dead.find(self.problem, &here.to) {
-            self.blame(&cause, &here.steps);
+    fn enter(&mut self, last_move: Move) {
+        if let Some(cause) = self.dead_ends.find(self.problem, &last_move.to) {
+            self.propagate_cause(&cause, &last_move.steps);
             return;
         }
-        self.frontier.reach(&here.to);
+        self.frontier.reach(&last_move.to);
         self.path.push(Frame {
-            moves: self.problem.moves(&here.to),
-            here,
+            moves: self.problem.moves(&last_move.to),
+            last_move,
             tried_unanswered: false,
             cause: Tally::default(),
         });
@@ -166,23 +169,29 @@ impl Search<'_> {
 
     /// Backtracks from a configuration that turned out to be a dead end.
     fn leave(&mut self) {
-        if let Some(Frame { here, cause, .. }) = self.path.pop() {
-            self.blame(&cause, &here.steps);
-            self.dead.learn(self.problem, &here.to, cause);
+        if let Some(Frame {
+            last_move, cause, ..
+        }) = self.path.pop()
+        {
+            self.propagate_cause(&cause, &last_move.steps);
+            self.dead_ends
+                .record_configuration(self.problem, &last_move.to, cause);
         }
     }
 
     /// Records that a move from the current configuration fails whenever `cause` is spent after
     /// the move. The current configuration inherits that cause, minus the calls that the move
     /// itself spends.
-    fn blame(&mut self, cause: &Tally, steps: &[Step]) {
+    fn propagate_cause(&mut self, cause: &Tally, steps: &[Step]) {
         if let Some(frame) = self.path.last_mut() {
             for (class, count) in cause.iter() {
-                let own = steps
+                let spent_by_move = steps
                     .iter()
                     .filter(|&&step| step == Step::Optional(class))
                     .count();
-                frame.cause.raise(class, count.saturating_sub(own as u32));
+                frame
+                    .cause
+                    .raise(class, count.saturating_sub(spent_by_move as u32));
             }
         }
     }

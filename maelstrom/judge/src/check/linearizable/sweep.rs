@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use super::configuration::{Configuration, Move, Supply};
+use super::configuration::{Configuration, Move, ReuseLimit};
 use super::memory::Memory;
 use super::problem::Problem;
 use super::register::NIL;
@@ -16,7 +16,7 @@ use super::search::{Frontier, Outcome};
 
 /// Decides the same question as [`search`](super::search::search()), but does not return a
 /// linearization.
-pub(super) fn sweep(problem: &Problem, supply: Supply, budget: usize) -> Outcome {
+pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -> Outcome {
     let mut layers: BTreeMap<u32, Layer> = BTreeMap::new();
     let mut frontier = Frontier::default();
     let mut moves = vec![problem.root(NIL)];
@@ -39,7 +39,8 @@ pub(super) fn sweep(problem: &Problem, supply: Supply, budget: usize) -> Outcome
         if layer.get().seen.contains_exactly(&at) {
             frontier.reach(&at);
             moves = problem.moves(&at);
-            let Some(paths) = problem.unanswered_paths(&at, supply, budget.saturating_sub(effort))
+            let Some(paths) =
+                problem.unanswered_paths(&at, reuse_limit, budget.saturating_sub(effort))
             else {
                 return Outcome::Undecided;
             };
@@ -61,7 +62,8 @@ impl Layer {
     /// Adds a configuration, unless a known configuration dominates it.
     fn add(&mut self, problem: &Problem, at: Configuration) {
         if self.seen.find(problem, &at).is_none() {
-            self.seen.learn(problem, &at, at.spent.clone());
+            self.seen
+                .record_configuration(problem, &at, at.spent.clone());
             self.waiting.push(at);
         }
     }

@@ -42,10 +42,12 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let end = calls[stuck]
         .returned
         .expect("only a call that returned can be stuck");
-    let before: Vec<usize> = (0..calls.len())
+    let invoked_calls: Vec<usize> = (0..calls.len())
         .filter(|&call| calls[call].invoked < end)
         .collect();
-    let returns = before.iter().filter_map(|&call| calls[call].returned);
+    let returns = invoked_calls
+        .iter()
+        .filter_map(|&call| calls[call].returned);
     let mut returns: Vec<usize> = returns.filter(|&at| at <= end).collect();
     returns.sort();
     let mut window = (1..=returns.len().min(MAX_LENGTH)).find_map(|length| {
@@ -54,7 +56,7 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
             .len()
             .checked_sub(length + 1)
             .map(|last| returns[last] + 1);
-        let window = Window::between(start, end, calls, &before);
+        let window = Window::between(start, end, calls, &invoked_calls);
         window.cannot_be_ordered(calls, None).then_some(window)
     })?;
     for call in window.calls.clone() {
@@ -78,9 +80,14 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
 
 impl Window {
     /// Returns the window from `start` to `end`. Without `start`, it begins with the history.
-    fn between(start: Option<usize>, end: usize, calls: &[Call], before: &[usize]) -> Window {
+    fn between(
+        start: Option<usize>,
+        end: usize,
+        calls: &[Call],
+        invoked_calls: &[usize],
+    ) -> Window {
         let from = start.unwrap_or(0);
-        let (calls, indeterminate) = before
+        let (calls, indeterminate) = invoked_calls
             .iter()
             .filter(|&&call| calls[call].returned.is_none_or(|at| at >= from))
             .partition(|&&call| {
@@ -96,34 +103,34 @@ impl Window {
         }
     }
 
-    /// Returns whether the operations could be ordered if `another` were allowed to take effect.
-    pub fn would_be_ordered_with(&self, calls: &[Call], another: Call) -> bool {
+    /// Returns whether the operations could be ordered if `extra_call` were allowed to take effect.
+    pub fn would_be_ordered_with(&self, calls: &[Call], extra_call: Call) -> bool {
         let moments = self.calls.iter().map(|&call| calls[call]);
         let starts = moments.clone().map(|call| call.invoked).min();
         let ends = moments.filter_map(|call| call.returned).max();
         // A call that ends before the window or starts after it cannot explain anything inside it.
-        let is_over = another.returned.is_some_and(|at| Some(at) < starts);
-        if is_over || Some(another.invoked) > ends {
+        let is_over = extra_call.returned.is_some_and(|at| Some(at) < starts);
+        if is_over || Some(extra_call.invoked) > ends {
             return false;
         }
-        !self.cannot_be_ordered(calls, Some(another))
+        !self.cannot_be_ordered(calls, Some(extra_call))
     }
 
-    /// Returns the window as a separate search problem, with `another` as an extra optional call.
-    fn problem(&self, calls: &[Call], another: Option<Call>) -> Problem {
+    /// Returns the window as a separate search problem, with `extra_call` as an optional call.
+    fn problem(&self, calls: &[Call], extra_call: Option<Call>) -> Problem {
         let inside = self.calls.iter().map(|&call| calls[call]);
         let indeterminate = self.indeterminate.iter().map(|&call| calls[call]);
-        let indeterminate = indeterminate.chain(another).map(|call| Call {
+        let indeterminate = indeterminate.chain(extra_call).map(|call| Call {
             returned: None,
             ..call
         });
-        let own: Vec<_> = inside.chain(indeterminate).collect();
-        Problem::new(&own)
+        let window_calls: Vec<_> = inside.chain(indeterminate).collect();
+        Problem::new(&window_calls)
     }
 
-    /// Returns whether the operations cannot be ordered, even if `another` may take effect.
-    fn cannot_be_ordered(&self, calls: &[Call], another: Option<Call>) -> bool {
-        let problem = self.problem(calls, another);
+    /// Returns whether the operations cannot be ordered, even if `extra_call` may take effect.
+    fn cannot_be_ordered(&self, calls: &[Call], extra_call: Option<Call>) -> bool {
+        let problem = self.problem(calls, extra_call);
         let mut states = BTreeSet::from([NIL]);
         if !self.from_start {
             let required = problem.required.iter().map(|call| call.op);

@@ -45,12 +45,12 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
         findings.add(ErrorType::EmptyTransactionGraph, Anomaly::NoDependencies);
     }
     for scc in cyclic_components(&graph, &time) {
-        let sent = scc.iter().enumerate().flat_map(|(reader, &op)| {
+        let write_reads = scc.iter().enumerate().flat_map(|(reader, &op)| {
             let writers = graph.links_to(op).iter();
             let writers = writers.filter_map(|link| scc.binary_search(&link.first()).ok());
             writers.map(move |writer| (writer, reader))
         });
-        let mut messages: Vec<(usize, usize)> = sent.collect();
+        let mut messages: Vec<(usize, usize)> = write_reads.collect();
         let mut links = messages.clone();
         // First look for a pure write-read cycle, which can only consist of transactions that both
         // send and poll.
@@ -58,30 +58,30 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, findings: &mut Findings) {
         let component = components
             .into_iter()
             .filter(|component| component.len() > 1);
-        let (cycle, exists, members) = match component.min_by_key(Vec::len) {
+        let (cycle, component_error, members) = match component.min_by_key(Vec::len) {
             Some(component) => {
-                let inside = |place: &usize| component.binary_search(place).is_ok();
-                messages.retain(|(writer, reader)| inside(writer) && inside(reader));
+                let is_member = |position: &usize| component.binary_search(position).is_ok();
+                messages.retain(|(writer, reader)| is_member(writer) && is_member(reader));
                 (ErrorType::G1c, ErrorType::Pl2CycleExists, component)
             }
             None => {
                 time.each_pair(&scc, |first, second| links.push((first, second)));
                 // Add a direct real-time edge wherever a message was polled before its send began,
                 // because that edge gives the shortest possible cycle.
-                let op = |place: usize| &ops[scc[place]];
+                let op = |position: usize| &ops[scc[position]];
                 let backwards = messages.iter().map(|&(writer, reader)| (reader, writer));
                 links.extend(backwards.filter(|&(a, b)| op(a).precedes(op(b))));
                 let all = (0..scc.len()).collect();
                 (ErrorType::G1cRealtime, ErrorType::StrongPl2CycleExists, all)
             }
         };
-        let members = members.into_iter().map(|place| scc[place]).collect();
-        findings.add(exists, Anomaly::Component(members));
+        let members = members.into_iter().map(|position| scc[position]).collect();
+        findings.add(component_error, Anomaly::Component(members));
         let mut paths = Paths::new(scc.len(), links.into_iter());
         let shortest = paths.shortest_cycle(messages.into_iter(), |_| true);
         let shortest =
             shortest.expect("real time is acyclic, so every cycle has a write-read edge");
-        let walk: Vec<OpId> = shortest.into_iter().map(|place| scc[place]).collect();
+        let walk: Vec<OpId> = shortest.into_iter().map(|position| scc[position]).collect();
         findings.add(cycle, Anomaly::Cycle(edges(parsed, &walk)));
     }
 }

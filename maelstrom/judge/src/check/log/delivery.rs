@@ -192,7 +192,7 @@ pub(super) fn find_lost_writes(
 
 /// Finds the acknowledged messages that no ok poll had returned by the end of the run.
 pub(super) fn find_unseen(parsed: &ParsedHistory, findings: &mut Findings) {
-    let of_key = |(key, facts): (Key, &KeyFacts)| {
+    let unseen_in_key = |(key, facts): (Key, &KeyFacts)| {
         let unseen = |message: &Message| {
             let facts = &facts.messages[*message];
             facts.acknowledged.is_some() && facts.read.is_none()
@@ -202,7 +202,7 @@ pub(super) fn find_unseen(parsed: &ParsedHistory, findings: &mut Findings) {
         (!unseen.is_empty()).then_some((key, unseen))
     };
     let keys = parsed.keys.iter().enumerate();
-    let messages: Vec<(Key, Vec<Message>)> = keys.filter_map(of_key).collect();
+    let messages: Vec<(Key, Vec<Message>)> = keys.filter_map(unseen_in_key).collect();
     if !messages.is_empty() {
         findings.add(ErrorType::Unseen, Anomaly::Unseen(messages));
     }

@@ -50,18 +50,18 @@ pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
         } else if op.completion.f != "send" {
             positions.advance(&op.polls, parsed);
             let time = op.invocation.time;
-            let mut greatest_of_poll = Duration::ZERO;
+            let mut max_poll_lag = Duration::ZERO;
             for &(key, position) in &positions.in_order {
-                let lag = match ends[key].surpassed(position) {
+                let lag = match ends[key].first_exceeded_at(position) {
                     Some(since) => time.saturating_sub(since),
                     None => Duration::ZERO,
                 };
-                greatest_of_poll = greatest_of_poll.max(lag);
+                max_poll_lag = max_poll_lag.max(lag);
                 if worst.is_none_or(|(greatest, ..)| lag > greatest) {
                     worst = Some((lag, time, process, key));
                 }
             }
-            by_poll.push((time, greatest_of_poll));
+            by_poll.push((time, max_poll_lag));
         }
     }
     by_poll.sort();
@@ -102,7 +102,7 @@ impl LogEnd {
     }
 
     /// Returns when an offset above `position` was first known to exist.
-    fn surpassed(&self, position: i64) -> Option<Duration> {
+    fn first_exceeded_at(&self, position: i64) -> Option<Duration> {
         let next = self.0.partition_point(|(end, _)| *end <= position);
         self.0.get(next).map(|(_, time)| *time)
     }
@@ -136,9 +136,12 @@ impl Positions {
     /// Keeps the positions of the keys that remain assigned. New keys start before their first
     /// message.
     fn assign(&mut self, keys: &[Key], parsed: &ParsedHistory) {
-        let kept = std::mem::take(self);
+        let previous = std::mem::take(self);
         for &key in keys {
-            let position = kept.at.get(&key).map_or(-1, |&at| kept.in_order[at].1);
+            let position = previous
+                .at
+                .get(&key)
+                .map_or(-1, |&at| previous.in_order[at].1);
             self.raise(key, position);
         }
         self.reorder(parsed);

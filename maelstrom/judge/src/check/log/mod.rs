@@ -189,7 +189,7 @@ pub(crate) fn check_by(history: &History, rules: Rules) -> LogAnalysis {
 }
 
 /// Returns the analysis of a history in which a poll returned a message that nobody sent.
-fn unsent(phantom: &Phantom<'_>) -> LogAnalysis {
+fn phantom_analysis(phantom: &Phantom<'_>) -> LogAnalysis {
     let (anomaly, text) = ("no-writer-of-value", phantom.text());
     let findings = vec![Finding::new(anomaly, &text, [phantom.poll])];
     LogAnalysis {
@@ -212,7 +212,7 @@ fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
     if let Some(phantom) = delivery::phantom(parsed) {
         return match rules {
             Rules::Jepsen => Err(phantom.undecided()),
-            Rules::Definition => Ok(unsent(&phantom)),
+            Rules::Definition => Ok(phantom_analysis(&phantom)),
         };
     }
     let orders = &order::version_orders(parsed)?;
@@ -274,8 +274,8 @@ fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
     })
 }
 
-fn names(errors: &BTreeMap<ErrorType, usize>, which: impl Fn(ErrorType) -> bool) -> Value {
-    let errors = errors.keys().filter(|error| which(**error));
+fn names(errors: &BTreeMap<ErrorType, usize>, is_included: impl Fn(ErrorType) -> bool) -> Value {
+    let errors = errors.keys().filter(|error| is_included(**error));
     let mut names: Vec<&str> = errors.map(|error| error.name()).collect();
     names.sort();
     Value::list(names.into_iter().map(Value::keyword))
@@ -283,11 +283,11 @@ fn names(errors: &BTreeMap<ErrorType, usize>, which: impl Fn(ErrorType) -> bool)
 
 /// Returns the distinct errors of the indeterminate sends and polls, in order of first appearance.
 fn info_causes(history: &History) -> Value {
-    let mut known = BTreeSet::new();
+    let mut seen = BTreeSet::new();
     let causes = history
         .iter()
         .filter(|op| op.kind == Kind::Info && reading::is_transactional(&op.f))
         .map(|op| op.error.as_deref().cloned().unwrap_or_default())
-        .filter(|cause| known.insert(cause.clone()));
+        .filter(|cause| seen.insert(cause.clone()));
     Value::list(causes.collect::<Vec<Value>>())
 }

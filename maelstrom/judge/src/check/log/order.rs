@@ -128,7 +128,7 @@ pub(super) fn find_conflicts(
 ) {
     for (key, order) in orders.iter().enumerate() {
         let writer = |message: &Message| parsed.writer(key, *message);
-        let mut places: Vec<(Message, i64)> = Vec::new();
+        let mut occurrences: Vec<(Message, i64)> = Vec::new();
         for (index, (messages, offset)) in order.seen.iter().zip(&order.offsets).enumerate() {
             if messages.len() > 1 {
                 let writers = messages.iter().map(writer).collect();
@@ -140,15 +140,15 @@ pub(super) fn find_conflicts(
             }
             let messages = messages.iter().copied();
             let duplicated = messages.filter(|&m| order.first[m] != order.last[m]);
-            places.extend(duplicated.map(|message| (message, *offset)));
+            occurrences.extend(duplicated.map(|message| (message, *offset)));
         }
         // The sort is stable, so the offsets of each message stay in ascending order.
-        places.sort_by_key(|(message, _)| *message);
-        for places in places.chunk_by(|a, b| a.0 == b.0) {
-            let message = places[0].0;
+        occurrences.sort_by_key(|(message, _)| *message);
+        for occurrences in occurrences.chunk_by(|a, b| a.0 == b.0) {
+            let message = occurrences[0].0;
             let reader = parsed.keys[key].messages[message].read;
             let ops = [writer(&message)].into_iter().chain(reader).collect();
-            let offsets = places.iter().map(|(_, offset)| *offset).collect();
+            let offsets = occurrences.iter().map(|(_, offset)| *offset).collect();
             let kind = FaultKind::Duplicate { offsets };
             findings.add_fault(ErrorType::Duplicate, key, vec![message], ops, kind);
         }

@@ -5,7 +5,7 @@
 //! offsets.
 
 use super::Rules;
-use crate::check::numbers::Numbers;
+use crate::check::numbers::Interner;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
@@ -22,7 +22,7 @@ pub(super) struct ParsedHistory<'h> {
     pub(super) rules: Rules,
     pub(super) ops: Vec<LogOp<'h>>,
     /// The interned keys.
-    pub(super) numbers: Numbers<'h>,
+    pub(super) numbers: Interner<'h>,
     pub(super) keys: Vec<KeyFacts<'h>>,
     /// Whether the history has any client operation, including operations that are not about logs.
     pub(super) has_operations: bool,
@@ -61,7 +61,7 @@ pub(super) struct Record {
 #[derive(Default)]
 pub(super) struct KeyFacts<'h> {
     /// The interned messages.
-    pub(super) numbers: Numbers<'h>,
+    pub(super) numbers: Interner<'h>,
     pub(super) messages: Vec<MessageFacts>,
     /// The first ok poll that lists the key, with or without messages.
     pub(super) polled: Option<OpId>,

@@ -18,11 +18,11 @@ struct Progress {
     /// The messages of an operation, by key.
     messages: for<'s> fn(&'s LogOp<'_>) -> &'s Logs,
     /// Whether an operation with this outcome advances its process's position.
-    moves: fn(Kind) -> bool,
+    advances_position: fn(Kind) -> bool,
     /// Whether an assignment can reset a process's position.
-    follows_assignments: bool,
-    within: JumpErrors,
-    between: JumpErrors,
+    is_reset_by_assignment: bool,
+    within_operation: JumpErrors,
+    between_operations: JumpErrors,
 }
 
 /// The error types for skipping ahead in a log, and for repeating a message or moving backward.
@@ -33,13 +33,13 @@ struct JumpErrors {
 
 const POLLS: Progress = Progress {
     messages: |op| &op.polls,
-    moves: |kind| kind == Kind::Ok,
-    follows_assignments: true,
-    within: JumpErrors {
+    advances_position: |kind| kind == Kind::Ok,
+    is_reset_by_assignment: true,
+    within_operation: JumpErrors {
         skip: Some(ErrorType::IntPollSkip),
         nonmonotonic: ErrorType::IntNonmonotonicPoll,
     },
-    between: JumpErrors {
+    between_operations: JumpErrors {
         skip: Some(ErrorType::PollSkip),
         nonmonotonic: ErrorType::NonmonotonicPoll,
     },
@@ -47,13 +47,13 @@ const POLLS: Progress = Progress {
 
 const SENDS: Progress = Progress {
     messages: |op| &op.sends,
-    moves: |kind| kind != Kind::Fail,
-    follows_assignments: false,
-    within: JumpErrors {
+    advances_position: |kind| kind != Kind::Fail,
+    is_reset_by_assignment: false,
+    within_operation: JumpErrors {
         skip: Some(ErrorType::IntSendSkip),
         nonmonotonic: ErrorType::IntNonmonotonicSend,
     },
-    between: JumpErrors {
+    between_operations: JumpErrors {
         // Other processes may send between two sends of one process.
         skip: None,
         nonmonotonic: ErrorType::NonmonotonicSend,
@@ -75,39 +75,43 @@ pub(super) fn find_jumps(parsed: &ParsedHistory, orders: &[VersionOrder], findin
             // the assigned keys.
             if let Some(keys) = &op.assigned
                 && op.kind != Kind::Fail
-                && (progress.follows_assignments || is_jepsen)
+                && (progress.is_reset_by_assignment || is_jepsen)
             {
                 let is_kept = is_jepsen || !op.seeks();
                 let keys: BTreeSet<&Key> = keys.iter().filter(|_| is_kept).collect();
                 positions.retain(|key, _| keys.contains(key));
             }
             for (key, records) in (progress.messages)(op) {
-                let mut compare = |from: Position, to: Position, names: &JumpErrors| {
-                    let (Some(sent), Some(next)) = (from.1, to.1) else {
+                let mut compare = |from: Position, to: Position, errors: &JumpErrors| {
+                    let (Some(previous), Some(next)) = (from.1, to.1) else {
                         return;
                     };
-                    let delta = orders[*key].distance(sent, next);
+                    let delta = orders[*key].distance(previous, next);
                     let error = match delta {
                         None | Some(1) => None,
-                        Some(2..) => names.skip,
-                        Some(_) => Some(names.nonmonotonic),
+                        Some(2..) => errors.skip,
+                        Some(_) => Some(errors.nonmonotonic),
                     };
                     if let (Some(error), Some(delta)) = (error, delta) {
-                        let (messages, ops) = (vec![sent, next], vec![from.0, to.0]);
+                        let (messages, ops) = (vec![previous, next], vec![from.0, to.0]);
                         findings.add_fault(error, *key, messages, ops, FaultKind::Jump { delta });
                     }
                 };
-                let place = |record: &Record| (id, Some(record.message));
+                let position_of = |record: &Record| (id, Some(record.message));
                 for pair in records.windows(2) {
-                    compare(place(&pair[0]), place(&pair[1]), &progress.within);
+                    compare(
+                        position_of(&pair[0]),
+                        position_of(&pair[1]),
+                        &progress.within_operation,
+                    );
                 }
-                let first = records.first().map_or((id, None), place);
-                let last = records.last().map_or((id, None), place);
-                if !(progress.moves)(op.kind) {
+                let first = records.first().map_or((id, None), position_of);
+                let last = records.last().map_or((id, None), position_of);
+                if !(progress.advances_position)(op.kind) {
                     continue;
                 }
                 if let Some(before) = positions.get(key) {
-                    compare(*before, first, &progress.between);
+                    compare(*before, first, &progress.between_operations);
                 }
                 // In Jepsen, an empty poll or an indeterminate send also replaces the position.
                 // Jepsen therefore misses a jump across such an operation, and reports a send that

@@ -18,7 +18,7 @@ const EMPTY_POLLS: usize = 3;
 /// A process that reads from the beginning.
 struct Reader {
     /// The assignment that moved the reader to the beginning.
-    begun: OpId,
+    assignment: OpId,
     /// The last index that the reader has read for each key, if any.
     positions: BTreeMap<Key, Option<usize>>,
     /// The number of empty polls since the last message.
@@ -40,7 +40,7 @@ pub(super) fn find_unreached(
             readers.remove(&process);
             if op.kind == Kind::Ok && op.seeks() {
                 let reader = Reader {
-                    begun: id,
+                    assignment: id,
                     positions: keys.iter().map(|key| (*key, None)).collect(),
                     empty_polls: 0,
                     last_poll: id,
@@ -76,13 +76,13 @@ impl Reader {
         orders: &[VersionOrder],
         findings: &mut Findings,
     ) {
-        let begun = &parsed.ops[self.begun];
+        let assignment = &parsed.ops[self.assignment];
         for (&key, &position) in &self.positions {
             let (facts, order) = (&parsed.keys[key].messages, &orders[key]);
             let writer = |message: Message| parsed.writer(key, message);
             let is_missing = |&message: &Message| {
-                let was_there = parsed.ops[writer(message)].precedes(begun);
-                facts[message].read.is_some() && was_there && order.first[message] > position
+                let was_acknowledged = parsed.ops[writer(message)].precedes(assignment);
+                facts[message].read.is_some() && was_acknowledged && order.first[message] > position
             };
             let mut messages: Vec<Message> = (0..facts.len()).filter(is_missing).collect();
             messages.sort_by_key(|&message| order.first[message]);

@@ -13,13 +13,13 @@ use crate::history::Kind;
 
 /// The maximum number of examples per error type. The first limit is for one-line examples, and the
 /// second for examples that contain whole operations.
-const SHOWN_SMALL: usize = 32;
-const SHOWN_LARGE: usize = 8;
+const SHORT_EXAMPLES_MAX: usize = 32;
+const LONG_EXAMPLES_MAX: usize = 8;
 
 /// If an operation polled more messages than this, only those near the affected messages are shown.
 const POLLED_MAX: usize = 1000;
 /// The number of messages shown before and after an affected message.
-const NEAR: usize = 8;
+const CONTEXT_MESSAGES: usize = 8;
 
 /// The maximum length of a list in an explanation or a counterexample.
 const LISTED_MAX: usize = 8;
@@ -68,10 +68,11 @@ pub(super) fn text(found: &[Explained]) -> String {
     let Some((root, rest)) = found.split_first() else {
         return String::new();
     };
-    let (same, other): (Vec<_>, Vec<_>) = rest.iter().partition(|error| error.is_part_of(root));
+    let (symptoms, independent): (Vec<_>, Vec<_>) =
+        rest.iter().partition(|error| error.is_part_of(root));
     let mut lines = vec![root.line()];
-    if !same.is_empty() {
-        let names = same
+    if !symptoms.is_empty() {
+        let names = symptoms
             .iter()
             .map(|error| format!("{} ({})", error.error.name(), error.count));
         lines.push(format!(
@@ -79,7 +80,7 @@ pub(super) fn text(found: &[Explained]) -> String {
             list(names)
         ));
     }
-    lines.extend(other.into_iter().map(Explained::line));
+    lines.extend(independent.into_iter().map(Explained::line));
     lines.join("\n")
 }
 
@@ -192,7 +193,7 @@ impl Report<'_, '_> {
         let name = self.key(key);
         let value = self.message(key, messages[0]);
         let values = || messages.iter().map(|&message| self.message(key, message));
-        let sent = self.messages_and_sends(key, messages);
+        let messages_text = self.messages_and_sends(key, messages);
         let last = ops[ops.len() - 1];
         let reader = self.op(last);
         let operation = |op: OpId, near: &[Message]| self.operation(op, key, near);
@@ -204,14 +205,14 @@ impl Report<'_, '_> {
                 entry("offset", offset.into());
                 entry("index", (*index).into());
                 entry("values", Value::set(values()));
-                format!("key {name} has several messages at offset {offset}: {sent}")
+                format!("key {name} has several messages at offset {offset}: {messages_text}")
             }
             FaultKind::Duplicate { offsets } => {
                 entry("value", value);
                 entry("count", offsets.len().into());
                 entry("offsets", Value::vector(offsets.iter().copied()));
                 let offsets = list(offsets.iter());
-                format!("key {name} has message {sent} at several offsets: {offsets}")
+                format!("key {name} has message {messages_text} at several offsets: {offsets}")
             }
             FaultKind::Dirty if error == ErrorType::PrecommittedRead => {
                 entry("value", value.clone());
@@ -222,7 +223,7 @@ impl Report<'_, '_> {
                 entry("value", value);
                 entry("writer", operation(ops[0], messages));
                 entry("reader", operation(last, messages));
-                format!("{reader} polled message {sent} of key {name}, whose send failed")
+                format!("{reader} polled message {messages_text} of key {name}, whose send failed")
             }
             FaultKind::Lost { index, max_read } => {
                 entry("value", value);
@@ -232,16 +233,16 @@ impl Report<'_, '_> {
                 entry("max-read", operation(last, &order.seen[*max_read]));
                 let offset = order.offsets[*max_read];
                 format!(
-                    "no successful poll returned message {sent} of key {name}, although {reader} reached offset {offset}"
+                    "no successful poll returned message {messages_text} of key {name}, although {reader} reached offset {offset}"
                 )
             }
             FaultKind::Jump { delta } => self.jump(error, fault, *delta, &mut entries),
             FaultKind::Unreached => {
                 let poll = self.parsed.ops[last].completion;
                 entry("poll", poll.index.into());
-                entry("messages", Value::list(values().take(SHOWN_SMALL)));
+                entry("messages", Value::list(values().take(SHORT_EXAMPLES_MAX)));
                 format!(
-                    "process {} polled key {name} from the beginning to the end, and did not get {sent}",
+                    "process {} polled key {name} from the beginning to the end, and did not get {messages_text}",
                     poll.process
                 )
             }
@@ -260,7 +261,7 @@ impl Report<'_, '_> {
         let (key, messages, ops) = (fault.key, &fault.messages, &fault.ops);
         let order = &self.orders[key];
         let [first, second] = [0, 1].map(|i| self.parsed.ops[ops[i]].completion);
-        let place = |message: Message| {
+        let describe_position = |message: Message| {
             let offset = order
                 .offset_of(message)
                 .expect("only known offsets are compared");
@@ -280,9 +281,9 @@ impl Report<'_, '_> {
             "process {} {verb} key {} at {} in operation {}, then at {}{second_op}",
             first.process,
             self.key(key),
-            place(messages[0]),
+            describe_position(messages[0]),
             first.index,
-            place(messages[1])
+            describe_position(messages[1])
         );
         entries.push(("delta", delta.into()));
         if error != ErrorType::PollSkip {
@@ -317,14 +318,14 @@ impl Report<'_, '_> {
     /// Formats unseen messages as `{:time ns :unseen {key count} :messages {key (message …)}}` and
     /// as text.
     fn unseen(&self, unseen: &[(Key, Vec<Message>)]) -> (Value, String) {
-        let by_key = |of_key: &dyn Fn(Key, &[Message]) -> Value| {
+        let by_key = |value_of: &dyn Fn(Key, &[Message]) -> Value| {
             let entries = unseen.iter();
-            let entries = entries.map(|(key, messages)| (self.key(*key), of_key(*key, messages)));
+            let entries = entries.map(|(key, messages)| (self.key(*key), value_of(*key, messages)));
             Value::Map(entries.collect())
         };
         let messages = by_key(&|key, messages| {
-            let shown = messages.iter().take(SHOWN_SMALL);
-            Value::list(shown.map(|&message| self.message(key, message)))
+            let examples = messages.iter().take(SHORT_EXAMPLES_MAX);
+            Value::list(examples.map(|&message| self.message(key, message)))
         });
         let mut ended = self.parsed.ops.iter();
         let last = ended.rfind(|op| op.kind == Kind::Ok && op.is_transaction());
@@ -334,24 +335,24 @@ impl Report<'_, '_> {
             ("unseen", by_key(&|_, messages| messages.len().into())),
             ("messages", messages),
         ]);
-        let of_keys = unseen.iter().take(LISTED_MAX).map(|(key, messages)| {
+        let key_texts = unseen.iter().take(LISTED_MAX).map(|(key, messages)| {
             let messages = self.messages_and_sends(*key, messages);
             format!("key {}: {messages}", self.key(*key))
         });
-        let of_keys: Vec<String> = of_keys.collect();
-        let more = match unseen.len() - of_keys.len() {
+        let key_texts: Vec<String> = key_texts.collect();
+        let more = match unseen.len() - key_texts.len() {
             0 => String::new(),
-            left => format!("; and {left} more keys"),
+            omitted => format!("; and {omitted} more keys"),
         };
-        let of_keys = of_keys.join("; ");
+        let key_texts = key_texts.join("; ");
         (
             edn,
-            format!("no successful poll ever returned: {of_keys}{more}"),
+            format!("no successful poll ever returned: {key_texts}{more}"),
         )
     }
 
     fn cycle(&self, error: ErrorType, edges: &[Edge]) -> (Value, String) {
-        let whole = |op: OpId| self.parsed.ops[op].completion.to_edn();
+        let completion_edn = |op: OpId| self.parsed.ops[op].completion.to_edn();
         let nodes = edges.iter().chain(&edges[..1]).map(|edge| edge.from);
         let links = edges.iter().map(|edge| {
             let (from, to) = (self.op(edge.from), self.op(edge.to));
@@ -359,11 +360,11 @@ impl Report<'_, '_> {
                 let invocation = self.parsed.ops[edge.to].invocation;
                 let edn = [
                     ("type", Value::keyword("realtime")),
-                    ("a'", whole(edge.from)),
+                    ("a'", completion_edn(edge.from)),
                     ("b", invocation.to_edn()),
                 ];
-                let begun = invocation.index;
-                let text = format!("{from} ended before {to} began (operation {begun})");
+                let invoked = invocation.index;
+                let text = format!("{from} ended before {to} began (operation {invoked})");
                 return (Value::map(edn), text);
             };
             let (key, message) = (self.key(key), self.message(key, message));
@@ -377,7 +378,7 @@ impl Report<'_, '_> {
         });
         let (links, texts): (Vec<Value>, Vec<String>) = links.unzip();
         let edn = Value::map([
-            ("cycle", Value::vector(nodes.map(whole))),
+            ("cycle", Value::vector(nodes.map(completion_edn))),
             ("steps", Value::list(links)),
             ("type", Value::keyword(error.name())),
         ]);
@@ -385,7 +386,7 @@ impl Report<'_, '_> {
     }
 
     fn component(&self, error: ErrorType, ops: &[OpId]) -> (Value, String) {
-        let (not, edges): (_, &[&str]) = match error {
+        let (violated_model, edges): (_, &[&str]) = match error {
             ErrorType::Pl2CycleExists => ("read-committed", &["union", "ww", "wr"]),
             _ => ("strong-read-committed", &["union", "ww", "wr", "realtime"]),
         };
@@ -393,7 +394,7 @@ impl Report<'_, '_> {
         let edges = edges.iter().map(|edge| Value::keyword(*edge));
         let edn = Value::map([
             ("type", Value::keyword(error.name())),
-            ("not", Value::keyword(not)),
+            ("not", Value::keyword(violated_model)),
             ("subgraph", Value::vector(edges)),
             ("scc-size", ops.len().into()),
             ("scc", Value::set(ops.iter().map(|op| index(op).into()))),
@@ -418,14 +419,14 @@ impl Report<'_, '_> {
     fn messages_and_sends(&self, key: Key, messages: &[Message]) -> String {
         list(messages.iter().map(|&message| {
             let writer = &self.parsed.ops[self.parsed.writer(key, message)];
-            let sent = match writer.kind {
+            let outcome = match writer.kind {
                 Kind::Ok => "acknowledged",
                 Kind::Fail => "refused",
                 Kind::Info | Kind::Invoke => "sent, outcome unknown,",
             };
             let message = self.parsed.message(key, message);
             format!(
-                "{message} ({sent} in operation {})",
+                "{message} ({outcome} in operation {})",
                 writer.completion.index
             )
         }))
@@ -451,7 +452,8 @@ impl Report<'_, '_> {
         let records = op.polls.iter().filter(|(polled, _)| *polled == key);
         let records: Vec<_> = records.flat_map(|(_, records)| records).collect();
         let windows = records.iter().enumerate().filter(|(at, _)| {
-            let window = at.saturating_sub(NEAR)..records.len().min(at + NEAR + 1);
+            let window =
+                at.saturating_sub(CONTEXT_MESSAGES)..records.len().min(at + CONTEXT_MESSAGES + 1);
             records[window]
                 .iter()
                 .any(|record| near.contains(&record.message))
@@ -460,17 +462,17 @@ impl Report<'_, '_> {
             Value::vector([record.offset.into(), self.message(key, record.message)])
         });
         let logs = Value::Map([(self.key(key), Value::vector(pairs))].into());
-        let mut shown = op.completion.clone();
-        shown.value = Value::vector([Value::vector([Value::keyword("poll"), logs])]);
-        shown.to_edn()
+        let mut trimmed = op.completion.clone();
+        trimmed.value = Value::vector([Value::vector([Value::keyword("poll"), logs])]);
+        trimmed.to_edn()
     }
 }
 
 /// Selects the examples to show: the largest skips, the largest backward steps, the shortest cycles
 /// and the simplest conflicts.
 fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
-    let mut shown: Vec<&Anomaly> = anomalies.iter().collect();
-    shown.sort_by_key(|anomaly| match anomaly {
+    let mut examples: Vec<&Anomaly> = anomalies.iter().collect();
+    examples.sort_by_key(|anomaly| match anomaly {
         Anomaly::Fault(fault) => match &fault.kind {
             FaultKind::Conflict { .. } => fault.messages.len() as i64,
             FaultKind::Duplicate { offsets } => offsets.len() as i64,
@@ -483,22 +485,22 @@ fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     match &anomalies[0] {
         Anomaly::Fault(fault) => match fault.kind {
             FaultKind::Jump { delta: 2.. } => {
-                _ = shown.drain(..shown.len().saturating_sub(SHOWN_LARGE))
+                _ = examples.drain(..examples.len().saturating_sub(LONG_EXAMPLES_MAX))
             }
-            FaultKind::Jump { .. } => shown.truncate(SHOWN_LARGE),
-            _ => shown.truncate(SHOWN_SMALL),
+            FaultKind::Jump { .. } => examples.truncate(LONG_EXAMPLES_MAX),
+            _ => examples.truncate(SHORT_EXAMPLES_MAX),
         },
-        _ => shown.truncate(SHOWN_LARGE),
+        _ => examples.truncate(LONG_EXAMPLES_MAX),
     }
-    shown
+    examples
 }
 
 fn list(items: impl ExactSizeIterator<Item = impl ToString>) -> String {
-    let left = items.len().saturating_sub(LISTED_MAX);
+    let omitted = items.len().saturating_sub(LISTED_MAX);
     let items = items.take(LISTED_MAX).map(|item| item.to_string());
     let mut items: Vec<String> = items.collect();
-    if left > 0 {
-        items.push(format!("{left} more"));
+    if omitted > 0 {
+        items.push(format!("{omitted} more"));
     }
     items.join(", ")
 }

@@ -36,8 +36,8 @@ pub enum Answer<S> {
 }
 
 /// Searches for a linearization of `calls`. The search passes the number of visited configurations
-/// to `may_go_on`, and stops when it returns `false`. A limit on that number bounds time and memory
-/// identically on every machine. For a time limit, check a clock instead:
+/// to `should_continue`, and stops when it returns `false`. A limit on that number bounds time and
+/// memory identically on every machine. For a time limit, check a clock instead:
 ///
 /// ```
 /// # use std::time::{Duration, Instant};
@@ -64,14 +64,14 @@ pub enum Answer<S> {
 pub fn judge<M: Model<Op: PartialEq>>(
     model: &M,
     calls: &[Call<M::Op>],
-    may_go_on: &mut dyn FnMut(usize) -> bool,
+    should_continue: &mut dyn FnMut(usize) -> bool,
 ) -> Answer<M::State> {
     let calls: Vec<Call<&M::Op>> = calls.iter().map(Call::as_ref).collect();
     let equal: Equal<'_, M::Op> = &|a, b| a == b;
-    match search(model, &calls, equal, may_go_on) {
+    match search(model, &calls, equal, should_continue) {
         Found::Order(order) => Answer::Order(order),
         Found::Stuck { call, states } => Answer::Contradiction {
-            calls: smallest(model, &calls, call, equal),
+            calls: minimal_contradiction(model, &calls, call, equal),
             stuck: call,
             states,
         },
@@ -81,37 +81,37 @@ pub fn judge<M: Model<Op: PartialEq>>(
 
 /// Returns a small set of calls that proves that the history up to the return of `stuck` is not
 /// linearizable, in invocation order.
-fn smallest<M: Model>(
+fn minimal_contradiction<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
     stuck: usize,
     equal: Equal<'_, M::Op>,
 ) -> Vec<usize> {
     let end = calls[stuck].returned;
-    let before: Vec<usize> = (0..calls.len())
+    let invoked_calls: Vec<usize> = (0..calls.len())
         .filter(|&call| Some(calls[call].invoked) < end)
         .collect();
     let is_answered = |call: &usize| calls[*call].returned.is_some_and(|at| Some(at) <= end);
-    let mut needed: Vec<usize> = before.iter().copied().filter(is_answered).collect();
+    let mut needed: Vec<usize> = invoked_calls.iter().copied().filter(is_answered).collect();
     let mut visited = 0;
     // Checks whether `kept` is still not linearizable if all other calls may take effect at any
     // time, or never. Also returns whether any budget remains.
-    let mut is_enough = |kept: &[usize]| {
+    let mut is_contradictory = |kept: &[usize]| {
         let mut is_kept = vec![false; calls.len()];
         kept.iter().for_each(|&call| is_kept[call] = true);
-        let relaxed: Vec<_> = before
+        let relaxed: Vec<_> = invoked_calls
             .iter()
             .map(|&call| Call {
                 returned: calls[call].returned.filter(|_| is_kept[call]),
                 ..calls[call].clone()
             })
             .collect();
-        let mut share = 0;
-        let found = search(model, &relaxed, equal, &mut |now| {
-            share = now;
-            now < MINIMIZATION_BUDGET / 40
+        let mut attempt_visits = 0;
+        let found = search(model, &relaxed, equal, &mut |visits| {
+            attempt_visits = visits;
+            visits < MINIMIZATION_BUDGET / 40
         });
-        visited += share;
+        visited += attempt_visits;
         (
             matches!(found, Found::Stuck { .. }),
             visited < MINIMIZATION_BUDGET,
@@ -124,11 +124,11 @@ fn smallest<M: Model>(
         .take_while(|&length| length <= MAX_MINIMIZED);
     for length in windows {
         let window = &needed[needed.len().saturating_sub(length)..];
-        let (is_enough, may_go_on) = is_enough(window);
-        if is_enough {
+        let (is_contradictory, should_continue) = is_contradictory(window);
+        if is_contradictory {
             needed = window.to_vec();
         }
-        if is_enough || !may_go_on {
+        if is_contradictory || !should_continue {
             break;
         }
     }
@@ -136,22 +136,23 @@ fn smallest<M: Model>(
     if needed.len() > MAX_MINIMIZED {
         return needed;
     }
-    let mut is_over = false;
+    let mut is_out_of_budget = false;
     let is_needed = |&call: &usize| call == stuck;
     without_needless(needed, is_needed, |kept| {
-        let (is_enough, may_go_on) = (!is_over).then(|| is_enough(&kept))?;
-        is_over = !is_enough && !may_go_on;
-        is_enough.then_some(kept)
+        let (is_contradictory, should_continue) =
+            (!is_out_of_budget).then(|| is_contradictory(&kept))?;
+        is_out_of_budget = !is_contradictory && !should_continue;
+        is_contradictory.then_some(kept)
     })
 }
 
 /// Minimizes `items` by removing chunks, starting with half of the items. Items for which
-/// `is_needed` is true are never removed. `enough` returns `None` to reject a smaller list, and
+/// `is_needed` is true are never removed. `try_subset` returns `None` to reject a smaller list, and
 /// accepts it by returning that list or a subset of it.
 pub(crate) fn without_needless<T: Clone>(
     mut items: Vec<T>,
     is_needed: impl Fn(&T) -> bool,
-    mut enough: impl FnMut(Vec<T>) -> Option<Vec<T>>,
+    mut try_subset: impl FnMut(Vec<T>) -> Option<Vec<T>>,
 ) -> Vec<T> {
     let mut size = items.len() / 2;
     while size > 0 {
@@ -161,9 +162,9 @@ pub(crate) fn without_needless<T: Clone>(
             let needed = items[start..stop].iter().filter(|item| is_needed(item));
             let needed: Vec<T> = needed.cloned().collect();
             let kept = [&items[..start], &needed, &items[stop..]].concat();
-            let is_less = kept.len() < items.len();
-            match is_less.then(|| enough(kept)).flatten() {
-                Some(fewer) => items = fewer,
+            let is_shorter = kept.len() < items.len();
+            match is_shorter.then(|| try_subset(kept)).flatten() {
+                Some(subset) => items = subset,
                 None => start = stop,
             }
         }

@@ -25,7 +25,7 @@ pub(super) struct UsualEffects<S> {
     /// For each state, the number of calls tried and the calls whose result was unusual. The list
     /// is `None` if there are too many such calls.
     exceptions: BTreeMap<Rc<S>, (u32, Option<Vec<u32>>)>,
-    has_any: bool,
+    has_usual_effects: bool,
 }
 
 impl<S: Clone + Ord> UsualEffects<S> {
@@ -33,7 +33,7 @@ impl<S: Clone + Ord> UsualEffects<S> {
         UsualEffects {
             usual: vec![None; calls],
             exceptions: BTreeMap::new(),
-            has_any: false,
+            has_usual_effects: false,
         }
     }
 
@@ -46,26 +46,26 @@ impl<S: Clone + Ord> UsualEffects<S> {
         count: u32,
         step: impl Fn(u32) -> Vec<S>,
     ) -> Option<&[u32]> {
-        if !self.has_any && self.exceptions.len() > STATES_TRIED {
+        if !self.has_usual_effects && self.exceptions.len() > STATES_TRIED {
             return None;
         }
         let entry = self.exceptions.entry(state.clone());
         let (tried, exceptions) = entry.or_insert_with(|| (0, Some(Vec::new())));
         while *tried < count
-            && let Some(found) = exceptions
+            && let Some(unusual_calls) = exceptions
         {
             let result = step(*tried);
             if *self.usual[*tried as usize].get_or_insert_with(|| result.clone()) != result {
-                found.push(*tried);
+                unusual_calls.push(*tried);
             }
             *tried += 1;
-            if found.len() > 8 + *tried as usize / 2 {
+            if unusual_calls.len() > 8 + *tried as usize / 2 {
                 *exceptions = None;
             }
         }
-        self.has_any |= exceptions
+        self.has_usual_effects |= exceptions
             .as_ref()
-            .is_some_and(|found| found.len() < *tried as usize / 2);
+            .is_some_and(|unusual_calls| unusual_calls.len() < *tried as usize / 2);
         exceptions.as_deref()
     }
 }

@@ -46,7 +46,8 @@ impl Layout {
             .filter(|&call| calls[call].returned.is_some())
             .collect();
         answered.sort_by_key(|&call| calls[call].returned);
-        let (unanswered, groups) = grouped(&explaining(model, calls, &answered), calls, equal);
+        let (unanswered, groups) =
+            group_equal_calls(&relevant_unanswered(model, calls, &answered), calls, equal);
         let available = answered.iter().map(|&call| {
             let is_invoked =
                 |next: &Unanswered| Some(calls[next.call].invoked) < calls[call].returned;
@@ -94,25 +95,29 @@ impl Layout {
 
 /// Returns the unanswered calls that could explain a result, directly or through another unanswered
 /// call.
-fn explaining<M: Model>(model: &M, calls: &[Call<&M::Op>], answered: &[usize]) -> Vec<usize> {
+fn relevant_unanswered<M: Model>(
+    model: &M,
+    calls: &[Call<&M::Op>],
+    answered: &[usize],
+) -> Vec<usize> {
     let op = |call: usize| calls[call].op;
-    let mut left: Vec<usize> = (0..calls.len())
+    let mut remaining: Vec<usize> = (0..calls.len())
         .filter(|&call| calls[call].returned.is_none() && !model.is_read(op(call)))
         .collect();
     let mut kept: Vec<usize> = Vec::new();
     let mut explained = answered.to_vec();
     while !explained.is_empty() {
         let explains = |call: &usize| {
-            let before = |other: &&usize| {
+            let is_late_enough = |other: &&usize| {
                 calls[**other]
                     .returned
                     .is_none_or(|at| calls[*call].invoked < at)
             };
-            let mut others = explained.iter().rev().filter(before);
+            let mut others = explained.iter().rev().filter(is_late_enough);
             others.any(|&other| model.may_explain(op(*call), op(other)))
         };
-        let (new, rest) = left.iter().copied().partition(|call| explains(call));
-        (explained, left) = (new, rest);
+        let (new, rest) = remaining.iter().copied().partition(|call| explains(call));
+        (explained, remaining) = (new, rest);
         kept.extend(&explained);
     }
     kept.sort_by_key(|&call| (calls[call].invoked, call));
@@ -120,7 +125,7 @@ fn explaining<M: Model>(model: &M, calls: &[Call<&M::Op>], answered: &[usize]) -
 }
 
 /// Partitions unanswered calls into groups of equal calls.
-fn grouped<Op>(
+fn group_equal_calls<Op>(
     positions: &[usize],
     calls: &[Call<&Op>],
     equal: Equal<'_, Op>,

@@ -89,7 +89,7 @@ impl<I, O> Recorder<I, O> {
         let mut entries = self.entries();
         let returned = entries.tick();
         let call = entries
-            .ending(process)
+            .close_call(process)
             .as_mut()
             .expect("an open call can still take effect");
         call.op.1 = Some(output);
@@ -103,7 +103,7 @@ impl<I, O> Recorder<I, O> {
     /// Panics if the process has no open call.
     #[track_caller]
     pub fn fail(&self, process: u64) {
-        *self.entries().ending(process) = None;
+        *self.entries().close_call(process) = None;
     }
 
     fn entries(&self) -> MutexGuard<'_, Entries<I, O>> {
@@ -119,7 +119,7 @@ impl<I, O> Entries<I, O> {
     }
 
     #[track_caller]
-    fn ending(&mut self, process: u64) -> &mut Option<Call<(I, Option<O>)>> {
+    fn close_call(&mut self, process: u64) -> &mut Option<Call<(I, Option<O>)>> {
         let Some(open) = self.open.remove(&process) else {
             panic!("process {process} has no open call: call `invoke` first");
         };
@@ -188,13 +188,13 @@ where
             }
         }
         let mut judgement = Judgement::default();
-        let mut points = Vec::new();
+        let mut linearization_points = Vec::new();
         for (key, numbers) in keys {
-            let own: Vec<_> = numbers
+            let key_calls: Vec<_> = numbers
                 .iter()
                 .filter_map(|&number| calls[number].call.clone())
                 .collect();
-            let answer = judge(model, &own, &mut |visited| visited < BUDGET);
+            let answer = judge(model, &key_calls, &mut |visited| visited < BUDGET);
             let number = |position: &usize| numbers[*position];
             let name = match format!("{key:?}").as_str() {
                 "()" => "the history".to_owned(),
@@ -205,8 +205,8 @@ where
                     // A call takes effect just after its predecessors, but not before its
                     // invocation.
                     let mut at = 0;
-                    points.extend(order.iter().map(|position| {
-                        at = at.max(own[*position].invoked);
+                    linearization_points.extend(order.iter().map(|position| {
+                        at = at.max(key_calls[*position].invoked);
                         (at, number(position))
                     }));
                 }
@@ -229,14 +229,17 @@ where
                     judgement.text += &format!(
                         "{name} is undecided: the search visited {BUDGET} states, and found an order of \
                          {placed} of {} calls\n",
-                        own.len()
+                        key_calls.len()
                     );
                 }
             }
         }
-        points.sort_by_key(|(at, _)| *at);
+        linearization_points.sort_by_key(|(at, _)| *at);
         if judgement.verdict == Verdict::Valid {
-            judgement.order = points.into_iter().map(|(_, number)| number).collect();
+            judgement.order = linearization_points
+                .into_iter()
+                .map(|(_, number)| number)
+                .collect();
         }
         judgement
     }

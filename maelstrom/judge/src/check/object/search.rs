@@ -42,20 +42,20 @@ const DEPTH_LIMITS: [usize; 4] = [0, 1, 3, usize::MAX];
 /// backtracks further.
 const RECENT_FRAMES: usize = 256;
 
-/// Searches for a linearization while `may_go_on` returns `true` for the number of visited
+/// Searches for a linearization while `should_continue` returns `true` for the number of visited
 /// configurations.
 pub(super) fn search<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
     equal: Equal<'_, M::Op>,
-    may_go_on: &mut dyn FnMut(usize) -> bool,
+    should_continue: &mut dyn FnMut(usize) -> bool,
 ) -> Found<M::State> {
     let layout = Layout::new(model, calls, equal);
     let (mut visited, mut furthest) = (0, 0);
-    for (attempt, longest) in DEPTH_LIMITS.into_iter().enumerate() {
+    for (attempt, max_length) in DEPTH_LIMITS.into_iter().enumerate() {
         // Limit the early attempts, so that most of the budget remains for the later ones.
-        let last = attempt + 1 == DEPTH_LIMITS.len();
-        let share = match last {
+        let is_last = attempt + 1 == DEPTH_LIMITS.len();
+        let attempt_budget = match is_last {
             true => usize::MAX,
             false => 4 * visited.max(50 * calls.len() + 20_000),
         };
@@ -64,22 +64,22 @@ pub(super) fn search<M: Model>(
             calls,
             layout: &layout,
             equal,
-            longest,
-            is_limited: false,
+            max_length,
+            hit_length_limit: false,
             is_stopped: false,
             path: Vec::new(),
-            dead: BTreeMap::new(),
+            dead_ends: BTreeMap::new(),
             frontier: (0, BTreeSet::new()),
             visited,
             steps: 0,
             effects: UsualEffects::new(layout.unanswered.len()),
         };
-        let found = search.run(&mut |visited| visited < share && may_go_on(visited));
+        let found = search.run(&mut |visited| visited < attempt_budget && should_continue(visited));
         visited = search.visited;
         furthest = furthest.max(search.frontier.0);
         match found {
             Some(order) => return Found::Order(order),
-            None if search.is_stopped || search.is_limited => {}
+            None if search.is_stopped || search.hit_length_limit => {}
             None => {
                 let (layer, states) = search.frontier;
                 return Found::Stuck {
@@ -88,7 +88,7 @@ pub(super) fn search<M: Model>(
                 };
             }
         }
-        if !may_go_on(visited) {
+        if !should_continue(visited) {
             break;
         }
     }
@@ -125,7 +125,7 @@ struct Frame<S> {
 
 /// The known dead ends. Maps a layer, the placed calls and a state to the sets of used unanswered
 /// calls with which they failed.
-type Dead<S> = BTreeMap<(u32, Vec<u32>, Rc<S>), Vec<Used>>;
+type DeadEnds<S> = BTreeMap<(u32, Vec<u32>, Rc<S>), Vec<Used>>;
 
 struct Search<'a, M: Model> {
     model: &'a M,
@@ -133,12 +133,12 @@ struct Search<'a, M: Model> {
     layout: &'a Layout,
     equal: Equal<'a, M::Op>,
     /// The maximum length of a sequence of unanswered calls.
-    longest: usize,
+    max_length: usize,
     /// Whether the length limit cut off a sequence of unanswered calls.
-    is_limited: bool,
+    hit_length_limit: bool,
     is_stopped: bool,
     path: Vec<Frame<M::State>>,
-    dead: Dead<M::State>,
+    dead_ends: DeadEnds<M::State>,
     /// The highest layer reached, and the states there.
     frontier: (u32, BTreeSet<Rc<M::State>>),
     visited: usize,
@@ -149,7 +149,7 @@ struct Search<'a, M: Model> {
 
 impl<M: Model> Search<'_, M> {
     /// Returns the linearization, if one was found.
-    fn run(&mut self, may_go_on: &mut dyn FnMut(usize) -> bool) -> Option<Vec<usize>> {
+    fn run(&mut self, should_continue: &mut dyn FnMut(usize) -> bool) -> Option<Vec<usize>> {
         let root = Configuration {
             layer: 0,
             state: Rc::new(self.model.initial()),
@@ -157,21 +157,21 @@ impl<M: Model> Search<'_, M> {
             used: Used::default(),
             steps: Vec::new(),
         };
-        let mut next = Some(self.settled(root));
+        let mut next = Some(self.place_reads(root));
         while let Some(to) = next {
             self.visited += 1;
             if to.layer == self.layout.layers() {
                 let path = self.path.iter().map(|frame| &frame.at).chain([&to]);
                 return Some(path.flat_map(|at| &at.steps).copied().collect());
             }
-            if !may_go_on(self.visited) {
+            if !should_continue(self.visited) {
                 self.is_stopped = true;
                 return None;
             }
-            if !self.is_dead(&to) {
+            if !self.is_dead_end(&to) {
                 self.enter(to);
             }
-            next = self.next_move(may_go_on);
+            next = self.next_move(should_continue);
         }
         None
     }
@@ -204,14 +204,14 @@ impl<M: Model> Search<'_, M> {
     /// remains or the search was stopped.
     fn next_move(
         &mut self,
-        may_go_on: &mut dyn FnMut(usize) -> bool,
+        should_continue: &mut dyn FnMut(usize) -> bool,
     ) -> Option<Configuration<M::State>> {
         while let Some(mut frame) = self.path.pop() {
             if frame.dropped > 0 {
                 frame.moves = self.moves(&frame.at);
                 frame.moves.truncate(std::mem::take(&mut frame.dropped));
             }
-            while frame.moves.is_empty() && self.lengthen(&mut frame, may_go_on) {}
+            while frame.moves.is_empty() && self.extend_paths(&mut frame, should_continue) {}
             if self.is_stopped {
                 return None;
             }
@@ -219,14 +219,14 @@ impl<M: Model> Search<'_, M> {
                 self.path.push(frame);
                 return Some(next);
             }
-            self.learn(frame.at);
+            self.record_dead_end(frame.at);
         }
         None
     }
 
     /// Places the calls that involve no choice, layer by layer: pending reads that are legal in the
     /// current state.
-    fn settled(&self, mut at: Configuration<M::State>) -> Configuration<M::State> {
+    fn place_reads(&self, mut at: Configuration<M::State>) -> Configuration<M::State> {
         while at.layer < self.layout.layers() {
             for &call in self.layout.pending(at.layer) {
                 if let Err(place) = at.placed.binary_search(&call)
@@ -251,8 +251,8 @@ impl<M: Model> Search<'_, M> {
         let mut moves = Vec::new();
         let open: Vec<u32> = self.open(at).collect();
         for (i, &call) in open.iter().enumerate().rev() {
-            let is_known = |&earlier: &u32| (self.equal)(self.op(earlier), self.op(call));
-            if open[..i].iter().any(is_known) {
+            let is_duplicate = |&earlier: &u32| (self.equal)(self.op(earlier), self.op(call));
+            if open[..i].iter().any(is_duplicate) {
                 continue;
             }
             for state in self.model.step(&at.state, self.op(call)) {
@@ -261,7 +261,7 @@ impl<M: Model> Search<'_, M> {
                 let place = to.placed.partition_point(|&other| other < call);
                 to.placed.insert(place, call);
                 to.steps = vec![self.layout.answered[call as usize]];
-                moves.push(self.settled(to));
+                moves.push(self.place_reads(to));
             }
         }
         moves
@@ -273,19 +273,19 @@ impl<M: Model> Search<'_, M> {
         pending.filter(|call| at.placed.binary_search(call).is_err())
     }
 
-    fn is_dead(&self, at: &Configuration<M::State>) -> bool {
-        let known = self
-            .dead
+    fn is_dead_end(&self, at: &Configuration<M::State>) -> bool {
+        let used_sets = self
+            .dead_ends
             .get(&(at.layer, at.placed.clone(), at.state.clone()));
-        known.is_some_and(|known| known.iter().any(|used| at.used.includes(used)))
+        used_sets.is_some_and(|used_sets| used_sets.iter().any(|used| at.used.includes(used)))
     }
 
-    fn learn(&mut self, at: Configuration<M::State>) {
-        let known = self
-            .dead
+    fn record_dead_end(&mut self, at: Configuration<M::State>) {
+        let used_sets = self
+            .dead_ends
             .entry((at.layer, at.placed, at.state))
             .or_default();
-        known.retain(|used| !used.includes(&at.used));
-        known.push(at.used);
+        used_sets.retain(|used| !used.includes(&at.used));
+        used_sets.push(at.used);
     }
 }

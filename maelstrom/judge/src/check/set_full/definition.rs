@@ -12,22 +12,30 @@ fn outcome_of(history: &History, element: i64) -> Option<(Outcome, Duration)> {
         .pairs()
         .find(|(op, _)| op.f == "add" && op.value == element)?
         .0;
-    let holds = |op: &Operation| op.value.as_seq().is_some_and(|all| all.contains(&element));
+    let contains_element =
+        |op: &Operation| op.value.as_seq().is_some_and(|all| all.contains(&element));
     let reads: Vec<_> = history
         .pairs()
         .filter_map(|(invocation, completion)| Some((invocation, completion?)))
         .filter(|(op, end)| op.f == "read" && end.kind == Kind::Ok && end.index > add.index)
         .collect();
     let last = |present: bool| {
-        let matching = reads.iter().filter(|(_, end)| holds(end) == present);
+        let matching = reads
+            .iter()
+            .filter(|(_, end)| contains_element(end) == present);
         matching.map(|(op, _)| *op).max_by_key(|op| op.index)
     };
     let (present, absent) = (last(true), last(false));
     let acknowledged = history
         .clients()
         .filter(|op| op.kind == Kind::Ok && op.f == "add" && op.value == element);
-    let shown = reads.iter().map(|(_, end)| *end).filter(|end| holds(end));
-    let known = acknowledged.chain(shown).min_by_key(|op| op.index);
+    let containing_reads = reads
+        .iter()
+        .map(|(_, end)| *end)
+        .filter(|end| contains_element(end));
+    let known = acknowledged
+        .chain(containing_reads)
+        .min_by_key(|op| op.index);
 
     let index = |op: Option<&Operation>| op.map_or(-1, |op| op.index as i64);
     let latency = |read: Option<&Operation>, known: &Operation| {
@@ -43,7 +51,7 @@ fn outcome_of(history: &History, element: i64) -> Option<(Outcome, Duration)> {
     let was_known = known.is_some_and(|known| begin.is_some_and(|begin| known.index < begin));
     if let Some(known) = known
         && was_known
-        && finals().any(|(_, end)| !holds(end))
+        && finals().any(|(_, end)| !contains_element(end))
     {
         return Some((Outcome::Lost, latency(present, known)));
     }
@@ -73,20 +81,20 @@ fn histories() -> impl Strategy<Value = History> {
         let mut open: [Option<String>; 5] = Default::default();
         let mut adds = 0..;
         let entries = steps.into_iter().enumerate();
-        let entries = entries.map(|(i, (process, is_add, end, listed))| {
+        let entries = entries.map(|(i, (process, is_add, end, read_values))| {
             let open = &mut open[process];
             let entry = match open.take() {
-                Some(begun) => match ["ok", "ok", "fail", "info"][end] {
-                    "ok" => format!("ok {}", begun.replace("nil", &format!("{listed:?}"))),
-                    end => format!("{end} {begun}"),
+                Some(request) => match ["ok", "ok", "fail", "info"][end] {
+                    "ok" => format!("ok {}", request.replace("nil", &format!("{read_values:?}"))),
+                    end => format!("{end} {request}"),
                 },
                 None => {
-                    let begun = match is_add {
+                    let request = match is_add {
                         true => format!("add {}", adds.next().unwrap_or(0)),
                         false if i >= final_from => "read nil :final? true".to_owned(),
                         false => "read nil".to_owned(),
                     };
-                    format!("invoke {}", open.insert(begun))
+                    format!("invoke {}", open.insert(request))
                 }
             };
             format!("{process} {entry} :time {}", i * 700_000)
@@ -101,24 +109,24 @@ proptest! {
     fn outcomes_match_the_definition(history in histories()) {
         let analysis = check(&history, "add");
         let outcomes: Vec<_> = (0..80).map_while(|n| Some((n, outcome_of(&history, n)?))).collect();
-        let with = |outcome| {
-            let matching = outcomes.iter().filter(move |(_, (is, _))| *is == outcome);
+        let with_outcome = |outcome| {
+            let matching = outcomes.iter().filter(move |(_, (actual, _))| *actual == outcome);
             matching.map(|(n, (_, latency))| (Value::from(*n), *latency))
         };
-        let values = |outcome| with(outcome).map(|(value, _)| value).collect::<Vec<_>>();
+        let values = |outcome| with_outcome(outcome).map(|(value, _)| value).collect::<Vec<_>>();
         prop_assert_eq!(analysis.attempt_count, outcomes.len());
         prop_assert_eq!(analysis.stable_count, values(Outcome::Stable).len());
         prop_assert_eq!(&analysis.lost, &values(Outcome::Lost));
         prop_assert_eq!(&analysis.never_read, &values(Outcome::NeverRead));
 
         let sorted = |outcome| {
-            let mut latencies: Vec<_> = with(outcome).map(|(_, latency)| latency).collect();
+            let mut latencies: Vec<_> = with_outcome(outcome).map(|(_, latency)| latency).collect();
             latencies.sort();
             latencies
         };
         prop_assert_eq!(&analysis.stable_latencies, &sorted(Outcome::Stable));
         prop_assert_eq!(&analysis.lost_latencies, &sorted(Outcome::Lost));
-        let stale: Vec<_> = with(Outcome::Stable)
+        let stale: Vec<_> = with_outcome(Outcome::Stable)
             .filter(|(_, latency)| !latency.is_zero())
             .map(|(value, _)| value)
             .collect();

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use crate::check::numbers::Numbers;
+use crate::check::numbers::Interner;
 use crate::edn::Value;
 
 /// The observations of one element. Reads are identified by the index of their invocation.
@@ -24,13 +24,13 @@ pub(super) struct Element<'h> {
     pub copies_max: usize,
     /// The completion of the most recently processed read that contained the element. `copies` is
     /// the number of copies in that read.
-    listed_by: Option<usize>,
+    counted_read: Option<usize>,
     copies: usize,
 }
 
 impl Element<'_> {
     /// Records a completion that proves that the element exists.
-    fn prove(&mut self, completion: usize) {
+    fn mark_known(&mut self, completion: usize) {
         self.known = Some(self.known.map_or(completion, |known| known.min(completion)));
     }
 }
@@ -38,7 +38,7 @@ impl Element<'_> {
 /// A read that completed.
 pub(super) struct Read<'h> {
     /// The values that the read returned.
-    pub listed: &'h [Value],
+    pub values: &'h [Value],
     /// The index of its invocation.
     pub invocation: usize,
     /// The index of its completion.
@@ -49,13 +49,13 @@ pub(super) struct Read<'h> {
 #[derive(Default)]
 pub(super) struct Elements<'h> {
     elements: Vec<Element<'h>>,
-    places: Numbers<'h>,
+    indices: Interner<'h>,
 }
 
 impl<'h> Elements<'h> {
     /// Records the invocation of an add. Invocations must be recorded in history order.
     pub fn insert(&mut self, value: &'h Value, invocation: usize) {
-        if self.places.of(value) == self.elements.len() {
+        if self.indices.of(value) == self.elements.len() {
             self.elements.push(Element {
                 value,
                 added: invocation,
@@ -64,7 +64,7 @@ impl<'h> Elements<'h> {
                 last_absent: None,
                 is_missed_at_end: false,
                 copies_max: 0,
-                listed_by: None,
+                counted_read: None,
                 copies: 0,
             });
         }
@@ -72,8 +72,8 @@ impl<'h> Elements<'h> {
 
     /// Records that the add of `value` was acknowledged.
     pub fn acknowledge(&mut self, value: &Value, completion: usize) {
-        if let Some(place) = self.places.get(value) {
-            self.elements[place].prove(completion);
+        if let Some(index) = self.indices.get(value) {
+            self.elements[index].mark_known(completion);
         }
     }
 
@@ -83,40 +83,40 @@ impl<'h> Elements<'h> {
     /// therefore the last read that missed it, and the element needs no further visits. Until then,
     /// the element is visited only for reads that contain it. The running time is thus linear in
     /// the total length of all reads, even if many reads are short.
-    pub fn follow(&mut self, mut reads: Vec<Read<'h>>) {
+    pub fn process_reads(&mut self, mut reads: Vec<Read<'h>>) {
         reads.sort_by_key(|read| Reverse(read.invocation));
         let mut never_missed = Remaining::all(self.elements.len());
         for read in &reads {
-            self.list(read);
+            self.record_read(read);
             // Ignore the elements whose add began after the read completed.
             let end = self
                 .elements
                 .partition_point(|element| element.added < read.completion);
-            never_missed.retain_before(end, |place| {
-                let element = &mut self.elements[place];
-                let is_listed = element.listed_by == Some(read.completion);
-                if !is_listed {
+            never_missed.retain_before(end, |index| {
+                let element = &mut self.elements[index];
+                let is_present = element.counted_read == Some(read.completion);
+                if !is_present {
                     element.last_absent = Some(read.invocation);
                 }
-                is_listed
+                is_present
             });
         }
     }
 
     /// Records the elements that a read contains. Ignores values whose add had not begun.
-    fn list(&mut self, read: &Read<'_>) {
-        for value in read.listed {
-            let Some(place) = self.places.get(value) else {
+    fn record_read(&mut self, read: &Read<'_>) {
+        for value in read.values {
+            let Some(index) = self.indices.get(value) else {
                 continue;
             };
-            let element = &mut self.elements[place];
+            let element = &mut self.elements[index];
             if element.added > read.completion {
                 continue;
             }
-            element.prove(read.completion);
+            element.mark_known(read.completion);
             element.last_present.get_or_insert(read.invocation);
-            if element.listed_by != Some(read.completion) {
-                element.listed_by = Some(read.completion);
+            if element.counted_read != Some(read.completion) {
+                element.counted_read = Some(read.completion);
                 element.copies = 0;
             }
             element.copies += 1;
@@ -158,10 +158,10 @@ impl Remaining {
     fn retain_before(&mut self, end: usize, mut keep: impl FnMut(usize) -> bool) {
         let mut link = 0;
         while (self.next[link] as usize) < end {
-            let place = self.next[link] as usize;
-            match keep(place) {
-                true => link = place + 1,
-                false => self.next[link] = self.next[place + 1],
+            let index = self.next[link] as usize;
+            match keep(index) {
+                true => link = index + 1,
+                false => self.next[link] = self.next[index + 1],
             }
         }
     }

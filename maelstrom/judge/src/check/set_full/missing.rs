@@ -33,43 +33,43 @@ pub(super) fn describe(
         (node_of(read.process).unwrap_or_else(process), read)
     });
     // Keep the last read of each node, or of each process if the nodes are unknown.
-    let last: BTreeMap<String, &Operation> = named.collect();
-    let shown = last.iter().map(|(name, read)| {
+    let last_reads: BTreeMap<String, &Operation> = named.collect();
+    let read_values = last_reads.iter().map(|(name, read)| {
         let values = read.value.as_seq().unwrap_or_default();
         (name, values.iter().collect())
     });
-    let shown: BTreeMap<&String, BTreeSet<&Value>> = shown.collect();
+    let read_values: BTreeMap<&String, BTreeSet<&Value>> = read_values.collect();
     let mut groups: BTreeMap<Vec<&str>, Vec<&Value>> = BTreeMap::new();
     for element in lost {
-        let lacking = shown
+        let missing_on = read_values
             .iter()
-            .filter(|(_, shown)| !shown.contains(element.value));
-        let mut lacking: Vec<&str> = lacking.map(|(name, _)| name.as_str()).collect();
+            .filter(|(_, read_values)| !read_values.contains(element.value));
+        let mut missing_on: Vec<&str> = missing_on.map(|(name, _)| name.as_str()).collect();
         // Sort n9 before n10.
-        lacking.sort_by_key(|name| (name.len(), *name));
-        groups.entry(lacking).or_default().push(element.value);
+        missing_on.sort_by_key(|name| (name.len(), *name));
+        groups.entry(missing_on).or_default().push(element.value);
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     groups.sort_by_key(|(_, values)| std::cmp::Reverse(values.len()));
     let others = groups.split_off(groups.len().min(GROUPS_MAX));
     let groups = groups.into_iter().map(|(names, values)| {
         let count = values.len();
-        let what = match count {
+        let subject = match count {
             1 => "1 value is missing".to_owned(),
             _ => format!("{count} values are missing"),
         };
-        let place = match names.len() {
+        let location = match names.len() {
             0 => "from earlier reads, but not from the last ones".to_owned(),
-            n if n == shown.len() && n > 1 => "on every node".to_owned(),
+            n if n == read_values.len() && n > 1 => "on every node".to_owned(),
             // Use different wording for processes, which read values but do not store them.
             _ if names[0].starts_with("process ") => {
                 let plural = if count == 1 { "" } else { "s" };
-                let (who, values) = (first_names(&names), listed(&values));
-                return format!("{who} did not read {count} value{plural}: {values}");
+                let (readers, values) = (first_names(&names), format_values(&values));
+                return format!("{readers} did not read {count} value{plural}: {values}");
             }
             _ => format!("on {}", first_names(&names)),
         };
-        format!("{what} {place}: {}", listed(&values))
+        format!("{subject} {location}: {}", format_values(&values))
     });
     let mut lines: Vec<String> = groups.collect();
     match others.iter().map(|(_, values)| values.len()).sum() {
@@ -79,13 +79,14 @@ pub(super) fn describe(
     }
 
     let added: BTreeSet<&Value> = elements.iter().map(|element| element.value).collect();
-    let foreign = shown.values().flatten().copied();
-    let foreign: BTreeSet<&Value> = foreign.filter(|value| !added.contains(value)).collect();
-    if !foreign.is_empty() {
+    let never_added = read_values.values().flatten().copied();
+    let never_added: BTreeSet<&Value> =
+        never_added.filter(|value| !added.contains(value)).collect();
+    if !never_added.is_empty() {
         lines.push(format!(
             "reads show values that were never added: {} (a value keeps its type: 0, 0.0 and \"0\" are \
              three values)",
-            listed(&Vec::from_iter(foreign))
+            format_values(&Vec::from_iter(never_added))
         ));
     }
     lines
@@ -101,7 +102,7 @@ fn first_names(names: &[&str]) -> String {
     }
 }
 
-fn listed(values: &[&Value]) -> String {
+fn format_values(values: &[&Value]) -> String {
     let mut shown: Vec<String> = values
         .iter()
         .take(MAX_LISTED)

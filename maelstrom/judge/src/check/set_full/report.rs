@@ -150,7 +150,7 @@ fn contradiction(history: &History, element: &Element) -> Contradiction {
         Some(cite(history.completion(entry).unwrap_or(entry)))
     };
     let known = cited(element.known).unwrap_or_default();
-    let how = match element.known.and_then(|i| history.get(i)) {
+    let verb = match element.known.and_then(|i| history.get(i)) {
         Some(op) if op.f == "read" => "first read by",
         _ => "acknowledged to",
     };
@@ -160,7 +160,7 @@ fn contradiction(history: &History, element: &Element) -> Contradiction {
     };
     let absent = cited(element.last_absent).unwrap_or_default();
     let value = element.value;
-    let text = format!("value {value}: {how} {known}, {present}, missing for {absent}");
+    let text = format!("value {value}: {verb} {known}, {present}, missing for {absent}");
     let proof = [element.known, element.last_present, element.last_absent];
     let proof: Vec<usize> = proof.into_iter().flatten().collect();
     Contradiction::new("lost", text, proof).about(Flaw::Lost, None, vec![value.clone()])

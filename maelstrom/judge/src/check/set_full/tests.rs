@@ -130,7 +130,7 @@ fn final_read_without_an_answer_proves_nothing() {
 }
 
 #[test]
-fn last_means_invoked_last_and_not_completed_last() {
+fn reads_are_ordered_by_invocation_and_not_by_completion() {
     // Process 1 begins before process 2 and ends after it.
     let overlapping = |first: &str, second: &str| {
         outcome_of(&format!(
@@ -270,7 +270,7 @@ fn latencies_round_down_to_whole_milliseconds() {
 }
 
 #[test]
-fn broadcasts_are_adds_by_another_name() {
+fn broadcast_can_serve_as_the_add_function() {
     let text = "0 invoke broadcast 5
                 0 ok broadcast 5
                 1 invoke read nil

@@ -162,7 +162,7 @@ pub struct TxnAnalysis {
     disputed: BTreeSet<Value>,
     boundary: Boundary,
     /// The verdict for a history in which no transaction depends on another.
-    if_empty: Verdict,
+    verdict_if_empty: Verdict,
     remarks: Vec<String>,
 }
 
@@ -174,7 +174,7 @@ impl TxnAnalysis {
         failure: Option<CheckerError>,
     ) -> TxnAnalysis {
         let all: BTreeSet<Anomaly> = found.0.keys().copied().collect();
-        let counts = |anomaly: &Anomaly| {
+        let is_reported = |anomaly: &Anomaly| {
             requested.forbidden.contains(anomaly) || *anomaly == Anomaly::EmptyTransactionGraph
         };
         let unknown_model = requested
@@ -184,11 +184,11 @@ impl TxnAnalysis {
         TxnAnalysis {
             data,
             failure: unknown_model.or(failure),
-            reported: all.iter().copied().filter(counts).collect(),
+            reported: all.iter().copied().filter(is_reported).collect(),
             disputed: found.disputed(),
             boundary: model::boundary(&all),
             found,
-            if_empty: Verdict::Unknown,
+            verdict_if_empty: Verdict::Unknown,
             remarks: requested.remark().into_iter().collect(),
         }
     }
@@ -202,7 +202,7 @@ impl TxnAnalysis {
     /// Makes a history without any dependencies invalid instead of unknown. Maelstrom does this for
     /// txn-rw-register, where such a history means that the nodes returned nothing useful.
     pub fn with_dependencies_demanded(mut self) -> TxnAnalysis {
-        self.if_empty = Verdict::Invalid;
+        self.verdict_if_empty = Verdict::Invalid;
         self
     }
 
@@ -269,21 +269,21 @@ impl TxnAnalysis {
 
     /// Returns the anomalies to explain: all anomalies if the check failed, and otherwise only the
     /// reported ones.
-    fn shown(&self) -> Vec<Anomaly> {
-        let mut shown: Vec<Anomaly> = match self.failure {
+    fn anomalies_to_explain(&self) -> Vec<Anomaly> {
+        let mut anomalies_to_explain: Vec<Anomaly> = match self.failure {
             Some(_) => self.found.0.keys().copied().collect(),
             None => self.reported.iter().copied().collect(),
         };
         // Mention an empty graph only if there is nothing else to explain.
-        if self.failure.is_some() || shown.len() > 1 {
-            shown.retain(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph);
+        if self.failure.is_some() || anomalies_to_explain.len() > 1 {
+            anomalies_to_explain.retain(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph);
         }
-        shown.sort_by_key(|anomaly| self.is_doubtful(anomaly));
-        shown
+        anomalies_to_explain.sort_by_key(|anomaly| self.is_disputed(anomaly));
+        anomalies_to_explain
     }
 
     /// Returns whether every example of an anomaly relies on a disputed order.
-    fn is_doubtful(&self, anomaly: &Anomaly) -> bool {
+    fn is_disputed(&self, anomaly: &Anomaly) -> bool {
         let mut examples = self.found.0[anomaly].examples.iter();
         !examples.any(|example| self.is_certain(example))
     }
@@ -292,7 +292,7 @@ impl TxnAnalysis {
     fn counted(&self) -> Vec<Anomaly> {
         match self.failure {
             Some(_) => Vec::new(),
-            None => self.shown(),
+            None => self.anomalies_to_explain(),
         }
     }
 
@@ -337,7 +337,7 @@ impl Analysis for TxnAnalysis {
         let empty = BTreeSet::from([Anomaly::EmptyTransactionGraph]);
         match &self.reported {
             _ if self.failure.is_some() => Verdict::Unknown,
-            reported if *reported == empty => self.if_empty,
+            reported if *reported == empty => self.verdict_if_empty,
             reported => Verdict::from_valid(reported.is_empty()),
         }
     }
@@ -395,7 +395,7 @@ impl Analysis for TxnAnalysis {
             examples.sort_by_key(|example| example.words.len());
             let examples = examples.into_iter().take(CONTRADICTIONS_MAX);
             examples.map(move |example| {
-                let text = example.short.as_ref().unwrap_or(&example.words);
+                let text = example.summary.as_ref().unwrap_or(&example.words);
                 let found = Contradiction::new(anomaly.name(), &**text, &*example.operations);
                 let (key, versions) = example.subject.clone().unzip();
                 found.about(anomaly.flaw(), key, versions.unwrap_or_default())
@@ -408,14 +408,14 @@ impl Analysis for TxnAnalysis {
         if self.verdict() == Verdict::Valid {
             return None;
         }
-        let shown = self.shown();
+        let anomalies_to_explain = self.anomalies_to_explain();
         let failure = self.failure.iter().map(|failure| failure.message.clone());
-        let certain = shown.partition_point(|anomaly| !self.is_doubtful(anomaly));
+        let certain = anomalies_to_explain.partition_point(|anomaly| !self.is_disputed(anomaly));
         let explained = certain.clamp(1, EXPLAINED_MAX);
-        let examples = shown.iter().take(explained);
+        let examples = anomalies_to_explain.iter().take(explained);
         let examples = examples.map(|anomaly| self.describe(*anomaly).text);
         let mut lines: Vec<String> = failure.chain(examples).collect();
-        if let Some(more @ [_, ..]) = shown.get(explained..) {
+        if let Some(more @ [_, ..]) = anomalies_to_explain.get(explained..) {
             lines.push(format!("also found: {}", names(more).join(", ")));
         }
         Some(lines.join("\n"))

@@ -13,7 +13,7 @@ use super::order::RealTime;
 pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
     let nodes = graph.nodes();
     // The vertices are the transactions, followed by the moments of `time`.
-    let before = |vertex: usize, link: usize| match vertex.checked_sub(nodes) {
+    let predecessor = |vertex: usize, link: usize| match vertex.checked_sub(nodes) {
         Some(moment) => match link {
             0 => Some(time.ended_at(moment)),
             1 if moment > 0 => Some(vertex - 1),
@@ -27,7 +27,7 @@ pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
         }
     };
     let mut cyclic_components = Vec::new();
-    each_component(nodes + time.moments(), before, |component| {
+    each_component(nodes + time.moments(), predecessor, |component| {
         if component.len() > 1 {
             let transactions = component.iter().copied();
             let mut members: Vec<Node> = transactions.filter(|&vertex| vertex < nodes).collect();
@@ -46,25 +46,25 @@ pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
 /// reversed edges, with an explicit stack instead of recursion.
 fn each_component(
     nodes: usize,
-    before: impl Fn(Node, usize) -> Option<Node>,
+    predecessor: impl Fn(Node, usize) -> Option<Node>,
     mut yield_component: impl FnMut(&[Node]),
 ) {
     const UNSEEN: u32 = 0;
     const DONE: u32 = u32::MAX;
     // Tarjan's preorder number and lowlink of each node.
     let mut number = vec![UNSEEN; nodes];
-    let mut lowest = number.clone();
+    let mut lowlink = number.clone();
     let mut visited = UNSEEN;
     // `open` holds the nodes whose component is not complete. `path` holds the nodes on the path to
     // the current node, each with its next edge to follow.
     let mut open: Vec<Node> = Vec::new();
     let mut path: Vec<(Node, usize)> = Vec::new();
     for root in 0..nodes {
-        let mut enter = (number[root] == UNSEEN).then_some(root);
+        let mut next_node = (number[root] == UNSEEN).then_some(root);
         loop {
-            if let Some(node) = enter.take() {
+            if let Some(node) = next_node.take() {
                 visited += 1;
-                (number[node], lowest[node]) = (visited, visited);
+                (number[node], lowlink[node]) = (visited, visited);
                 open.push(node);
                 path.push((node, 0));
             }
@@ -72,20 +72,20 @@ fn each_component(
                 break;
             };
             let node = *node;
-            if let Some(first) = before(node, *link) {
+            if let Some(first) = predecessor(node, *link) {
                 *link += 1;
                 match number[first] {
-                    UNSEEN => enter = Some(first),
+                    UNSEEN => next_node = Some(first),
                     DONE => {}
-                    number => lowest[node] = lowest[node].min(number),
+                    number => lowlink[node] = lowlink[node].min(number),
                 }
                 continue;
             }
             path.pop();
-            if let Some(&(later, _)) = path.last() {
-                lowest[later] = lowest[later].min(lowest[node]);
+            if let Some(&(parent, _)) = path.last() {
+                lowlink[parent] = lowlink[parent].min(lowlink[node]);
             }
-            if lowest[node] == number[node] {
+            if lowlink[node] == number[node] {
                 let start = open.iter().rposition(|&other| other == node);
                 let start = start.expect("the node is open");
                 open[start..].iter().for_each(|&node| number[node] = DONE);
@@ -111,9 +111,9 @@ impl Components {
     pub fn of(nodes: usize, links: impl Iterator<Item = (Node, Node)>) -> Components {
         let mut links_to = vec![Vec::new(); nodes];
         links.for_each(|(first, second)| links_to[second].push(first));
-        let before = |node: Node, link: usize| links_to[node].get(link).copied();
+        let predecessor = |node: Node, link: usize| links_to[node].get(link).copied();
         let (mut of, mut members) = (vec![0; nodes], Vec::new());
-        each_component(nodes, before, |component| {
+        each_component(nodes, predecessor, |component| {
             component.iter().for_each(|&node| of[node] = members.len());
             let mut component = component.to_vec();
             component.sort_unstable();

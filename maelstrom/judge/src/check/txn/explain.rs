@@ -37,7 +37,7 @@ pub struct Finding {
     /// The example as text. It may have several lines, and has no trailing newline.
     pub words: String,
     /// A one-sentence summary, if there is one.
-    pub short: Option<String>,
+    pub summary: Option<String>,
     /// The indices of the operations that prove the anomaly.
     pub operations: Vec<usize>,
     /// The affected key and its affected versions, if the example concerns a single key.
@@ -52,7 +52,7 @@ impl Finding {
         Finding {
             edn,
             words,
-            short: None,
+            summary: None,
             operations,
             subject: None,
             cycle: Vec::new(),
@@ -60,29 +60,29 @@ impl Finding {
     }
 
     /// Creates an example of an anomalous read. `value` is the formatted result of the read, and
-    /// `what` describes the fact that it contradicts.
+    /// `contradicted_fact` describes the fact that the read contradicts.
     pub fn of_read(
         txns: &Transactions<'_>,
         txn: &Transaction<'_>,
         (read, value): (&Mop<'_>, String),
-        more: Vec<(&str, Value)>,
-        what: std::fmt::Arguments<'_>,
+        extra_fields: Vec<(&str, Value)>,
+        contradicted_fact: std::fmt::Arguments<'_>,
     ) -> Finding {
         let (operation, key) = (txn.operation, txns.keys[read.key as usize]);
         let words = format!(
-            "operation {} did {}\nit read key {key} as {value}, but {what}",
+            "operation {} did {}\nit read key {key} as {value}, but {contradicted_fact}",
             operation.index,
             in_words(&operation.value),
         );
-        let short = format!(
-            "a transaction read {value} from key {}, but {what}",
+        let summary = format!(
+            "a transaction read {value} from key {}, but {contradicted_fact}",
             key.words()
         );
         let mop = Value::vector([Value::keyword("r"), key.clone(), read.value.clone()]);
         let entries = [("op", operation.to_edn()), ("mop", mop)];
-        let edn = Value::map(entries.into_iter().chain(more));
+        let edn = Value::map(entries.into_iter().chain(extra_fields));
         Finding {
-            short: Some(short),
+            summary: Some(summary),
             ..Finding::new(edn, words, vec![operation.index])
         }
     }
@@ -163,10 +163,10 @@ impl<'h> Explainer<'_, 'h> {
             steps.push(step);
         }
         let closing = operations.clone().take(1);
-        let whole = operations.clone().chain(closing).map(Operation::to_edn);
+        let cycle_edn = operations.clone().chain(closing).map(Operation::to_edn);
         let name = Anomaly::Cycle(cycle.class).name();
         let edn = Value::map([
-            ("cycle", Value::vector(whole)),
+            ("cycle", Value::vector(cycle_edn)),
             ("steps", Value::list(steps)),
             ("type", Value::keyword(name)),
         ]);

@@ -54,7 +54,7 @@ struct Lists<'a, 'h> {
 
 impl Lists<'_, '_> {
     /// Returns `append` unless its transaction failed.
-    fn unfailed(&self, append: Option<Access>) -> Option<Access> {
+    fn unless_failed(&self, append: Option<Access>) -> Option<Access> {
         append.filter(|append| !self.txns.all[append.node()].is_failed())
     }
 }
@@ -81,7 +81,7 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
                     next: Some(append.value),
                 });
             };
-            if let Some(writer) = self.unfailed(key.last_writer(length)) {
+            if let Some(writer) = self.unless_failed(key.last_writer(length)) {
                 link(Relation::Ww, writer);
             }
             key.readers_at(length)
@@ -92,7 +92,7 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
             let second = Access::new(node, step);
             if let Some(last) = list(read.value).and_then(<[_]>::last)
                 && let writer = self.versions.writer_of_last(second, read.key, last)
-                && let Some(first) = self.unfailed(writer)
+                && let Some(first) = self.unless_failed(writer)
             {
                 yield_link(Link {
                     relation: Relation::Wr,

@@ -33,8 +33,8 @@ pub fn find(txns: &Transactions<'_>, found: &mut Found) {
     for (node, txn) in txns.ok() {
         for mop in &txn.mops {
             let first_read = &mut first_reads[mop.key as usize];
-            let own = first_read.as_mut().filter(|(reader, _)| *reader == node);
-            match (mop.is_read, own) {
+            let own_read = first_read.as_mut().filter(|(reader, _)| *reader == node);
+            match (mop.is_read, own_read) {
                 (true, None) => *first_read = Some((node, Some(mop.value))),
                 (true, Some(_)) | (false, None) => {}
                 (false, Some((_, read))) => updates.extend(read.take().map(|version| Update {
@@ -74,16 +74,16 @@ fn finding(txns: &Transactions<'_>, updates: &[Update<'_>]) -> Finding {
     let key = txns.keys[key as usize];
     let operations = updates.iter();
     let operations = operations.map(|update| txns.all[update.node].operation);
-    let old = list_in_words(version);
-    let mut words = format!("each of these read key {key} as {old} and then wrote it:");
+    let version_text = list_in_words(version);
+    let mut words = format!("each of these read key {key} as {version_text} and then wrote it:");
     for op in operations.clone() {
         words += &format!("\n{} (operation {})", in_words(&op.value), op.index);
     }
-    let whole = operations.clone().map(Operation::to_edn);
+    let txns_edn = operations.clone().map(Operation::to_edn);
     let edn = Value::map([
         ("key", key.clone()),
         ("value", version.clone()),
-        ("txns", Value::vector(whole)),
+        ("txns", Value::vector(txns_edn)),
     ]);
     let operations = operations.map(|op| op.index).collect();
     Finding::new(edn, words, operations).about(key, vec![version.clone()])

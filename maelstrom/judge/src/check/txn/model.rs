@@ -119,8 +119,8 @@ pub fn is_model(name: &str) -> bool {
 /// Returns the names and aliases of all consistency models, weakest first.
 pub fn model_names() -> Vec<&'static str> {
     let names = MODELS.iter().flat_map(|model| {
-        let usual = std::iter::once(&model.name);
-        usual.chain(model.aliases)
+        let canonical = std::iter::once(&model.name);
+        canonical.chain(model.aliases)
     });
     names.copied().collect()
 }

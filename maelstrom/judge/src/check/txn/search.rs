@@ -26,7 +26,7 @@ use super::components::{Components, cyclic_components};
 use super::graph::{Graph, Node, Relation, Relations};
 use super::order::RealTime;
 pub use paths::Paths;
-use paths::closed_by_a_path;
+use paths::pivots_on_cycles;
 
 /// A cycle in which each transaction depends on the previous one, and the first on the last.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,7 +54,7 @@ pub fn cycles(graph: &Graph, time: &RealTime) -> Vec<Cycle> {
 }
 
 /// Returns the relations other than anti-dependencies that a cycle of `class` may use.
-fn flow(class: Class) -> Relations {
+fn non_anti_relations(class: Class) -> Relations {
     let data: &[Relation] = match class.shape {
         Shape::G0 => &[Relation::Ww],
         _ => &[Relation::Ww, Relation::Wr],
@@ -152,18 +152,19 @@ impl<'a> Component<'a> {
             at.map_or(Relations::default(), |at| links[at].1)
         };
         let links: Vec<Relations> = walk.iter().zip(next).map(link).collect();
-        let [writes, any] = [Shape::G0, Shape::G1c].map(|shape| flow(Class { shape, order }));
-        let only_writes = links.iter().all(|link| link.intersect(writes));
-        let explained = |link: &Relations| match only_writes {
-            true => link.common(writes).next(),
+        let [write_relations, all_relations] =
+            [Shape::G0, Shape::G1c].map(|shape| non_anti_relations(Class { shape, order }));
+        let only_writes = links.iter().all(|link| link.intersect(write_relations));
+        let choose_relation = |link: &Relations| match only_writes {
+            true => link.common(write_relations).next(),
             // Prefer the read dependency, which is more informative than the write dependency.
             false if link.contain(Relation::Wr) => Some(Relation::Wr),
             false => link
-                .common(any)
+                .common(all_relations)
                 .chain(link.common(Relations::of(&[Relation::Rw])))
                 .next(),
         };
-        let relations: Vec<Relation> = links.iter().map(explained).collect::<Option<_>>()?;
+        let relations: Vec<Relation> = links.iter().map(choose_relation).collect::<Option<_>>()?;
         Some(Cycle {
             class: class_of(&relations),
             nodes: walk.iter().map(|&node| self.nodes[node]).collect(),
@@ -173,21 +174,24 @@ impl<'a> Component<'a> {
 
     /// Finds a short cycle of this class, assuming that no class that implies it has a cycle.
     fn find(&self, class: Class) -> Option<Vec<usize>> {
-        let flow = flow(class);
-        let flows = |link: Relations| link.intersect(flow);
-        let anti = |link: Relations| link.contain(Relation::Rw) && !flows(link);
+        let non_anti_relations = non_anti_relations(class);
+        let is_non_anti = |link: Relations| link.intersect(non_anti_relations);
+        let anti = |link: Relations| link.contain(Relation::Rw) && !is_non_anti(link);
         match class.shape {
-            Shape::G0 => self.through(|link| link.contain(Relation::Ww), flows),
+            Shape::G0 => self.cycle_through(|link| link.contain(Relation::Ww), is_non_anti),
             Shape::G1c => {
-                let writes = self::flow(Class {
+                let writes = self::non_anti_relations(Class {
                     shape: Shape::G0,
                     ..class
                 });
-                self.through(|link| flows(link) && !link.intersect(writes), flows)
+                self.cycle_through(
+                    |link| is_non_anti(link) && !link.intersect(writes),
+                    is_non_anti,
+                )
             }
-            Shape::GSingle => self.through_one(anti, flows),
-            Shape::GNonadjacent => self.through_no_two_in_a_row(anti, flows),
-            Shape::G2 => self.through(anti, |link| flows(link) || anti(link)),
+            Shape::GSingle => self.cycle_with_one_anti(anti, is_non_anti),
+            Shape::GNonadjacent => self.cycle_with_nonadjacent_antis(anti, is_non_anti),
+            Shape::G2 => self.cycle_through(anti, |link| is_non_anti(link) || anti(link)),
         }
     }
 
@@ -200,7 +204,7 @@ impl<'a> Component<'a> {
     }
 
     /// Finds a cycle of `allowed` links that includes at least one link that satisfies `pivots`.
-    fn through(
+    fn cycle_through(
         &self,
         pivots: impl Fn(Relations) -> bool,
         allowed: impl Fn(Relations) -> bool,
@@ -210,42 +214,45 @@ impl<'a> Component<'a> {
     }
 
     /// Finds a cycle with exactly one anti-dependency.
-    fn through_one(
+    fn cycle_with_one_anti(
         &self,
         anti: impl Fn(Relations) -> bool,
-        flows: impl Fn(Relations) -> bool,
+        is_non_anti: impl Fn(Relations) -> bool,
     ) -> Option<Vec<usize>> {
         let size = self.nodes.len();
-        let [antis, others]: [Vec<_>; 2] =
-            [self.links(anti).collect(), self.links(flows).collect()];
-        let closed = closed_by_a_path(size, &antis, &others);
+        let [antis, others]: [Vec<_>; 2] = [
+            self.links(anti).collect(),
+            self.links(is_non_anti).collect(),
+        ];
+        let closed = pivots_on_cycles(size, &antis, &others);
         Paths::new(size, others.into_iter()).shortest_cycle(closed.into_iter(), |_| true)
     }
 
     /// Finds a cycle without adjacent anti-dependencies.
-    fn through_no_two_in_a_row(
+    fn cycle_with_nonadjacent_antis(
         &self,
         anti: impl Fn(Relations) -> bool,
-        flows: impl Fn(Relations) -> bool,
+        is_non_anti: impl Fn(Relations) -> bool,
     ) -> Option<Vec<usize>> {
         let size = 2 * self.nodes.len();
-        let after = |node: usize, anti: bool| 2 * node + usize::from(anti);
+        let product_node = |node: usize, anti: bool| 2 * node + usize::from(anti);
         let antis = self.links(anti);
-        let antis = antis.map(|(first, second)| (after(first, false), after(second, true)));
-        let others = self.links(flows).flat_map(|(first, second)| {
-            [false, true].map(|anti| (after(first, anti), after(second, false)))
+        let antis =
+            antis.map(|(first, second)| (product_node(first, false), product_node(second, true)));
+        let others = self.links(is_non_anti).flat_map(|(first, second)| {
+            [false, true].map(|anti| (product_node(first, anti), product_node(second, false)))
         });
         let links: Vec<(usize, usize)> = antis.chain(others).collect();
         // The links that lead to an odd state are exactly the anti-dependencies.
         let pivots = links.iter().copied().filter(|link| link.1 % 2 == 1);
         // A walk in the product graph may visit a transaction twice by going around a G0 or G1c
         // cycle. Reject such a walk, because it decomposes into that cycle and a G2.
-        let simple = |walk: &[usize]| {
+        let is_simple = |walk: &[usize]| {
             let mut nodes: Vec<usize> = walk.iter().map(|state| state / 2).collect();
             nodes.sort_unstable();
             nodes.windows(2).all(|pair| pair[0] != pair[1])
         };
-        let walk = shortest_cycle(size, &links, pivots, simple)?;
+        let walk = shortest_cycle(size, &links, pivots, is_simple)?;
         Some(walk.into_iter().map(|state| state / 2).collect())
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::graph::Node;
 use super::order::RealTime;
-use crate::check::numbers::Numbers;
+use crate::check::numbers::Interner;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 
@@ -86,7 +86,7 @@ impl<'h> Transactions<'h> {
     /// with different steps than it requested.
     pub fn parse(history: &'h History, write: &str) -> Result<Transactions<'h>, String> {
         let mut parsed = Transactions::default();
-        let mut keys = Numbers::default();
+        let mut keys = Interner::default();
         let mut latest = LatestAccess::default();
         for operation in history.clients().filter(|op| op.f == "txn") {
             let (invocation, outcome) = match operation.kind {
@@ -193,9 +193,9 @@ impl LatestAccess {
 /// written values.
 fn repeats(reply: &[Value], request: &[Value]) -> bool {
     let same = |(reply, request): (&Value, &Value)| match (reply.as_seq(), request.as_seq()) {
-        (Some([f, key, value]), Some([asked_f, asked_key, asked_value])) => {
+        (Some([f, key, value]), Some([request_f, request_key, request_value])) => {
             let is_read = f.as_keyword().or(f.as_str()) == Some("r");
-            f == asked_f && key == asked_key && (is_read || value == asked_value)
+            f == request_f && key == request_key && (is_read || value == request_value)
         }
         _ => false,
     };

@@ -16,10 +16,10 @@ pub fn step_in_words(step: &Value, elements_max: usize) -> String {
     match (name.as_keyword(), value.as_seq()) {
         (Some("r"), Some([])) => format!("read key {key}: empty"),
         (Some("r"), Some(list)) => {
-            let hidden = list.len().saturating_sub(elements_max);
-            let shown: Vec<String> = list[hidden..].iter().map(Value::words).collect();
-            let dots = if hidden > 0 { "… " } else { "" };
-            format!("read key {key}: {dots}{}", shown.join(" "))
+            let omitted = list.len().saturating_sub(elements_max);
+            let elements: Vec<String> = list[omitted..].iter().map(Value::words).collect();
+            let ellipsis = if omitted > 0 { "… " } else { "" };
+            format!("read key {key}: {ellipsis}{}", elements.join(" "))
         }
         (Some("r"), None) => format!("read key {key}: {}", value.words()),
         (Some("append"), _) => format!("append {} to key {key}", value.words()),

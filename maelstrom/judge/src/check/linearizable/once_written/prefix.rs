@@ -25,7 +25,7 @@ pub struct Prefix<'a> {
     end: usize,
     values: Vec<ValueUses>,
     /// The number of values that were definitely set.
-    set: usize,
+    set_count: usize,
 }
 
 impl<'a> Prefix<'a> {
@@ -35,7 +35,7 @@ impl<'a> Prefix<'a> {
             once,
             end,
             values: vec![ValueUses::default(); once.setters.len()],
-            set: 0,
+            set_count: 0,
         };
         for call in 0..once.calls.len() {
             if prefix.returned(call).is_some()
@@ -51,7 +51,7 @@ impl<'a> Prefix<'a> {
             let Some(setter) = prefix.setter(value) else {
                 continue;
             };
-            prefix.set += 1;
+            prefix.set_count += 1;
             if let Some(replaced) = prefix.op(setter).needs() {
                 let place = &mut prefix.values[replaced as usize].replaced_by;
                 if let Some(other) = place.replace(setter as u32) {
@@ -88,12 +88,12 @@ impl<'a> Prefix<'a> {
             first_read.is_none_or(|other| self.returned(read) < self.returned(other as usize));
         let is_last =
             last_read.is_none_or(|other| self.invoked(read) > self.invoked(other as usize));
-        let known = &mut self.values[value as usize];
+        let uses = &mut self.values[value as usize];
         if is_first {
-            known.first_read = Some(read as u32);
+            uses.first_read = Some(read as u32);
         }
         if is_last {
-            known.last_read = Some(read as u32);
+            uses.last_read = Some(read as u32);
         }
     }
 
@@ -150,7 +150,7 @@ impl<'a> Prefix<'a> {
                 blocks.push(self.block(value, &mut placed)?);
             }
         }
-        match placed == self.set {
+        match placed == self.set_count {
             true => Ok(blocks),
             false => Err(self.cycle(&blocks)),
         }
@@ -169,11 +169,11 @@ impl<'a> Prefix<'a> {
             block.returned.0 = 0;
         }
         for value in self.values_from(first) {
-            let known = self.values[value as usize];
+            let uses = self.values[value as usize];
             if let Some(setter) = self.setter(value) {
                 self.append(&mut block, setter, setter)?;
             }
-            if let (Some(first), Some(last)) = (known.first_read, known.last_read) {
+            if let (Some(first), Some(last)) = (uses.first_read, uses.last_read) {
                 self.append(&mut block, first as usize, last as usize)?;
             }
             block.last = value;
@@ -282,8 +282,8 @@ impl<'a> Prefix<'a> {
         for &call in calls {
             let mut next = Some(call);
             while let Some(call) = next.filter(|&call| all.insert(call)) {
-                let is_open = self.returned(call).is_none();
-                let value = self.op(call).sets().filter(|_| is_open);
+                let is_unanswered = self.returned(call).is_none();
+                let value = self.op(call).sets().filter(|_| is_unanswered);
                 next = value.and_then(|value| self.witness(value));
             }
         }
@@ -301,8 +301,8 @@ impl<'a> Prefix<'a> {
 
     /// Returns a call that needs `value`.
     fn witness(&self, value: Symbol) -> Option<usize> {
-        let known = self.values[value as usize];
-        if let Some(call) = known.first_read.or(known.replaced_by) {
+        let uses = self.values[value as usize];
+        if let Some(call) = uses.first_read.or(uses.replaced_by) {
             return Some(call as usize);
         }
         let calls = 0..self.once.calls.len();

@@ -11,14 +11,14 @@ fn verdict(entries: &str) -> Verdict {
 }
 
 #[track_caller]
-fn caught(entries: &str, expected: Expect) {
+fn assert_invalid(entries: &str, expected: Expect) {
     let analysis = check(&history(entries));
     assert_eq!(analysis.verdict(), Verdict::Invalid);
     expected.assert_eq(&analysis.explanation().unwrap_or_default());
 }
 
 #[track_caller]
-fn passes(entries: &str) {
+fn assert_valid(entries: &str) {
     let analysis = check(&history(entries));
     assert_eq!(analysis.explanation(), None);
     assert_eq!(analysis.verdict(), Verdict::Valid);
@@ -26,7 +26,7 @@ fn passes(entries: &str) {
 
 #[test]
 fn a_stale_read_is_caught() {
-    caught(
+    assert_invalid(
         "0 invoke write 1
          0 ok write 1
          0 invoke write 2
@@ -46,7 +46,7 @@ fn a_stale_read_is_caught() {
 
 #[test]
 fn a_read_may_miss_a_concurrent_write() {
-    passes(
+    assert_valid(
         "0 invoke write 1
          0 ok write 1
          0 invoke write 2
@@ -58,7 +58,7 @@ fn a_read_may_miss_a_concurrent_write() {
 
 #[test]
 fn a_lost_cas_is_caught() {
-    caught(
+    assert_invalid(
         "0 invoke write 1
          0 ok write 1
          1 invoke cas [1 2]
@@ -78,7 +78,7 @@ fn a_lost_cas_is_caught() {
 
 #[test]
 fn one_of_two_competing_cas_may_succeed() {
-    passes(
+    assert_valid(
         "0 invoke write 1
          0 ok write 1
          1 invoke cas [1 2]
@@ -90,7 +90,7 @@ fn one_of_two_competing_cas_may_succeed() {
 
 #[test]
 fn a_failed_write_that_took_effect_is_caught() {
-    caught(
+    assert_invalid(
         "0 invoke write 1
          0 ok write 1
          1 invoke write 3
@@ -110,7 +110,7 @@ fn a_failed_write_that_took_effect_is_caught() {
 
 #[test]
 fn an_unanswered_write_may_or_may_not_take_effect() {
-    let written = |read: &str| {
+    let history_reading = |read: &str| {
         format!(
             "0 invoke write 1
              0 ok write 1
@@ -120,14 +120,14 @@ fn an_unanswered_write_may_or_may_not_take_effect() {
              0 ok read {read}"
         )
     };
-    passes(&written("1"));
-    passes(&written("3"));
-    assert_eq!(verdict(&written("2")), Verdict::Invalid);
+    assert_valid(&history_reading("1"));
+    assert_valid(&history_reading("3"));
+    assert_eq!(verdict(&history_reading("2")), Verdict::Invalid);
 }
 
 #[test]
 fn a_write_without_an_answer_that_takes_effect_twice_is_caught() {
-    caught(
+    assert_invalid(
         "0 invoke write 1
          0 ok write 1
          1 invoke write 3
@@ -154,7 +154,7 @@ fn a_write_without_an_answer_that_takes_effect_twice_is_caught() {
 
 #[test]
 fn two_writes_without_an_answer_may_take_effect_one_after_the_other() {
-    passes(
+    assert_valid(
         "0 invoke write 1
          0 ok write 1
          1 invoke write 3
@@ -172,7 +172,7 @@ fn two_writes_without_an_answer_may_take_effect_one_after_the_other() {
 
 #[test]
 fn a_split_brain_is_caught() {
-    caught(
+    assert_invalid(
         "0 invoke write 1
          1 invoke write 2
          0 ok write 1
@@ -198,7 +198,7 @@ fn a_split_brain_is_caught() {
 
 #[test]
 fn two_readers_that_see_writes_in_the_same_order_pass() {
-    passes(
+    assert_valid(
         "2 invoke write 2
          0 invoke write 1
          0 ok write 1
@@ -216,7 +216,7 @@ fn two_readers_that_see_writes_in_the_same_order_pass() {
 
 #[test]
 fn a_read_from_the_future_is_caught() {
-    caught(
+    assert_invalid(
         "0 invoke read
          0 ok read 1
          1 invoke write 1
@@ -232,7 +232,7 @@ fn a_read_from_the_future_is_caught() {
 
 #[test]
 fn a_read_may_see_a_write_in_progress() {
-    passes(
+    assert_valid(
         "1 invoke write 1
          0 invoke read
          0 ok read 1
@@ -241,8 +241,8 @@ fn a_read_may_see_a_write_in_progress() {
 }
 
 #[test]
-fn a_value_from_nowhere_is_caught() {
-    caught(
+fn a_read_of_an_unwritten_value_is_caught() {
+    assert_invalid(
         "0 invoke write 1
          0 ok write 1
          1 invoke cas [1 2]
@@ -262,7 +262,7 @@ fn a_value_from_nowhere_is_caught() {
 
 #[test]
 fn a_read_of_nil_fits_every_state() {
-    passes(
+    assert_valid(
         "0 invoke read
          0 ok read nil
          0 invoke write 1
@@ -274,7 +274,7 @@ fn a_read_of_nil_fits_every_state() {
 
 #[test]
 fn a_cas_from_nil_requires_an_unwritten_register() {
-    passes(
+    assert_valid(
         "0 invoke cas [nil 1]
          0 ok cas [nil 1]",
     );
@@ -301,13 +301,13 @@ fn a_chain_of_unanswered_cas_can_explain_a_read() {
              0 ok read {read}"
         )
     };
-    passes(&chain("3"));
+    assert_valid(&chain("3"));
     assert_eq!(verdict(&chain("2")), Verdict::Invalid);
 }
 
 #[test]
 fn an_operation_pending_at_the_end_counts_as_unanswered() {
-    passes(
+    assert_valid(
         "0 invoke write 1
          1 invoke read
          1 ok read 1",

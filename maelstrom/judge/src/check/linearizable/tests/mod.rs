@@ -202,10 +202,10 @@ fn three_hundred_unanswered_writes_take_effect_late_and_once_each() {
         check(&unanswered_writes_then_reads(writes, reads)).verdict()
     };
     assert_eq!(verdict(&values, &reads), Verdict::Valid);
-    let twice = [&reads[..], &reads[150..151]].concat();
-    assert_eq!(verdict(&values, &twice), Verdict::Invalid);
+    let one_read_twice = [&reads[..], &reads[150..151]].concat();
+    assert_eq!(verdict(&values, &one_read_twice), Verdict::Invalid);
     let written_twice = [&values[..], &reads[150..151]].concat();
-    assert_eq!(verdict(&written_twice, &twice), Verdict::Valid);
+    assert_eq!(verdict(&written_twice, &one_read_twice), Verdict::Valid);
 }
 
 /// With this many unanswered operations, neither the search nor the exact sweep terminates. The

@@ -52,7 +52,7 @@ fn calls(seed: u64) -> (Vec<Call>, usize) {
 }
 
 /// Returns the calls that were invoked before `end`. Calls that return later become unanswered.
-fn before(calls: &[Call], end: usize) -> Vec<Call> {
+fn prefix_before(calls: &[Call], end: usize) -> Vec<Call> {
     let begun = calls.iter().filter(|call| call.invoked < end);
     let cut = begun.map(|call| Call {
         returned: call.returned.filter(|at| *at < end),
@@ -92,9 +92,12 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
     let end = calls[violation.call]
         .returned
         .expect("the violating call has returned");
-    let until = before(calls, end);
-    assert!(is_linearizable(&until), "seed {seed}");
-    assert!(!is_linearizable(&before(calls, end + 1)), "seed {seed}");
+    let prefix = prefix_before(calls, end);
+    assert!(is_linearizable(&prefix), "seed {seed}");
+    assert!(
+        !is_linearizable(&prefix_before(calls, end + 1)),
+        "seed {seed}"
+    );
     for &state in &violation.states {
         let last = Call {
             op: RegisterOp::Read(state),
@@ -102,25 +105,31 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
             returned: Some(end + 1),
         };
         assert!(
-            is_linearizable(&[&until[..], &[last]].concat()),
+            is_linearizable(&[&prefix[..], &[last]].concat()),
             "seed {seed}: {state}"
         );
     }
-    let shown: Vec<_> = violation
+    let conflict_calls: Vec<_> = violation
         .conflict
         .calls
         .iter()
         .map(|&call| calls[call])
         .collect();
-    let sets = |value| shown.iter().any(|call| call.op.sets() == Some(value));
+    let sets = |value| {
+        conflict_calls
+            .iter()
+            .any(|call| call.op.sets() == Some(value))
+    };
     // The conflict omits the call that set its first value, so treat that cas as a write.
-    let proof = before(&shown, end + 1).into_iter().map(|call| Call {
-        op: match call.op {
-            RegisterOp::Cas(from, to) if from != NIL && !sets(from) => RegisterOp::Write(to),
-            op => op,
-        },
-        ..call
-    });
+    let proof = prefix_before(&conflict_calls, end + 1)
+        .into_iter()
+        .map(|call| Call {
+            op: match call.op {
+                RegisterOp::Cas(from, to) if from != NIL && !sets(from) => RegisterOp::Write(to),
+                op => op,
+            },
+            ..call
+        });
     let proof: Vec<_> = proof.collect();
     assert!(
         !is_linearizable(&proof),

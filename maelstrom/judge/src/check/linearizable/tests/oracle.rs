@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::simulated::{self, Clients};
 use crate::check::linearizable;
-use crate::check::linearizable::configuration::Supply;
+use crate::check::linearizable::configuration::ReuseLimit;
 use crate::check::linearizable::model::{RegisterOp, Symbol};
 use crate::check::linearizable::problem::{Call, Problem};
 use crate::check::linearizable::register::{self, NIL};
@@ -17,10 +17,10 @@ use crate::history::History;
 
 /// Returns the number of seeds per property. The environment variable `EDDY_SEEDS` overrides it.
 fn seeds() -> u64 {
-    let given = std::env::var("EDDY_SEEDS")
+    let configured = std::env::var("EDDY_SEEDS")
         .ok()
         .and_then(|n| n.parse().ok());
-    given.unwrap_or(2_000)
+    configured.unwrap_or(2_000)
 }
 
 fn calls(history: &History) -> Vec<Call> {
@@ -88,17 +88,17 @@ fn histories() -> impl Iterator<Item = (u64, Clients, History)> {
             },
             values: 2 + (seed / 2 % 3) as i64,
             unanswered: [0.0, 0.2, 0.5][(seed / 5 % 3) as usize],
-            eager: [0.3, 0.6, 0.9][(seed / 7 % 3) as usize],
-            again: 0.0,
+            start_probability: [0.3, 0.6, 0.9][(seed / 7 % 3) as usize],
+            reapply_probability: 0.0,
         };
         let valid = simulated::history(clients, 0, seed);
         let invalid = simulated::misread(&valid, clients.values, seed);
-        let again = Clients {
-            again: 0.7,
+        let faulty_clients = Clients {
+            reapply_probability: 0.7,
             ..clients
         };
-        let twice = simulated::history(again, 0, seed);
-        [valid, twice]
+        let reapplied = simulated::history(faulty_clients, 0, seed);
+        [valid, reapplied]
             .into_iter()
             .chain(invalid)
             .map(move |history| (seed, clients, history))
@@ -141,7 +141,7 @@ fn a_history_of_an_atomic_register_is_linearizable() {
 
 /// A linearization is a proof that can be verified without the search.
 #[test]
-fn an_order_respects_time_and_the_register() {
+fn a_linearization_is_legal_and_respects_real_time() {
     for (seed, _, history) in histories() {
         let calls = calls(&history);
         let problem = Problem::new(&calls);
@@ -180,14 +180,14 @@ fn an_order_respects_time_and_the_register() {
 
 /// The two searches share their move generation, but not their memoization or traversal order.
 #[test]
-fn the_sweep_gets_as_far_as_the_search() {
+fn the_sweep_and_the_search_have_the_same_outcome() {
     for (seed, _, history) in histories() {
         let problem = Problem::new(&calls(&history));
         let searched = match search(&problem, [NIL], 1_000_000) {
             Outcome::Ordered(_) => Outcome::Ordered(None),
             other => other,
         };
-        let swept = sweep(&problem, Supply::Counted, 1_000_000);
+        let swept = sweep(&problem, ReuseLimit::Once, 1_000_000);
         assert_eq!(searched, swept, "seed {seed}");
     }
 }
@@ -196,13 +196,13 @@ fn the_sweep_gets_as_far_as_the_search() {
 fn failing_a_relaxed_sweep_implies_failing_the_exact_sweep() {
     for (seed, _, history) in histories() {
         let problem = Problem::new(&calls(&history));
-        let is_stuck = |supply| {
-            let swept = sweep(&problem, supply, 1_000_000);
+        let is_stuck = |reuse_limit| {
+            let swept = sweep(&problem, reuse_limit, 1_000_000);
             matches!(swept, Outcome::Stuck(_))
         };
-        let supplies = problem.optional_states().map(Supply::CountedInto);
-        if supplies.chain([Supply::Unlimited]).any(is_stuck) {
-            assert!(is_stuck(Supply::Counted), "seed {seed}");
+        let reuse_limits = problem.optional_states().map(ReuseLimit::SharedFor);
+        if reuse_limits.chain([ReuseLimit::Unlimited]).any(is_stuck) {
+            assert!(is_stuck(ReuseLimit::Once), "seed {seed}");
         }
     }
 }
@@ -210,7 +210,7 @@ fn failing_a_relaxed_sweep_implies_failing_the_exact_sweep() {
 /// The window in an explanation must prove the violation by itself.
 #[test]
 fn the_window_is_not_linearizable_from_any_state() {
-    let mut shown = 0;
+    let mut windows_checked = 0;
     for (seed, clients, history) in histories() {
         let calls = calls(&history);
         let problem = Problem::new(&calls);
@@ -232,18 +232,18 @@ fn the_window_is_not_linearizable_from_any_state() {
             invoked: 0,
             returned: Some(1),
         }];
-        let later = |call: usize| Call {
+        let shifted = |call: usize| Call {
             invoked: calls[call].invoked + 2,
             ..calls[call]
         };
         window_calls.extend(window.calls.iter().map(|&call| Call {
             returned: calls[call].returned.map(|at| at + 2),
-            ..later(call)
+            ..shifted(call)
         }));
         let indeterminate = window.indeterminate.iter();
         window_calls.extend(indeterminate.map(|&call| Call {
             returned: None,
-            ..later(call)
+            ..shifted(call)
         }));
         let states = if window.from_start {
             0
@@ -257,9 +257,9 @@ fn the_window_is_not_linearizable_from_any_state() {
                 "seed {seed} from {state}: {window_calls:?}"
             );
         }
-        shown += 1;
+        windows_checked += 1;
     }
-    assert!(shown > 500, "only {shown} windows");
+    assert!(windows_checked > 500, "only {windows_checked} windows");
 }
 
 #[test]

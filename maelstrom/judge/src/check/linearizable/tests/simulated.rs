@@ -24,9 +24,9 @@ pub(super) struct Clients {
     /// later.
     pub unanswered: f64,
     /// The probability that a late operation takes effect again, which is a fault.
-    pub again: f64,
+    pub reapply_probability: f64,
     /// The probability that the next step starts an operation instead of advancing a pending one.
-    pub eager: f64,
+    pub start_probability: f64,
 }
 
 impl Default for Clients {
@@ -36,8 +36,8 @@ impl Default for Clients {
             operations: 12,
             values: 3,
             unanswered: 0.1,
-            again: 0.0,
-            eager: 0.5,
+            reapply_probability: 0.0,
+            start_probability: 0.5,
         }
     }
 }
@@ -70,15 +70,15 @@ pub(super) fn history(clients: Clients, key: i64, seed: u64) -> History {
         operations: Vec::new(),
         idle: (0..clients.processes).collect(),
         next_process: clients.processes,
-        again: clients.again,
+        reapply_probability: clients.reapply_probability,
     };
     let mut pending: Vec<Pending> = Vec::new();
-    let mut begun = 0;
+    let mut started = 0;
     loop {
-        let may_begin = begun < clients.operations && !run.idle.is_empty();
-        if may_begin && (pending.is_empty() || run.rng.random_bool(clients.eager)) {
+        let may_begin = started < clients.operations && !run.idle.is_empty();
+        if may_begin && (pending.is_empty() || run.rng.random_bool(clients.start_probability)) {
             pending.push(run.invoke(clients));
-            begun += 1;
+            started += 1;
         } else if pending.is_empty() {
             return History::new(run.operations);
         } else {
@@ -96,7 +96,7 @@ struct Run {
     operations: Vec<Operation>,
     idle: Vec<u64>,
     next_process: u64,
-    again: f64,
+    reapply_probability: f64,
 }
 
 impl Run {
@@ -153,7 +153,7 @@ impl Run {
             Stage::Late if self.rng.random_bool(0.8) => Stage::Late,
             Stage::Late => {
                 self.take_effect(f, &argument);
-                if !self.rng.random_bool(self.again) {
+                if !self.rng.random_bool(self.reapply_probability) {
                     return None;
                 }
                 Stage::Late

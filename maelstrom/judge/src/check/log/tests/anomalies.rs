@@ -3,30 +3,30 @@
 use super::{analysis, errors};
 use crate::check::{Analysis, Finding, Verdict};
 
-fn caught(expected: &str, text: &str) {
+fn assert_invalid(expected: &str, text: &str) {
     assert_eq!(errors(text), expected);
     let analysis = analysis(text);
     assert_eq!(analysis.verdict(), Verdict::Invalid);
-    let proven = |finding: &Finding| !finding.operations.is_empty();
+    let has_proof = |finding: &Finding| !finding.operations.is_empty();
     let findings = analysis.findings();
     let is_empty = expected.contains("empty-transaction-graph");
-    assert!(is_empty || findings.iter().all(proven), "{findings:?}");
+    assert!(is_empty || findings.iter().all(has_proof), "{findings:?}");
     assert!(!findings.is_empty());
 }
 
-fn passes(text: &str) {
+fn assert_valid(text: &str) {
     assert_eq!(errors(text), "");
     assert_eq!(analysis(text).verdict(), Verdict::Valid);
 }
 
 #[test]
 fn a_message_has_one_offset() {
-    caught(
+    assert_invalid(
         "duplicate",
         r#"0 ok send [[:send "x" [1 7]]]
            1 ok poll [[:poll {"x" [[0 7]]}]]"#,
     );
-    passes(
+    assert_valid(
         r#"0 ok send [[:send "x" [1 7]]]
            1 ok poll [[:poll {"x" [[1 7]]}]]"#,
     );
@@ -34,14 +34,14 @@ fn a_message_has_one_offset() {
 
 #[test]
 fn an_offset_has_one_message() {
-    caught(
+    assert_invalid(
         "inconsistent-offsets",
         r#"0 ok send [[:send "x" [0 7]]]
            0 ok send [[:send "x" [0 8]]]
            1 ok poll [[:poll {"x" [[0 7]]}]]
            2 ok poll [[:poll {"x" [[0 8]]}]]"#,
     );
-    passes(
+    assert_valid(
         r#"0 ok send [[:send "x" [0 7]]]
            0 ok send [[:send "y" [0 8]]]
            1 ok poll [[:poll {"x" [[0 7]]}]]
@@ -51,12 +51,12 @@ fn an_offset_has_one_message() {
 
 #[test]
 fn a_message_whose_send_failed_must_not_be_polled() {
-    caught(
+    assert_invalid(
         "G1a",
         r#"0 fail send [[:send "x" 7]]
            1 ok poll [[:poll {"x" [[0 7]]}]]"#,
     );
-    passes(
+    assert_valid(
         r#"0 info send [[:send "x" 7]]
            1 ok poll [[:poll {"x" [[0 7]]}]]"#,
     );
@@ -64,26 +64,26 @@ fn a_message_whose_send_failed_must_not_be_polled() {
 
 #[test]
 fn a_transaction_must_not_poll_its_own_message() {
-    caught(
+    assert_invalid(
         "precommitted-read",
         r#"0 ok txn [[:send "x" [0 7]] [:poll {"x" [[0 7]]}]]
            1 ok poll [[:poll {"x" [[0 7]]}]]"#,
     );
-    passes(
+    assert_valid(
         r#"0 ok txn [[:send "x" [0 7]] [:poll {}]]
            1 ok poll [[:poll {"x" [[0 7]]}]]"#,
     );
 }
 
 #[test]
-fn a_message_below_one_that_was_read_must_have_been_read() {
-    caught(
+fn an_unread_message_is_lost_if_a_later_message_was_read() {
+    assert_invalid(
         "lost-write unseen",
         r#"0 ok send [[:send "x" [0 7]]]
            0 ok send [[:send "x" [1 8]]]
            1 ok poll [[:poll {"x" [[1 8]]}]]"#,
     );
-    passes(
+    assert_valid(
         r#"0 ok send [[:send "x" [0 7]]]
            0 ok send [[:send "x" [1 8]]]
            1 ok poll [[:poll {"x" [[1 8]]}]]
@@ -94,7 +94,7 @@ fn a_message_below_one_that_was_read_must_have_been_read() {
 #[test]
 fn a_send_of_unknown_outcome_is_lost_only_if_it_took_effect() {
     let poll = r#"1 ok poll [[:poll {"x" [[1 8]], "y" [[0 1]]}]]"#;
-    caught(
+    assert_invalid(
         "lost-write",
         &format!(
             r#"0 ok send [[:send "x" [1 8]]]
@@ -102,7 +102,7 @@ fn a_send_of_unknown_outcome_is_lost_only_if_it_took_effect() {
                {poll}"#
         ),
     );
-    passes(&format!(
+    assert_valid(&format!(
         r#"0 ok txn [[:send "x" [1 8]] [:send "y" [0 1]]]
            2 info txn [[:send "x" [0 7]]]
            {poll}"#
@@ -110,17 +110,17 @@ fn a_send_of_unknown_outcome_is_lost_only_if_it_took_effect() {
 }
 
 #[test]
-fn a_process_must_not_poll_past_messages() {
+fn a_process_must_not_skip_messages_between_polls() {
     let sends = r#"0 ok send [[:send "x" [0 7]]]
                    0 ok send [[:send "x" [1 8]]]
                    0 ok send [[:send "x" [2 9]]]
                    1 ok poll [[:poll {"x" [[0 7]]}]]"#;
     let others = r#"2 ok poll [[:poll {"x" [[0 7] [1 8] [2 9]]}]]"#;
-    caught(
+    assert_invalid(
         "poll-skip",
         &format!("{sends}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]\n {others}"),
     );
-    passes(&format!(
+    assert_valid(&format!(
         "{sends}\n 1 ok poll [[:poll {{\"x\" [[1 8] [2 9]]}}]]\n {others}"
     ));
 }
@@ -131,10 +131,10 @@ fn a_process_must_not_poll_a_message_again() {
                    0 ok send [[:send "x" [1 8]]]
                    1 ok poll [[:poll {"x" [[0 7] [1 8]]}]]"#;
     let again = |message| format!("{start}\n 1 ok poll [[:poll {{\"x\" [{message}]}}]]");
-    caught("nonmonotonic-poll", &again("[1 8]"));
-    caught("nonmonotonic-poll", &again("[0 7] [1 8]"));
-    passes(&again(""));
-    passes(&again("[1 8]").replace(
+    assert_invalid("nonmonotonic-poll", &again("[1 8]"));
+    assert_invalid("nonmonotonic-poll", &again("[0 7] [1 8]"));
+    assert_valid(&again(""));
+    assert_valid(&again("[1 8]").replace(
         "1 ok poll [[:poll {\"x\" [[1 8]]",
         "2 ok poll [[:poll {\"x\" [[1 8]]",
     ));
@@ -146,11 +146,11 @@ fn a_poll_must_not_leave_out_messages() {
                    0 ok send [[:send "x" [1 8]]]
                    0 ok send [[:send "x" [2 9]]]
                    2 ok poll [[:poll {"x" [[1 8]]}]]"#;
-    caught(
+    assert_invalid(
         "int-poll-skip",
         &format!("{sends}\n 1 ok poll [[:poll {{\"x\" [[0 7] [2 9]]}}]]"),
     );
-    passes(&format!(
+    assert_valid(&format!(
         "{sends}\n 1 ok poll [[:poll {{\"x\" [[0 7] [1 8] [2 9]]}}]]"
     ));
 }
@@ -160,9 +160,9 @@ fn a_poll_must_be_in_the_order_of_the_log() {
     let sends = r#"0 ok send [[:send "x" [0 7]]]
                    0 ok send [[:send "x" [1 8]]]"#;
     let poll = |messages| format!("{sends}\n 1 ok poll [[:poll {{\"x\" [{messages}]}}]]");
-    caught("int-nonmonotonic-poll", &poll("[1 8] [0 7]"));
-    caught("int-nonmonotonic-poll", &poll("[0 7] [0 7] [1 8]"));
-    passes(&poll("[0 7] [1 8]"));
+    assert_invalid("int-nonmonotonic-poll", &poll("[1 8] [0 7]"));
+    assert_invalid("int-nonmonotonic-poll", &poll("[0 7] [0 7] [1 8]"));
+    assert_valid(&poll("[0 7] [1 8]"));
 }
 
 #[test]
@@ -171,19 +171,19 @@ fn a_process_must_send_in_the_order_of_the_log() {
     let sends = |second| {
         format!("0 ok send [[:send \"x\" [1 8]]]\n {second} ok send [[:send \"x\" [0 7]]]\n {poll}")
     };
-    caught("nonmonotonic-send", &sends(0));
-    passes(&sends(2));
+    assert_invalid("nonmonotonic-send", &sends(0));
+    assert_valid(&sends(2));
 }
 
 #[test]
 fn a_transaction_must_send_in_the_order_of_the_log() {
     let poll = r#"1 ok poll [[:poll {"x" [[0 7] [1 8]]}]]"#;
     let txn = |sends| format!("0 ok txn [{sends}]\n {poll}");
-    caught(
+    assert_invalid(
         "int-nonmonotonic-send",
         &txn(r#"[:send "x" [1 8]] [:send "x" [0 7]]"#),
     );
-    passes(&txn(r#"[:send "x" [0 7]] [:send "x" [1 8]]"#));
+    assert_valid(&txn(r#"[:send "x" [0 7]] [:send "x" [1 8]]"#));
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn sends_interleaved_with_a_transaction_are_reported_but_allowed() {
                      2 ok poll [[:poll {"x" [[0 7] [1 8] [2 9]]}]]"#;
     assert_eq!(errors(history), "int-send-skip");
     assert_eq!(analysis(history).verdict(), Verdict::Valid);
-    passes(
+    assert_valid(
         &history
             .replace("[2 9]", "[3 9]")
             .replace("[1 8]", "[4 8]")
@@ -203,17 +203,17 @@ fn sends_interleaved_with_a_transaction_are_reported_but_allowed() {
 
 #[test]
 fn a_message_must_not_be_polled_before_its_send_begins() {
-    caught(
+    assert_invalid(
         "G1c-realtime strong-PL-2-cycle-exists",
         r#"1 ok poll [[:poll {"x" [[0 7]]}]]
            0 ok send [[:send "x" [0 7]]]"#,
     );
-    caught(
+    assert_invalid(
         "G1c-realtime strong-PL-2-cycle-exists",
         r#"1 ok poll [[:poll {"x" [[0 7]]}]]
            0 info send [[:send "x" 7]]"#,
     );
-    passes(
+    assert_valid(
         r#"0 invoke send [[:send "x" 7]]
            1 ok poll [[:poll {"x" [[0 7]]}]]
            0 ok send [[:send "x" [0 7]]]"#,
@@ -221,7 +221,7 @@ fn a_message_must_not_be_polled_before_its_send_begins() {
 }
 
 #[test]
-fn a_message_must_not_come_from_the_future_by_way_of_a_transaction() {
+fn a_real_time_cycle_through_a_transaction_is_detected() {
     // Process 1 polls the message of process 0, and then sends a message that process 2 polls. But
     // process 2 completes before process 0 begins.
     let history = |polls_first| {
@@ -239,8 +239,8 @@ fn a_message_must_not_come_from_the_future_by_way_of_a_transaction() {
     };
     const SEND: &str = r#"0 ok send [[:send "x" [0 7]]]"#;
     const POLL: &str = r#"2 ok poll [[:poll {"y" [[0 8]]}]]"#;
-    caught("G1c-realtime strong-PL-2-cycle-exists", &history(true));
-    passes(&history(false));
+    assert_invalid("G1c-realtime strong-PL-2-cycle-exists", &history(true));
+    assert_valid(&history(false));
     let explanation = analysis(&history(true)).explanation().unwrap();
     assert_eq!(explanation.matches(" polled").count(), 2, "{explanation}");
 }
@@ -248,7 +248,7 @@ fn a_message_must_not_come_from_the_future_by_way_of_a_transaction() {
 #[test]
 fn transactions_must_not_poll_from_each_other() {
     let invoked = "0 invoke txn []\n 1 invoke txn []\n";
-    caught(
+    assert_invalid(
         "G1c PL-2-cycle-exists",
         &format!(
             r#"{invoked}
@@ -256,7 +256,7 @@ fn transactions_must_not_poll_from_each_other() {
                1 ok txn [[:send "y" [0 1]] [:poll {{"x" [[0 7]]}}]]"#
         ),
     );
-    passes(&format!(
+    assert_valid(&format!(
         r#"{invoked}
            0 ok txn [[:send "x" [0 7]] [:poll {{}}]]
            1 ok txn [[:send "y" [0 1]] [:poll {{"x" [[0 7]]}}]]
@@ -266,7 +266,7 @@ fn transactions_must_not_poll_from_each_other() {
 
 #[test]
 fn transactions_may_send_to_two_keys_in_opposite_orders() {
-    passes(
+    assert_valid(
         r#"0 ok txn [[:send "x" [0 7]] [:send "y" [1 8]]]
            1 ok txn [[:send "x" [1 6]] [:send "y" [0 9]]]
            2 ok poll [[:poll {"x" [[0 7] [1 6]], "y" [[0 9] [1 8]]}]]"#,
@@ -275,29 +275,29 @@ fn transactions_may_send_to_two_keys_in_opposite_orders() {
 
 #[test]
 fn a_run_without_dependencies_is_invalid() {
-    caught(
+    assert_invalid(
         "empty-transaction-graph",
         r#"0 fail send [[:send "x" 7]]
            1 fail poll [[:poll]]"#,
     );
-    caught("empty-transaction-graph", "0 info crash nil");
-    passes(
+    assert_invalid("empty-transaction-graph", "0 info crash nil");
+    assert_valid(
         r#"0 ok poll [[:poll {}]]
            1 fail send [[:send "x" 7]]"#,
     );
-    passes("");
+    assert_valid("");
 }
 
 #[test]
 fn an_acknowledged_message_must_be_polled_by_the_end() {
     let send = r#"0 ok send [[:send "x" [0 7]]]"#;
-    caught("unseen", &format!("{send}\n 1 ok poll [[:poll {{}}]]"));
-    caught(
+    assert_invalid("unseen", &format!("{send}\n 1 ok poll [[:poll {{}}]]"));
+    assert_invalid(
         "unseen",
         &format!("{send}\n 1 info poll [[:poll {{\"x\" [[0 7]]}}]]"),
     );
-    passes(&format!("{send}\n 1 ok poll [[:poll {{\"x\" [[0 7]]}}]]"));
-    passes("0 info send [[:send \"x\" 7]]\n 1 ok poll [[:poll {}]]\n 1 ok poll [[:poll {}]]");
+    assert_valid(&format!("{send}\n 1 ok poll [[:poll {{\"x\" [[0 7]]}}]]"));
+    assert_valid("0 info send [[:send \"x\" 7]]\n 1 ok poll [[:poll {}]]\n 1 ok poll [[:poll {}]]");
 }
 
 /// Returns the errors of a history in which every assignment seeks to the beginning.

@@ -58,18 +58,18 @@ fn an_assignment_keeps_the_positions_of_sends_as_well() {
 
 #[test]
 fn a_failed_poll_keeps_the_position_and_an_empty_list_resets_it() {
-    let then = |poll: &str| {
+    let errors_after = |poll: &str| {
         let rest = format!("1 {poll}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]");
         errors(&after_the_first_poll(&rest))
     };
-    assert_eq!(then("fail poll [[:poll]]"), "poll-skip");
-    assert_eq!(then("ok poll [[:poll {}]]"), "poll-skip");
-    assert_eq!(then(r#"ok poll [[:poll {"x" []}]]"#), "");
-    assert_eq!(then(r#"ok poll [[:poll {"x" nil}]]"#), "");
+    assert_eq!(errors_after("fail poll [[:poll]]"), "poll-skip");
+    assert_eq!(errors_after("ok poll [[:poll {}]]"), "poll-skip");
+    assert_eq!(errors_after(r#"ok poll [[:poll {"x" []}]]"#), "");
+    assert_eq!(errors_after(r#"ok poll [[:poll {"x" nil}]]"#), "");
 }
 
 #[test]
-fn another_process_starts_anywhere() {
+fn a_new_process_may_start_polling_at_any_offset() {
     let rest = r#"1 info crash nil
                   6 ok poll [[:poll {"x" [[2 9]]}]]"#;
     assert_eq!(errors(&after_the_first_poll(rest)), "");

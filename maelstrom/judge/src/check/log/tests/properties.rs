@@ -31,12 +31,13 @@ fn actions() -> impl Strategy<Value = Vec<Action>> {
 }
 
 /// Returns the history of running the actions sequentially on logs whose *n*th message is at offset
-/// `place(n)`. Finally, process 9 polls everything. The logs are correct if `place` is increasing.
-fn simulate(actions: &[Action], place: impl Fn(usize) -> usize) -> String {
+/// `offset_of(n)`. Finally, process 9 polls everything. The logs are correct if `offset_of` is
+/// increasing.
+fn simulate(actions: &[Action], offset_of: impl Fn(usize) -> usize) -> String {
     let mut lines = Vec::new();
     let mut logs = [0usize; 2];
     let mut positions = [[0usize; 2]; 3];
-    let message = |at: usize| format!("[{} {}]", place(at), at + 1);
+    let message = |at: usize| format!("[{} {}]", offset_of(at), at + 1);
     for action in actions {
         match *action {
             Action::Send { process, key } => {

@@ -16,18 +16,18 @@ pub(super) struct UnansweredPaths<S> {
     /// The sequences of the current length.
     latest: Vec<Configuration<S>>,
     /// The sets of unanswered calls with which each state was reached.
-    known: BTreeMap<Rc<S>, Vec<Used>>,
+    reached: BTreeMap<Rc<S>, Vec<Used>>,
 }
 
 impl<S: Clone + Ord> UnansweredPaths<S> {
     /// Starts an exploration with the empty sequence.
     pub(super) fn from(at: &Configuration<S>) -> UnansweredPaths<S> {
-        let mut here = at.clone();
-        here.steps.clear();
+        let mut start = at.clone();
+        start.steps.clear();
         UnansweredPaths {
             length: 0,
-            latest: vec![here],
-            known: BTreeMap::from([(at.state.clone(), vec![at.used.clone()])]),
+            latest: vec![start],
+            reached: BTreeMap::from([(at.state.clone(), vec![at.used.clone()])]),
         }
     }
 }
@@ -35,25 +35,25 @@ impl<S: Clone + Ord> UnansweredPaths<S> {
 impl<M: Model> Search<'_, M> {
     /// Extends each sequence by one unanswered call. Returns whether any sequence remains to be
     /// extended.
-    pub(super) fn lengthen(
+    pub(super) fn extend_paths(
         &mut self,
         frame: &mut Frame<M::State>,
-        may_go_on: &mut dyn FnMut(usize) -> bool,
+        should_continue: &mut dyn FnMut(usize) -> bool,
     ) -> bool {
         let paths = frame
             .paths
             .get_or_insert_with(|| Box::new(UnansweredPaths::from(&frame.at)));
-        let shorter = std::mem::take(&mut paths.latest);
-        for at in &shorter {
-            let promising = match paths.length {
+        let previous_paths = std::mem::take(&mut paths.latest);
+        for at in &previous_paths {
+            let candidate_calls = match paths.length {
                 0 => None,
                 _ => self.exceptions(at.layer, [&at.state, &frame.at.state]),
             };
-            let promising = match promising {
+            let candidate_calls = match candidate_calls {
                 Some(calls) => calls,
                 None => at.used.candidates(self.layout, at.layer),
             };
-            for call in promising {
+            for call in candidate_calls {
                 let Some(used) = at.used.with(&self.layout.unanswered[call as usize]) else {
                     continue;
                 };
@@ -66,17 +66,19 @@ impl<M: Model> Search<'_, M> {
                     self.steps += 1;
                     if self.steps.is_multiple_of(STEPS_PER_CONFIGURATION) {
                         self.visited += 1;
-                        self.is_stopped = !may_go_on(self.visited);
+                        self.is_stopped = !should_continue(self.visited);
                         if self.is_stopped {
                             return false;
                         }
                     }
-                    let known = paths.known.get(&state);
-                    if known.is_some_and(|known| known.iter().any(|other| used.includes(other))) {
+                    let reached = paths.reached.get(&state);
+                    if reached
+                        .is_some_and(|reached| reached.iter().any(|other| used.includes(other)))
+                    {
                         continue;
                     }
-                    if paths.length == self.longest {
-                        self.is_limited = true;
+                    if paths.length == self.max_length {
+                        self.hit_length_limit = true;
                         return false;
                     }
                     self.visited += 1;
@@ -84,20 +86,20 @@ impl<M: Model> Search<'_, M> {
                     to.used = used.clone();
                     to.state = Rc::new(state);
                     paths
-                        .known
+                        .reached
                         .entry(to.state.clone())
                         .or_default()
                         .push(to.used.clone());
                     to.steps.push(position);
                     let (layer, placed) = (to.layer, to.placed.len());
-                    let next = self.settled(to);
+                    let next = self.place_reads(to);
                     // If reads could be placed, the main search continues from this configuration.
                     if (next.layer, next.placed.len()) != (layer, placed) {
                         frame.moves.push(next);
                         continue;
                     }
                     for mut after in self.moves(&next) {
-                        if !self.is_dead(&after) {
+                        if !self.is_dead_end(&after) {
                             after.steps.splice(..0, next.steps.iter().copied());
                             frame.moves.push(after);
                         }

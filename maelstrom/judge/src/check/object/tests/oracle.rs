@@ -81,17 +81,17 @@ impl Model for Bag {
 }
 
 /// Tries every order of the remaining calls.
-fn is_linearizable<M: Model>(model: &M, state: &M::State, left: &[&Call<M::Op>]) -> bool {
-    let Some(first_return) = left.iter().filter_map(|call| call.returned).min() else {
+fn is_linearizable<M: Model>(model: &M, state: &M::State, remaining: &[&Call<M::Op>]) -> bool {
+    let Some(first_return) = remaining.iter().filter_map(|call| call.returned).min() else {
         return true;
     };
-    (0..left.len())
-        .filter(|&next| left[next].invoked < first_return)
+    (0..remaining.len())
+        .filter(|&next| remaining[next].invoked < first_return)
         .any(|next| {
-            let mut left = left.to_vec();
-            let call = left.remove(next);
+            let mut remaining = remaining.to_vec();
+            let call = remaining.remove(next);
             let mut after = model.step(state, &call.op).into_iter();
-            after.any(|state| is_linearizable(model, &state, &left))
+            after.any(|state| is_linearizable(model, &state, &remaining))
         })
 }
 

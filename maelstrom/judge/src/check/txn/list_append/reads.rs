@@ -30,11 +30,11 @@ pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, found: &mut Found)
             })
         };
         // Report at most one future read per transaction.
-        let _ = reads().any(|read| read.future(found));
+        let _ = reads().any(|read| read.check_future_read(found));
         for read in reads() {
-            read.duplicates(versions.key(read.mop.key), found);
-            read.aborted(versions.key(read.mop.key), found);
-            read.intermediate(versions, found);
+            read.check_duplicates(versions.key(read.mop.key), found);
+            read.check_aborted_read(versions.key(read.mop.key), found);
+            read.check_intermediate_read(versions, found);
         }
     }
 }
@@ -50,12 +50,16 @@ struct Read<'a, 'h> {
 
 impl Read<'_, '_> {
     /// Creates a finding about this read.
-    fn finding(&self, more: Vec<(&str, Value)>, what: std::fmt::Arguments<'_>) -> Finding {
+    fn finding(
+        &self,
+        extra_fields: Vec<(&str, Value)>,
+        reason: std::fmt::Arguments<'_>,
+    ) -> Finding {
         let read = (self.mop, list_in_words(self.mop.value));
-        Finding::of_read(self.txns, self.txn, read, more, what)
+        Finding::of_read(self.txns, self.txn, read, extra_fields, reason)
     }
 
-    fn future(&self, found: &mut Found) -> bool {
+    fn check_future_read(&self, found: &mut Found) -> bool {
         let mut later = self.txn.writes().filter(|(step, mop)| {
             *step > self.access.step()
                 && mop.key == self.mop.key
@@ -66,13 +70,13 @@ impl Read<'_, '_> {
         };
         found.add(Anomaly::FutureRead, || {
             let element = append.value;
-            let what = format_args!("it appends {element} only later");
-            self.finding(vec![("element", element.clone())], what)
+            let reason = format_args!("it appends {element} only later");
+            self.finding(vec![("element", element.clone())], reason)
         });
         true
     }
 
-    fn duplicates(&self, key: &ListKey<'_>, found: &mut Found) {
+    fn check_duplicates(&self, key: &ListKey<'_>, found: &mut Found) {
         // If all reads agree, a read can have duplicates only if the longest list has some.
         if !key.is_disputed && !key.has_duplicates {
             return;
@@ -87,13 +91,13 @@ impl Read<'_, '_> {
                 let all = counts
                     .iter()
                     .map(|(&element, &count)| (element.clone(), count.into()));
-                let what = format_args!("{element} is in it {count} times");
-                self.finding(vec![("duplicates", Value::Map(all.collect()))], what)
+                let reason = format_args!("{element} is in it {count} times");
+                self.finding(vec![("duplicates", Value::Map(all.collect()))], reason)
             });
         }
     }
 
-    fn aborted(&self, key: &ListKey<'_>, found: &mut Found) {
+    fn check_aborted_read(&self, key: &ListKey<'_>, found: &mut Found) {
         if !key.has_failed_appends {
             return;
         }
@@ -105,15 +109,15 @@ impl Read<'_, '_> {
             };
             found.add(Anomaly::G1a, || {
                 let (op, index) = (writer.operation.to_edn(), writer.operation.index);
-                let what =
+                let reason =
                     format_args!("{element} was appended by operation {index}, which failed");
-                let more = vec![("writer", op), ("element", element.clone())];
-                self.finding(more, what).also_proven_by(index)
+                let extra_fields = vec![("writer", op), ("element", element.clone())];
+                self.finding(extra_fields, reason).also_proven_by(index)
             });
         }
     }
 
-    fn intermediate(&self, versions: &Versions<'_>, found: &mut Found) {
+    fn check_intermediate_read(&self, versions: &Versions<'_>, found: &mut Found) {
         let Some(last) = self.elements.last() else {
             return;
         };
@@ -125,12 +129,12 @@ impl Read<'_, '_> {
         if !writer.is_failed() && !writer.mops[append.step()].is_external {
             found.add(Anomaly::G1b, || {
                 let (op, index) = (writer.operation.to_edn(), writer.operation.index);
-                let what = format_args!(
+                let reason = format_args!(
                     "operation {index} appended {last}, and appended more to the key: {}",
                     in_words(&writer.operation.value),
                 );
-                let more = vec![("writer", op), ("element", last.clone())];
-                self.finding(more, what).also_proven_by(index)
+                let extra_fields = vec![("writer", op), ("element", last.clone())];
+                self.finding(extra_fields, reason).also_proven_by(index)
             });
         }
     }
@@ -138,13 +142,13 @@ impl Read<'_, '_> {
 
 /// The expected contents of a list, given a transaction's own reads and appends.
 #[derive(Default)]
-struct Known<'h> {
+struct ExpectedList<'h> {
     /// Whether the transaction has read the list. If not, unknown elements may precede `elements`.
     is_read: bool,
     elements: Vec<&'h Value>,
 }
 
-impl Known<'_> {
+impl ExpectedList<'_> {
     /// Returns whether `list` matches the expected contents, or ends with them if the prefix is
     /// unknown.
     fn permits(&self, list: &[Value]) -> bool {
@@ -170,9 +174,9 @@ fn internal<'h>(txns: &Transactions<'h>, txn: &Transaction<'h>, found: &mut Foun
     if txn.reads().all(|(_, read)| read.is_external) {
         return;
     }
-    let mut known: BTreeMap<Key, Known<'h>> = BTreeMap::new();
+    let mut expected_lists: BTreeMap<Key, ExpectedList<'h>> = BTreeMap::new();
     for mop in &txn.mops {
-        let key = known.entry(mop.key).or_default();
+        let key = expected_lists.entry(mop.key).or_default();
         if !mop.is_read {
             key.elements.push(mop.value);
             continue;
@@ -182,9 +186,9 @@ fn internal<'h>(txns: &Transactions<'h>, txn: &Transaction<'h>, found: &mut Foun
             found.add(Anomaly::Internal, || {
                 let expected = key.expected();
                 let words = list_in_words(&expected);
-                let what = format_args!("its own earlier steps require {words}");
+                let reason = format_args!("its own earlier steps require {words}");
                 let read = (mop, list_in_words(mop.value));
-                Finding::of_read(txns, txn, read, vec![("expected", expected)], what)
+                Finding::of_read(txns, txn, read, vec![("expected", expected)], reason)
             });
             // Stop at the first contradiction, because later reads prove nothing. The exception is
             // a contradiction after a read of `nil`. The older Elle accepts that and continues, so
@@ -193,7 +197,7 @@ fn internal<'h>(txns: &Transactions<'h>, txn: &Transaction<'h>, found: &mut Foun
                 return;
             }
         }
-        *key = Known {
+        *key = ExpectedList {
             is_read: true,
             elements: read.iter().collect(),
         };

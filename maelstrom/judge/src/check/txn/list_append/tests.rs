@@ -8,14 +8,14 @@ use crate::history::History;
 
 mod models;
 
-fn under(model: &str, history: &History) -> TxnAnalysis {
+fn check_under(model: &str, history: &History) -> TxnAnalysis {
     check(history, &models(&[model]))
 }
 
 /// Asserts that concurrent transactions have exactly these anomalies under serializability.
 #[track_caller]
-fn finds(txns: &[&str], anomalies: &[&str]) {
-    assert_finds(&under("serializable", &concurrent(txns)), anomalies);
+fn assert_anomalies(txns: &[&str], anomalies: &[&str]) {
+    assert_finds(&check_under("serializable", &concurrent(txns)), anomalies);
 }
 
 #[test]
@@ -24,17 +24,17 @@ fn dirty_writes_are_a_g0() {
         "[[:append x 1] [:append y 1]]",
         "[[:append x 2] [:append y 2]]",
     );
-    finds(&[t1, t2, "[[:r x [1 2]]]", "[[:r y [2 1]]]"], &["G0"]);
-    finds(&[t1, t2, "[[:r x [1 2]]]", "[[:r y [1 2]]]"], &[]);
+    assert_anomalies(&[t1, t2, "[[:r x [1 2]]]", "[[:r y [2 1]]]"], &["G0"]);
+    assert_anomalies(&[t1, t2, "[[:r x [1 2]]]", "[[:r y [1 2]]]"], &[]);
 }
 
 #[test]
 fn circular_information_flow_is_a_g1c() {
-    finds(
+    assert_anomalies(
         &["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"],
         &["G1c"],
     );
-    finds(
+    assert_anomalies(
         &["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x nil]]"],
         &[],
     );
@@ -43,20 +43,20 @@ fn circular_information_flow_is_a_g1c() {
 #[test]
 fn read_skew_is_a_g_single() {
     let write = "[[:append x 1] [:append y 1]]";
-    finds(&[write, "[[:r x [1]] [:r y nil]]"], &["G-single-item"]);
-    finds(&[write, "[[:r x [1]] [:r y [1]]]"], &[]);
-    finds(&[write, "[[:r x nil] [:r y nil]]"], &[]);
+    assert_anomalies(&[write, "[[:r x [1]] [:r y nil]]"], &["G-single-item"]);
+    assert_anomalies(&[write, "[[:r x [1]] [:r y [1]]]"], &[]);
+    assert_anomalies(&[write, "[[:r x nil] [:r y nil]]"], &[]);
 }
 
 #[test]
 fn a_long_fork_is_nonadjacent() {
     let writes = ["[[:append x 1]]", "[[:append y 1]]"];
     let fork = ["[[:r x [1]] [:r y nil]]", "[[:r x nil] [:r y [1]]]"];
-    finds(
+    assert_anomalies(
         &[writes[0], writes[1], fork[0], fork[1]],
         &["G-nonadjacent-item"],
     );
-    finds(
+    assert_anomalies(
         &[writes[0], writes[1], fork[0], "[[:r x [1]] [:r y [1]]]"],
         &[],
     );
@@ -65,12 +65,12 @@ fn a_long_fork_is_nonadjacent() {
 #[test]
 fn write_skew_is_a_g2_which_snapshot_isolation_permits() {
     let skew = ["[[:r x nil] [:append y 1]]", "[[:r y nil] [:append x 1]]"];
-    finds(&skew, &["G2-item"]);
-    finds(
+    assert_anomalies(&skew, &["G2-item"]);
+    assert_anomalies(
         &["[[:r x nil] [:append y 1]]", "[[:r y [1]] [:append x 1]]"],
         &[],
     );
-    let permitted = under("snapshot-isolation", &concurrent(&skew));
+    let permitted = check_under("snapshot-isolation", &concurrent(&skew));
     assert_finds(&permitted, &[]);
     assert!(permitted.boundary().not.contains("repeatable-read"));
 }
@@ -79,34 +79,34 @@ fn write_skew_is_a_g2_which_snapshot_isolation_permits() {
 fn a_lost_update_is_also_a_read_skew() {
     let first = "[[:r x nil] [:append x 1]]";
     let seen = "[[:r x [1 2]]]";
-    finds(
+    assert_anomalies(
         &[first, "[[:r x nil] [:append x 2]]", seen],
         &["G-single-item", "lost-update"],
     );
-    finds(&[first, "[[:r x [1]] [:append x 2]]", seen], &[]);
+    assert_anomalies(&[first, "[[:r x [1]] [:append x 2]]", seen], &[]);
 }
 
 #[test]
 fn only_a_read_before_the_write_can_lose_an_update() {
     let first = "[[:r x nil] [:append x 1]]";
-    let blind = under(
+    let blind = check_under(
         "cursor-stability",
         &concurrent(&[first, "[[:append x 2] [:r x nil]]"]),
     );
     assert!(!blind.anomaly_types().contains(&"lost-update"));
     let second = "[[:append x 2] [:r x nil] [:append x 3]]";
-    let updated = under("cursor-stability", &concurrent(&[first, second]));
+    let updated = check_under("cursor-stability", &concurrent(&[first, second]));
     assert!(updated.anomaly_types().contains(&"lost-update"));
 }
 
 #[test]
 fn an_aborted_read_is_a_g1a_unless_the_outcome_is_unknown() {
     let others = ["[[:append y 1]]", "[[:r y [1]]]"];
-    finds(
+    assert_anomalies(
         &[&others[..], &["fail [[:append x 1]]", "[[:r x [1]]]"]].concat(),
         &["G1a"],
     );
-    finds(
+    assert_anomalies(
         &[&others[..], &["info [[:append x 1]]", "[[:r x [1]]]"]].concat(),
         &[],
     );
@@ -115,9 +115,9 @@ fn an_aborted_read_is_a_g1a_unless_the_outcome_is_unknown() {
 #[test]
 fn an_intermediate_read_is_a_g1b() {
     let write = "[[:append x 1] [:append x 2]]";
-    finds(&[write, "[[:r x [1]]]"], &["G-single-item", "G1b"]);
-    finds(&[write, "[[:r x [1 2]]]"], &[]);
-    finds(
+    assert_anomalies(&[write, "[[:r x [1]]]"], &["G-single-item", "G1b"]);
+    assert_anomalies(&[write, "[[:r x [1 2]]]"], &[]);
+    assert_anomalies(
         &["[[:append x 1] [:r x [1]] [:append x 2]]", "[[:r x [1 2]]]"],
         &[],
     );
@@ -128,53 +128,53 @@ fn an_append_after_a_failed_one_is_a_dirty_update() {
     let read = "[[:r x [1 2 3]]]";
     let [one, two, three] = ["[[:append x 1]]", "[[:append x 2]]", "[[:append x 3]]"];
     let fails = |txn| format!("fail {txn}");
-    finds(&[one, &fails(two), three, read], &["G1a", "dirty-update"]);
-    finds(&[one, two, &fails(three), read], &["G1a"]);
-    finds(&[one, two, three, read], &[]);
+    assert_anomalies(&[one, &fails(two), three, read], &["G1a", "dirty-update"]);
+    assert_anomalies(&[one, two, &fails(three), read], &["G1a"]);
+    assert_anomalies(&[one, two, three, read], &[]);
 }
 
 #[test]
 fn an_element_in_a_list_twice_is_a_duplicate() {
-    finds(
+    assert_anomalies(
         &["[[:append x 1]]", "[[:r x [1 1]]]"],
         &["duplicate-elements"],
     );
-    finds(&["[[:append x 1]]", "[[:r x [1]]]"], &[]);
+    assert_anomalies(&["[[:append x 1]]", "[[:r x [1]]]"], &[]);
 }
 
 #[test]
 fn lists_that_are_not_prefixes_of_each_other_are_incompatible() {
     let appends = ["[[:append x 1]]", "[[:append x 2]]"];
     let [a, b] = appends;
-    finds(
+    assert_anomalies(
         &[a, b, "[[:r x [1]]]", "[[:r x [2 1]]]"],
         &["incompatible-order"],
     );
-    finds(&[a, b, "[[:r x [2]]]", "[[:r x [2 1]]]"], &[]);
+    assert_anomalies(&[a, b, "[[:r x [2]]]", "[[:r x [2 1]]]"], &[]);
 }
 
 #[test]
 fn a_read_of_own_later_appends_is_a_future_read() {
-    finds(
+    assert_anomalies(
         &["[[:r x [1]] [:append x 1]]"],
         &["empty-transaction-graph", "future-read"],
     );
-    finds(&["[[:append x 1] [:r x [1]]]", "[[:r x [1]]]"], &[]);
+    assert_anomalies(&["[[:append x 1] [:r x [1]]]", "[[:r x [1]]]"], &[]);
 }
 
 #[test]
 fn a_transaction_must_agree_with_itself() {
     let before = "[[:append x 1]]";
-    finds(
+    assert_anomalies(
         &[before, "[[:r x [1]] [:append x 2] [:r x [1]]]"],
         &["internal"],
     );
-    finds(&[before, "[[:r x [1]] [:append x 2] [:r x [1 2]]]"], &[]);
+    assert_anomalies(&[before, "[[:r x [1]] [:append x 2] [:r x [1 2]]]"], &[]);
     // Before its first read, a transaction knows only the end of the list: its own appends.
-    finds(&[before, "[[:append x 2] [:r x [1]]]"], &["internal"]);
-    finds(&[before, "[[:append x 2] [:r x [1 2]]]"], &[]);
+    assert_anomalies(&[before, "[[:append x 2] [:r x [1]]]"], &["internal"]);
+    assert_anomalies(&[before, "[[:append x 2] [:r x [1 2]]]"], &[]);
     // A key that changes between two reads is also read skew.
-    finds(
+    assert_anomalies(
         &[before, "[[:r x nil] [:r x [1]]]"],
         &["G-single-item", "internal"],
     );
@@ -184,13 +184,13 @@ fn a_transaction_must_agree_with_itself() {
 fn appends_that_nobody_read_come_after_the_longest_list() {
     let (first, skew) = ("[[:append x 1]]", "[[:append x 2] [:append y 1]]");
     let (reads, again) = ("[[:r x [1]] [:r y [1]]]", "[[:r x [1]] [:r y nil]]");
-    finds(&[first, skew, reads], &["G-single-item"]);
-    finds(&[first, skew, again], &[]);
+    assert_anomalies(&[first, skew, reads], &["G-single-item"]);
+    assert_anomalies(&[first, skew, again], &[]);
 }
 
 #[test]
 fn verdict_is_unknown_if_transactions_share_no_key() {
-    let empty = under(
+    let empty = check_under(
         "serializable",
         &concurrent(&["[[:append x 1]]", "[[:append y 1]]"]),
     );
@@ -206,7 +206,7 @@ fn verdict_is_unknown_if_transactions_share_no_key() {
 
 #[test]
 fn a_phantom_element_aborts_the_analysis_if_reads_agree_on_it() {
-    let phantom = under(
+    let phantom = check_under(
         "serializable",
         &concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]"]),
     );
@@ -216,7 +216,7 @@ fn a_phantom_element_aborts_the_analysis_if_reads_agree_on_it() {
     why.assert_eq(&phantom.explanation().expect("an explanation"));
 
     let disputed = concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]", "[[:r x [7 1]]]"]);
-    let disputed = under("serializable", &disputed);
+    let disputed = check_under("serializable", &disputed);
     assert_eq!(disputed.verdict(), Verdict::Invalid);
     assert!(disputed.anomaly_types().contains(&"incompatible-order"));
 }
@@ -224,7 +224,7 @@ fn a_phantom_element_aborts_the_analysis_if_reads_agree_on_it() {
 #[test]
 fn a_malformed_transaction_makes_the_verdict_unknown() {
     for txn in ["[[:w x 1]]", "[[:r x]]", "[[:r x 5]]"] {
-        let analysis = under("serializable", &concurrent(&[txn]));
+        let analysis = check_under("serializable", &concurrent(&[txn]));
         assert_eq!(analysis.verdict(), Verdict::Unknown, "{txn}");
     }
 }
@@ -236,7 +236,7 @@ fn the_cycle_of_a_lost_update_is_listed_but_not_explained() {
         "[[:r x nil] [:append x 2]]",
         "[[:r x [1 2]]]",
     ]);
-    let text = under("repeatable-read", &history)
+    let text = check_under("repeatable-read", &history)
         .explanation()
         .expect("an explanation");
     expect![[r#"

@@ -28,7 +28,7 @@ pub struct ListKey<'h> {
     /// Every appended element with its append, sorted by element.
     appends: Vec<(&'h Value, Access)>,
     /// The indices into the longest list, sorted by element.
-    places: Vec<u32>,
+    sorted_indices: Vec<u32>,
     /// The committed reads, each with the list length that it observed, sorted by length.
     readers: Vec<(u32, Access)>,
     /// Whether the longest list holds some element twice.
@@ -75,8 +75,10 @@ impl<'h> ListKey<'h> {
             return Some(0);
         };
         let element = |place: u32| &self.elements[place as usize];
-        let after = self.places.partition_point(|&place| element(place) <= last);
-        let place = self.places[after.checked_sub(1)?];
+        let after = self
+            .sorted_indices
+            .partition_point(|&place| element(place) <= last);
+        let place = self.sorted_indices[after.checked_sub(1)?];
         (element(place) == last).then_some(place + 1)
     }
 
@@ -85,15 +87,16 @@ impl<'h> ListKey<'h> {
     /// list.
     fn arrange(&mut self, txns: &Transactions<'h>, mut yield_length: impl FnMut(Access, u32)) {
         let (elements, length) = (self.elements, self.elements.len() as u32);
-        self.places = (0..length).collect();
-        self.places.sort_by_key(|&place| &elements[place as usize]);
-        let mut pairs = self.places.windows(2);
+        self.sorted_indices = (0..length).collect();
+        self.sorted_indices
+            .sort_by_key(|&place| &elements[place as usize]);
+        let mut pairs = self.sorted_indices.windows(2);
         self.has_duplicates =
             pairs.any(|pair| elements[pair[0] as usize] == elements[pair[1] as usize]);
         self.writers = vec![None; elements.len()];
         self.appends.sort_by_key(|append| append.0);
-        let mut known: Vec<(&Value, Access)> = Vec::with_capacity(self.appends.len());
-        let mut places = self.places.iter().copied().peekable();
+        let mut unique_appends: Vec<(&Value, Access)> = Vec::with_capacity(self.appends.len());
+        let mut sorted_indices = self.sorted_indices.iter().copied().peekable();
         for appends in self.appends.chunk_by(|a, b| a.0 == b.0) {
             let element = appends[0].0;
             // If several transactions appended the element, prefer one that did not fail.
@@ -106,13 +109,15 @@ impl<'h> ListKey<'h> {
                 self.appended_twice
                     .get_or_insert((element, [first.1, second.1]));
             }
-            known.push(*writer);
-            while places
+            unique_appends.push(*writer);
+            while sorted_indices
                 .next_if(|&place| elements[place as usize] < *element)
                 .is_some()
             {}
             let mut before = length;
-            while let Some(place) = places.next_if(|&place| elements[place as usize] == *element) {
+            while let Some(place) =
+                sorted_indices.next_if(|&place| elements[place as usize] == *element)
+            {
                 self.writers[place as usize] = Some(writer.1);
                 before = place;
             }
@@ -120,7 +125,7 @@ impl<'h> ListKey<'h> {
                 .iter()
                 .for_each(|append| yield_length(append.1, before));
         }
-        self.appends = known;
+        self.appends = unique_appends;
     }
 }
 

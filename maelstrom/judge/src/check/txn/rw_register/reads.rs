@@ -19,9 +19,9 @@ pub fn find(txns: &Transactions<'_>, found: &mut Found) -> Option<String> {
     for (node, txn) in txns.all.iter().enumerate() {
         for (step, mop) in txn.writes() {
             let write = Access::new(node, step);
-            let known = writes.entry((mop.key, mop.value)).or_insert(write);
-            if txns.all[known.node()].is_failed() {
-                *known = write;
+            let writer = writes.entry((mop.key, mop.value)).or_insert(write);
+            if txns.all[writer.node()].is_failed() {
+                *writer = write;
             }
         }
     }
@@ -56,7 +56,7 @@ fn aborted_or_intermediate(
     found: &mut Found,
 ) {
     let writer = &txns.all[write.node()];
-    let (anomaly, what) = if writer.is_failed() {
+    let (anomaly, reason) = if writer.is_failed() {
         (Anomaly::G1a, "wrote that value and failed")
     } else if !writer.mops[write.step()].is_external {
         (Anomaly::G1b, "wrote that value and then overwrote it")
@@ -65,10 +65,10 @@ fn aborted_or_intermediate(
     };
     found.add(anomaly, || {
         let (index, value) = (writer.operation.index, in_words(&writer.operation.value));
-        let what = format_args!("operation {index} {what}: {value}");
-        let more = vec![("writer", writer.operation.to_edn())];
+        let reason = format_args!("operation {index} {reason}: {value}");
+        let extra_fields = vec![("writer", writer.operation.to_edn())];
         let read = (mop, mop.value.words());
-        Finding::of_read(txns, txn, read, more, what).also_proven_by(index)
+        Finding::of_read(txns, txn, read, extra_fields, reason).also_proven_by(index)
     });
 }
 
@@ -76,14 +76,14 @@ fn aborted_or_intermediate(
 /// was read as `nil` must stay `nil`, as Elle has required since 0.2.7. Maelstrom 0.2.4 uses an
 /// older Elle, which permits any value after `nil`.
 fn internal(txns: &Transactions<'_>, txn: &Transaction<'_>, found: &mut Found) {
-    let mut known: BTreeMap<Key, &Value> = BTreeMap::new();
+    let mut last_values: BTreeMap<Key, &Value> = BTreeMap::new();
     for mop in &txn.mops {
-        let expected = known.insert(mop.key, mop.value);
+        let expected = last_values.insert(mop.key, mop.value);
         if let Some(expected) = expected.filter(|value| mop.is_read && *value != mop.value) {
             found.add(Anomaly::Internal, || {
-                let what = format_args!("its own earlier steps require {expected}");
-                let more = vec![("expected", expected.clone())];
-                Finding::of_read(txns, txn, (mop, mop.value.words()), more, what)
+                let reason = format_args!("its own earlier steps require {expected}");
+                let extra_fields = vec![("expected", expected.clone())];
+                Finding::of_read(txns, txn, (mop, mop.value.words()), extra_fields, reason)
             });
             // Stop at the first contradiction, because later reads prove nothing. The exception is
             // a contradiction after a read of `nil`. The older Elle accepts that and continues, so

@@ -24,7 +24,7 @@ pub fn each_successor<'h>(
         for (_, mop) in external_reads(txn).chain(external_writes(txn)) {
             let (spans, versions) = &mut registers[mop.key as usize];
             match versions.last_mut().filter(|_| spans.last() == Some(&span)) {
-                Some([_, left]) => *left = mop.value,
+                Some([_, last_version]) => *last_version = mop.value,
                 None => {
                     spans.push(span);
                     versions.push([mop.value; 2]);
@@ -34,10 +34,10 @@ pub fn each_successor<'h>(
     }
     for (key, (spans, versions)) in (0..).zip(&registers) {
         order::each_successor(spans, |earlier, later| {
-            let ([_, left], [found, _]) = (versions[earlier], versions[later]);
-            if left != found && !left.is_nil() && !found.is_nil() {
+            let ([_, last_version], [first_version, _]) = (versions[earlier], versions[later]);
+            if last_version != first_version && !last_version.is_nil() && !first_version.is_nil() {
                 let operations = [earlier, later].map(|txn| spans[txn].1.unwrap_or_default());
-                yield_pair(key, left, found, operations);
+                yield_pair(key, last_version, first_version, operations);
             }
         });
     }

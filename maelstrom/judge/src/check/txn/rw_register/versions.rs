@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::recency;
-use crate::check::numbers::Numbers;
+use crate::check::numbers::Interner;
 use crate::check::txn::analysis::Found;
 use crate::check::txn::anomaly::Anomaly;
 use crate::check::txn::components::Components;
@@ -78,8 +78,8 @@ impl<'h> Versions<'h> {
         }
         if in_real_time {
             recency::each_successor(txns, |key, before, after, operations| {
-                let known = keys[key as usize].before.entry(after).or_default();
-                known.insert(before, operations);
+                let predecessors = keys[key as usize].before.entry(after).or_default();
+                predecessors.insert(before, operations);
             });
         }
         let mut cyclic = false;
@@ -121,9 +121,9 @@ impl<'h> Versions<'h> {
     /// Describes a version that was read and that several transactions wrote, if there is one.
     pub fn ambiguous(&self, txns: &Transactions<'h>) -> Option<String> {
         self.0.iter().zip(&txns.keys).find_map(|(register, key)| {
-            let read = |value: &Value| !accesses_to(&register.readers, value).is_empty();
+            let was_read = |value: &Value| !accesses_to(&register.readers, value).is_empty();
             let mut written = register.writers.chunk_by(|a, b| a.0 == b.0);
-            let writers = written.find(|by| by.len() > 1 && read(by[0].0))?;
+            let writers = written.find(|writes| writes.len() > 1 && was_read(writes[0].0))?;
             let value = writers[0].0;
             let writers: Vec<String> = writers
                 .iter()
@@ -140,7 +140,7 @@ impl<'h> Versions<'h> {
 
 /// Returns the strongly connected components of a key's version order that contain a cycle.
 fn cycles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
-    let mut versions = Numbers::default();
+    let mut versions = Interner::default();
     let mut links = Vec::new();
     for (next, before) in &key.before {
         let before = before.keys();
@@ -160,7 +160,7 @@ fn cycles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
 fn finding(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Finding {
     // Follow predecessors until a version repeats.
     let (mut steps, mut new) = (Vec::new(), cycle[0]);
-    while steps.iter().all(|(_, passed, _)| *passed != new) {
+    while steps.iter().all(|(_, visited, _)| *visited != new) {
         let mut before = register.before[new].iter();
         let step = before.rfind(|(old, _)| cycle.contains(old));
         let (old, operations) = step.expect("each version of a cycle has a predecessor in it");

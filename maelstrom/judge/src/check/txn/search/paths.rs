@@ -16,32 +16,32 @@ const MAX_EFFORT: usize = 1_000_000;
 ///
 /// This takes O(links × pivots / 128) time in the worst case. It takes O(links + pivots) if the two
 /// nodes of each pivot are close in time, as accesses to the same key are.
-pub fn closed_by_a_path(
+pub fn pivots_on_cycles(
     size: usize,
     pivots: &[(usize, usize)],
     links: &[(usize, usize)],
 ) -> Vec<(usize, usize)> {
-    let places = Components::of(size, links.iter().copied()).of;
+    let component_of = Components::of(size, links.iter().copied()).of;
     let mut forward: Vec<(usize, usize)> = links
         .iter()
-        .map(|&(first, second)| (places[first], places[second]))
+        .map(|&(first, second)| (component_of[first], component_of[second]))
         .filter(|(first, second)| first != second)
         .collect();
     forward.sort();
     forward.dedup();
 
-    let mut open: Vec<usize> = (0..pivots.len())
-        .filter(|&pivot| places[pivots[pivot].1] <= places[pivots[pivot].0])
+    let mut candidates: Vec<usize> = (0..pivots.len())
+        .filter(|&pivot| component_of[pivots[pivot].1] <= component_of[pivots[pivot].0])
         .collect();
-    open.sort_by_key(|&pivot| places[pivots[pivot].1]);
-    let mut closed = vec![false; pivots.len()];
+    candidates.sort_by_key(|&pivot| component_of[pivots[pivot].1]);
+    let mut on_cycle = vec![false; pivots.len()];
     let mut reached = vec![0_u128; size];
-    for batch in open.chunks(u128::BITS as usize) {
-        let ends = batch.iter().map(|&pivot| places[pivots[pivot].0]);
-        let (start, end) = (places[pivots[batch[0]].1], ends.max().unwrap_or(0));
+    for batch in candidates.chunks(u128::BITS as usize) {
+        let ends = batch.iter().map(|&pivot| component_of[pivots[pivot].0]);
+        let (start, end) = (component_of[pivots[batch[0]].1], ends.max().unwrap_or(0));
         reached[start..=end].fill(0);
         for (bit, &pivot) in batch.iter().enumerate() {
-            reached[places[pivots[pivot].1]] |= 1 << bit;
+            reached[component_of[pivots[pivot].1]] |= 1 << bit;
         }
         let links = &forward[forward.partition_point(|link| link.0 < start)..];
         for &(first, second) in links.iter().take_while(|link| link.0 < end) {
@@ -50,11 +50,14 @@ pub fn closed_by_a_path(
             }
         }
         for (bit, &pivot) in batch.iter().enumerate() {
-            closed[pivot] = reached[places[pivots[pivot].0]] & (1 << bit) != 0;
+            on_cycle[pivot] = reached[component_of[pivots[pivot].0]] & (1 << bit) != 0;
         }
     }
-    let closed = pivots.iter().zip(closed).filter(|(_, closed)| *closed);
-    closed.map(|(&pivot, _)| pivot).collect()
+    let on_cycle = pivots
+        .iter()
+        .zip(on_cycle)
+        .filter(|(_, on_cycle)| *on_cycle);
+    on_cycle.map(|(&pivot, _)| pivot).collect()
 }
 
 /// Reusable state for repeated breadth-first searches in one graph.
@@ -89,28 +92,28 @@ impl Paths {
     ) -> Option<Vec<usize>> {
         let mut best: Option<Vec<usize>> = None;
         for (first, second) in pivots {
-            let longest = best.as_ref().map_or(usize::MAX, |best| best.len() - 1);
-            if longest < 2 || self.effort > MAX_EFFORT {
+            let max_nodes = best.as_ref().map_or(usize::MAX, |best| best.len() - 1);
+            if max_nodes < 2 || self.effort > MAX_EFFORT {
                 break;
             }
             best = self
-                .path(second, first, longest)
+                .path(second, first, max_nodes)
                 .filter(|path| acceptable(path))
                 .or(best);
         }
         best
     }
 
-    /// Returns the shortest path, including both ends, if it has at most `longest` nodes.
-    fn path(&mut self, start: usize, end: usize, longest: usize) -> Option<Vec<usize>> {
+    /// Returns the shortest path, including both ends, if it has at most `max_nodes` nodes.
+    fn path(&mut self, start: usize, end: usize, max_nodes: usize) -> Option<Vec<usize>> {
         self.searches += 1;
         self.from[start] = (start, self.searches);
         let mut queue = VecDeque::from([(start, 1)]);
         while let Some((node, length)) = queue.pop_front() {
             if node == end {
-                return Some(self.path_found(start, end));
+                return Some(self.reconstruct_path(start, end));
             }
-            if length == longest {
+            if length == max_nodes {
                 break;
             }
             self.effort += self.links[node].len();
@@ -124,7 +127,7 @@ impl Paths {
         None
     }
 
-    fn path_found(&self, start: usize, end: usize) -> Vec<usize> {
+    fn reconstruct_path(&self, start: usize, end: usize) -> Vec<usize> {
         let back = |&node: &usize| (node != start).then(|| self.from[node].0);
         let mut path: Vec<usize> = std::iter::successors(Some(end), back).collect();
         path.reverse();
@@ -145,7 +148,7 @@ mod tests {
         let n = 600;
         let pivots: Vec<_> = (1..n).map(|i| (0, i)).collect();
         let links: Vec<_> = (1..n).filter(|i| i % 3 == 0).map(|i| (i, 0)).collect();
-        let closed = closed_by_a_path(n, &pivots, &links);
+        let closed = pivots_on_cycles(n, &pivots, &links);
         let expected: Vec<_> = (1..n).filter(|i| i % 3 == 0).map(|i| (0, i)).collect();
         assert_eq!(closed, expected);
     }
@@ -162,7 +165,7 @@ mod tests {
                 paths.path(second, first, usize::MAX).is_some()
             };
             let expected: Vec<_> = pivots.iter().copied().filter(&mut leads_back).collect();
-            prop_assert_eq!(closed_by_a_path(20, &pivots, &links), expected);
+            prop_assert_eq!(pivots_on_cycles(20, &pivots, &links), expected);
         }
     }
 }

@@ -152,10 +152,10 @@ proptest! {
         }
         for class in &all {
             // The search may miss a long fork that overlaps a G0 or G1c cycle.
-            let forks = class.shape == Shape::GNonadjacent
+            let is_hidden_fork = class.shape == Shape::GNonadjacent
                 && found.iter().any(|found| found.shape <= Shape::G1c);
             let implied = found.iter().any(|found| found.implies(*class));
-            prop_assert!(implied || forks, "{class:?} is not implied by {found:?}");
+            prop_assert!(implied || is_hidden_fork, "{class:?} is not implied by {found:?}");
         }
     }
 }

@@ -2,18 +2,18 @@
 
 use expect_test::expect;
 
-use super::{check, under};
+use super::{check, check_under};
 use crate::check::txn::testing::{assert_finds, concurrent, models, sequential};
 use crate::check::{Analysis, Verdict};
 
 #[test]
-fn only_models_of_read_atomicity_forbid_internal_contradictions() {
+fn only_read_atomic_and_stronger_models_forbid_internal_anomalies() {
     let history = concurrent(&["[[:append x 1]]", "[[:r x [1]] [:append x 2] [:r x [1]]]"]);
     for permitting in ["read-uncommitted", "read-committed", "repeatable-read"] {
-        assert_finds(&under(permitting, &history), &[]);
+        assert_finds(&check_under(permitting, &history), &[]);
     }
     for forbidding in ["read-atomic", "snapshot-isolation", "serializable"] {
-        assert_finds(&under(forbidding, &history), &["internal"]);
+        assert_finds(&check_under(forbidding, &history), &["internal"]);
     }
 }
 
@@ -21,28 +21,28 @@ fn only_models_of_read_atomicity_forbid_internal_contradictions() {
 fn a_stale_read_contradicts_real_time_only() {
     let stale = sequential(&[(0, "[[:append x 1]]"), (1, "[[:r x nil]]")]);
     assert_finds(
-        &under("strict-serializable", &stale),
+        &check_under("strict-serializable", &stale),
         &["G-single-item-realtime"],
     );
     let fresh = sequential(&[(0, "[[:append x 1]]"), (1, "[[:r x [1]]]")]);
-    assert_finds(&under("strict-serializable", &fresh), &[]);
+    assert_finds(&check_under("strict-serializable", &fresh), &[]);
     let overlapping = concurrent(&["[[:append x 1]]", "[[:r x nil]]"]);
-    assert_finds(&under("strict-serializable", &overlapping), &[]);
+    assert_finds(&check_under("strict-serializable", &overlapping), &[]);
 
-    assert_finds(&under("serializable", &stale), &[]);
-    assert_finds(&under("strong-session-serializable", &stale), &[]);
+    assert_finds(&check_under("serializable", &stale), &[]);
+    assert_finds(&check_under("strong-session-serializable", &stale), &[]);
 }
 
 #[test]
 fn a_session_must_read_its_own_writes() {
     let forgetful = sequential(&[(0, "[[:append x 1]]"), (0, "[[:r x nil]]")]);
-    let found = under("strong-session-serializable", &forgetful);
+    let found = check_under("strong-session-serializable", &forgetful);
     assert_finds(&found, &["G-single-item-process"]);
     assert_finds(
-        &under("strong-session-snapshot-isolation", &forgetful),
+        &check_under("strong-session-snapshot-isolation", &forgetful),
         &["G-single-item-process"],
     );
-    assert_finds(&under("serializable", &forgetful), &[]);
+    assert_finds(&check_under("serializable", &forgetful), &[]);
 }
 
 #[test]
@@ -52,10 +52,13 @@ fn an_indeterminate_transaction_precedes_nothing_in_real_time() {
         (1, "[[:r x nil]]"),
         (1, "[[:r x [1]]]"),
     ]);
-    assert_finds(&under("strict-serializable", &unseen), &[]);
+    assert_finds(&check_under("strict-serializable", &unseen), &[]);
     // The append cannot be read by a transaction that ended before the append began.
     let early = sequential(&[(1, "[[:r x [1]]]"), (0, "info [[:append x 1]]")]);
-    assert_finds(&under("strict-serializable", &early), &["G1c-realtime"]);
+    assert_finds(
+        &check_under("strict-serializable", &early),
+        &["G1c-realtime"],
+    );
 }
 
 #[test]
@@ -143,12 +146,13 @@ fn each_model_forbids_the_expected_anomalies() {
         "strict-serializable",
         "linearizable",
     ] {
-        let forbidden = histories
-            .iter()
-            .map(|history| match under(model, history).verdict() {
-                Verdict::Invalid => 'x',
-                _ => '.',
-            });
+        let forbidden =
+            histories
+                .iter()
+                .map(|history| match check_under(model, history).verdict() {
+                    Verdict::Invalid => 'x',
+                    _ => '.',
+                });
         table += &format!("{} {model}\n", forbidden.collect::<String>());
     }
     expect![[r#"
