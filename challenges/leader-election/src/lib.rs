@@ -109,7 +109,7 @@ impl Node for LeaderElection {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         match (request, self) {
-            // Nothing is awaited between this call and the reply.
+            // Do not await between this check and the reply, because the lease could expire in the meantime.
             (Request::Leader, _) => {
                 let (leader, term) = self
                     .leader(cx)

@@ -88,7 +88,7 @@ pub enum Request {
         product: String,
         quantity: u64,
     },
-    /// Orders products, all lines or none.
+    /// Places an order. Either all of its lines are sold, or none.
     Order {
         order: String,
         lines: Vec<(String, u64)>,
@@ -103,7 +103,7 @@ pub enum Request {
     Statistics { product: String },
     /// A batch of requests to shard leaders, and of their replies.
     Shards(asks::ShardsMessage),
-    /// The sales of products of which the receiver has no replica.
+    /// The sales of products that have no replica on the receiver.
     Sales(statistics::SalesMessage),
     /// The nodes that have joined.
     Joined(registration::JoinedMessage),

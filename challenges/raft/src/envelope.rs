@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::admission::Note;
 use crate::message::{Packet, Rpc, Term};
 
-/// A [`Packet`] and its [`Note`]. Without a note, its JSON is that of the packet.
+/// A [`Packet`] and its [`Note`]. Without a note, an envelope serializes to the same JSON as the packet.
 // The packet's fields are repeated because `#[serde(flatten)]` cannot parse `ExactJson`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope<C> {

@@ -15,7 +15,7 @@
 //!    simulated [`Disks`], which lose unsynced bytes in a crash.
 //! 4. `admission`, `envelope`: [`Admission`] keeps a server with an empty disk out of the protocol until
 //!    it can no longer break a promise that it made before losing its disk.
-//! 5. `session`, `replica`: [`Replica`] runs the parts on the node runtime and serves clients. It
+//! 5. `session`, `replica`: [`Replica`] runs these components on the node runtime and serves clients. It
 //!    executes the commands of a [`StateMachine`] exactly once ([`Replica::execute`]) and serves
 //!    linearizable reads ([`Replica::read`]).
 //!
@@ -61,9 +61,9 @@
 //!
 //!     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
 //!         Ok(Some(match request {
-//!             // Enters the log; returns once it is committed and applied here.
+//!             // Appends the command to the log, and returns once this node has applied it.
 //!             Request::Add { delta } => Reply::AddOk { value: self.0.execute(delta).await? },
-//!             // Needs no entry: a majority confirms that the state is current.
+//!             // A read needs no log entry: a majority confirms that the state is current.
 //!             Request::Read => Reply::ReadOk { value: self.0.read(|total| total.0).await? },
 //!             Request::Raft(message) => {
 //!                 self.0.receive(cx.sender(), message);

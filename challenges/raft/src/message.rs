@@ -85,8 +85,8 @@ pub enum Rpc<C> {
         entries: Vec<Entry<C>>,
         /// The leader's `commit_index`.
         leader_commit: Index,
-        /// A number that the reply echoes. The reply proves that the sender was still the leader after it
-        /// began this round (§8, reads).
+        /// A number that the reply echoes. The reply proves that the follower still recognized this leader after
+        /// the round began (§8, reads).
         round: u64,
     },
     /// The reply to [`AppendEntries`](Self::AppendEntries).
@@ -115,7 +115,7 @@ pub enum Rpc<C> {
     },
     /// The reply to [`InstallSnapshot`](Self::InstallSnapshot).
     InstallSnapshotReply {
-        /// Last included index of the snapshot in question.
+        /// Last included index of the snapshot that is being transferred.
         last_included_index: Index,
         /// Number of bytes of the snapshot that the follower has.
         received: usize,
@@ -129,7 +129,7 @@ pub enum Rpc<C> {
     },
     /// Asks the leader how far a follower must have applied the log to serve a read.
     ///
-    /// The request also proves that its sender had seen no later term when it was sent.
+    /// The request also proves that the follower had seen no later term when it sent the request.
     ReadIndex {
         /// Identifier of the read.
         id: ReadId,

@@ -17,7 +17,7 @@ pub enum Record<C> {
     Term {
         /// The latest term the server has seen.
         current_term: Term,
-        /// The candidate that received its vote in that term, if any.
+        /// The candidate that the server voted for in that term, if any.
         voted_for: Option<String>,
     },
     /// The entry is stored at its index; all later entries are removed.
@@ -31,7 +31,7 @@ pub enum Record<C> {
 pub struct Persistent<C> {
     /// The latest term the server has seen.
     pub current_term: Term,
-    /// The candidate that received its vote in the current term, if any.
+    /// The candidate that the server voted for in the current term, if any.
     pub voted_for: Option<String>,
     /// The log, without the entries that the snapshot replaces.
     pub log: Log<C>,

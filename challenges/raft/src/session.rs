@@ -25,7 +25,7 @@ use crate::message::Command;
 pub struct Stamped<C> {
     /// The node whose client sent the command. A [`Replica`](crate::Replica) adds the ID of its disk.
     pub node: Rc<str>,
-    /// The number of times that node had started.
+    /// The boot count of that node when it accepted the command.
     pub boot: u64,
     /// The number of commands the node had accepted since it started, this one included.
     pub sequence: u64,

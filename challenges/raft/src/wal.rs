@@ -25,7 +25,8 @@ use crate::persistent::{Persistent, Record};
 /// First bytes of every frame.
 const MAGIC: [u8; 4] = *b"RAFT";
 
-/// Size of a frame's header: magic, length of the contents and their CRC-32, both little endian.
+/// Size of a frame's header: the magic bytes, followed by the length and the CRC-32 of the contents as
+/// little-endian numbers.
 const HEADER_BYTES: usize = 12;
 
 /// Factor by which the log grows before it is rewritten from a snapshot. A smaller factor writes
@@ -33,8 +34,8 @@ const HEADER_BYTES: usize = 12;
 /// bytes written.
 const GROWTH_MAX: u64 = 4;
 
-/// Factor by which a long log may grow while its rewrite is postponed. A follower catches up if the leader's
-/// writes are at most `GROWTH_MAX` times this factor faster than its snapshot transfer.
+/// Factor by which a long log may grow while its rewrite is postponed. A lagging follower can catch up as long as
+/// the leader's write rate is at most `GROWTH_MAX * POSTPONEMENT_MAX` times the rate of the snapshot transfer.
 const POSTPONEMENT_MAX: u64 = 16;
 
 /// The admission states of the servers that share a log, by group number.
@@ -89,7 +90,7 @@ pub struct Scanned {
     standings: Standings,
     /// Number of bytes in intact frames.
     intact: u64,
-    /// Number of bytes after them.
+    /// Number of bytes after the last intact frame.
     torn: usize,
 }
 
@@ -112,8 +113,8 @@ impl Scanned {
     /// Returns an error if the disk fails.
     pub fn open(mut self, bytes_min: u64) -> Result<(Wal, Option<String>), Error> {
         let name = self.disk.name();
-        // This is needed even if nothing is torn: a killed process may have written its last frame
-        // without syncing it, and the server is about to rely on that frame.
+        // Truncate even if nothing is torn, because that also syncs the file: a killed process may have written its
+        // last frame without syncing it, and the server is about to rely on that frame.
         self.disk
             .truncate(self.intact)
             .map_err(|e| Error::crash(format!("{name}: {e}")))?;
@@ -175,7 +176,8 @@ impl Wal {
     }
 
     /// Does the first half of [`recover_records`](Self::recover_records), which changes nothing on the
-    /// disk. The caller can then check other files that the records name, and still refuse to start.
+    /// disk. The caller can then check other files that the records refer to, and can refuse to start with the disk
+    /// still unchanged.
     ///
     /// # Errors
     ///
@@ -331,7 +333,8 @@ fn next_frame(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let length = u32::from_le_bytes(header[4..8].try_into().ok()?);
     let checksum = u32::from_le_bytes(header[8..12].try_into().ok()?);
     let (contents, rest) = after.split_at_checked(length as usize)?;
-    // A torn write may leave zeros after the magic, and the checksum of no bytes is 0.
+    // Reject empty frames. A torn write may leave zeros after the magic bytes, which would otherwise pass as an
+    // empty frame with a valid checksum of 0.
     let is_intact = header[..4] == MAGIC && length > 0 && crc32fast::hash(contents) == checksum;
     is_intact.then_some((contents, rest))
 }

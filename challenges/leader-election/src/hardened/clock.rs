@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 /// A monotonic clock. Its rate is 1 unless a test makes it run fast or slow: the lease strategy
-/// depends on rates that differ by at most 1 %, and tests check that limit with other rates.
+/// requires clock rates to differ by at most 1%, and tests use other rates to check that limit.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     start: Instant,

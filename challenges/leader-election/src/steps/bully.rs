@@ -2,10 +2,9 @@
 //! keeps leading after its successor is elected.
 //!
 //! A node that suspects the coordinator sends ELECTION to all higher ids. If none of them answers
-//! OK in time, it becomes the coordinator and announces that to all lower ids. If one does, that
-//! node continues the election. The paper assumes that a node that does not answer in time has
-//! crashed. If that assumption is false, the algorithm elects a second coordinator beside the
-//! first.
+//! OK in time, it becomes the coordinator and announces that to all lower ids. If a higher node does answer, that
+//! node takes over the election. The paper assumes that a node that does not answer in time has crashed. If that
+//! assumption is false, the algorithm elects a second coordinator beside the first.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

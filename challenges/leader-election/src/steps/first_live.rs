@@ -39,7 +39,7 @@ pub struct FirstLive {
 }
 
 struct State {
-    /// The number of live nodes, including this one, that is required to recognize a leader.
+    /// How many nodes, including this one, must be live for this node to recognize a leader.
     quorum: usize,
     /// The last heartbeat of every other node, and the time at which it arrived.
     heard: BTreeMap<NodeId, (Instant, Heartbeat)>,
@@ -119,7 +119,7 @@ impl State {
         let now = Instant::now();
         let is_live = |node: &&NodeId| match self.heard.get(*node) {
             Some((heard_at, _)) => now < *heard_at + SUSPECT_AFTER,
-            // Only this node itself has no entry.
+            // Only this node has no entry in the map, and it is always live.
             None => true,
         };
         let live: Vec<&NodeId> = cx.nodes().iter().filter(is_live).collect();

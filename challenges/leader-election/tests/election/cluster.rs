@@ -22,7 +22,7 @@ pub const LATENCY: Duration = ms(10);
 /// Time that a disk takes to make a vote durable.
 pub const SYNC: Duration = ms(2);
 
-/// The node that last claimed to lead, as an observer outside the cluster sees it.
+/// The node that last claimed to lead, as seen by an observer outside the cluster.
 #[derive(Clone, Default)]
 pub struct LatestClaim(Rc<Cell<Option<usize>>>);
 

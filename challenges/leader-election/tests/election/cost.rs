@@ -25,7 +25,7 @@ fn quiet_cluster_of_five_sends_at_most_two_messages_per_node_per_second() {
 }
 
 /// Counts the messages of the election after the leader's crash. Heartbeats and renewals do not
-/// count, except the first renewal to each node, by which the new leader announces itself.
+/// count, except the first renewal to each node, which announces the new leader.
 fn messages_of_an_election(strategy: Strategy, count: usize) -> f64 {
     let seeds = 0..3;
     let messages = seeds.clone().map(|seed| {

@@ -1,7 +1,7 @@
 //! Step 6, the solution: the [`raft`] crate, which persists its log and serves reads without log entries.
 //!
-//! The crate applies the same commands in the same order on every node, exactly once. This file only chooses a path
-//! for each request: a change enters the log, and a read waits for a read index.
+//! The crate applies the same commands in the same order on every node, exactly once. This file only dispatches
+//! requests: a change is appended to the log, and a read waits for a read index.
 
 pub mod registers;
 
@@ -16,7 +16,7 @@ use crate::hardened::registers::{Change, Registers};
 /// times the network's latency if that is longer.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(900);
 
-/// A request of a client, or a message of another node.
+/// A request from a client, or a message from another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]

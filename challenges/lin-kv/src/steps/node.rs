@@ -24,7 +24,7 @@ pub trait Step: 'static {
     /// Handles a request from another node.
     fn receive(&self, message: Self::Message, cx: &Context) -> Self::Answer;
 
-    /// Runs concurrently with the handlers.
+    /// Runs the step's background work, concurrently with the request handlers.
     async fn background(&self, _cx: &Context) {}
 }
 
@@ -50,7 +50,7 @@ impl Operation {
         }
     }
 
-    /// Returns a short label for pictures, such as `x=1`.
+    /// Returns a short label for diagrams, such as `x=1`.
     pub fn word(&self) -> String {
         match self {
             Self::Read(key) => format!("{key}?"),

@@ -4,7 +4,7 @@
 //! Each primary has a number, its *view*. Views rotate through the node list, so a view has only one primary. A node
 //! rejects messages from views before its own.
 //!
-//! Step 3 is **wrong**: a partitioned primary is silent too, so a partition causes split brain.
+//! Step 3 is **wrong**: a partitioned primary looks the same as a crashed one, so a partition causes split brain.
 //!
 //! Step 4 also requires replies from a quorum. Any two quorums share a node, and that node knows the later view. So only
 //! one primary can reach a quorum, and a new primary learns everything that its predecessor acknowledged.
@@ -25,7 +25,8 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// How long the primary waits for a backup before it continues without it.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// The time without a heartbeat after which the next node takes over. The one after it waits twice as long, and so on.
+/// The time without a heartbeat after which the next node takes over. The node after that waits twice as long, and
+/// so on.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A primary or a backup.
@@ -124,7 +125,7 @@ impl Successor {
         }
     }
 
-    /// Becomes the primary of the next view that is this node's turn.
+    /// Tries to become the primary, in the next view that is assigned to this node.
     async fn take_over(&self, cx: &Context) {
         let mut view = self.view.get() + 1;
         while primary(view, cx) != cx.id() {

@@ -1,4 +1,4 @@
-//! Wraps the one-file Raft for the lesson. The wrapper reports each node's state for the pictures, and can
+//! Wraps the one-file Raft for the lesson. The wrapper reports each node's state for the lesson's diagrams, and can
 //! reproduce the bug in Figure 8 of the Raft paper.
 
 use std::future::poll_fn;

@@ -1,7 +1,7 @@
 //! Clusters, loads and measurements that the tests share.
 //!
 //! A compare-and-set correctly fails if the register holds another value, which is the usual case with random
-//! values. Availability is therefore not measured as the workload's ok-fraction. It is the fraction of
+//! values. These tests therefore do not measure availability by the workload's ok-fraction. They use the fraction of
 //! operations that the register *answered*, with a value or a rejection.
 
 use std::time::Duration;
@@ -56,7 +56,7 @@ pub fn cluster(seed: Seed, count: usize, disks: &Disks) -> Simulation {
         .latency(Latency::constant(LATENCY))
 }
 
-/// Returns the highest load published for this workload, `--rate 100 --concurrency 10n`, with a
+/// Returns the highest load used in published results for this workload, `--rate 100 --concurrency 10n`, with a
 /// fault-free tail.
 pub fn load(count: usize) -> Load {
     Load::of(workload::LinKv)
@@ -99,7 +99,7 @@ pub fn operations(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
     pairs.filter_map(|(invocation, completion)| Some((invocation, completion?)))
 }
 
-/// Returns whether the register answered, with a value or a refusal.
+/// Returns whether the register answered, with a value or a rejection.
 pub fn is_answered(completion: &Operation) -> bool {
     let refusal = |error: &eddy_bench::edn::Value| {
         let error = error.to_string();
@@ -112,7 +112,7 @@ pub fn is_answered(completion: &Operation) -> bool {
     }
 }
 
-/// Returns the answered fraction of the operations that began at `from` or later.
+/// Returns the fraction of operations that were answered, among those that began at `from` or later.
 pub fn answered(run: &Run, from: Duration) -> f64 {
     let (mut all, mut answered) = (0_u32, 0_u32);
     for (_, completion) in operations(run).filter(|(invocation, _)| invocation.time >= from) {
@@ -131,8 +131,8 @@ pub fn node_of(invocation: &Operation, count: usize) -> usize {
     }
 }
 
-/// Returns the sorted latencies of the answered operations of type `f` that began at `from` or later and
-/// match the predicate `of`.
+/// Returns the sorted latencies of the answered operations of type `f` that began at `from` or later and whose
+/// invocation matches the predicate `of`.
 pub fn latencies(
     run: &Run,
     f: &str,

@@ -15,7 +15,8 @@ const LATENCY: Duration = ms(50);
 /// Latency of a request and its reply.
 const ROUND_TRIP: Duration = ms(100);
 
-/// Times have a resolution of 1 ms, and each of up to four messages may arrive a fraction early.
+/// The allowed measurement error. Times have a resolution of 1 ms, and each of up to four messages may arrive a
+/// fraction of a millisecond early.
 const TOLERANCE: Duration = ms(4);
 
 /// The maximum delay that the harness adds to a client's request. Each node has one delivery queue, which
@@ -87,7 +88,7 @@ fn operation_at_leader_takes_one_round_trip() {
 }
 
 /// In a three-node cluster, a follower that forwards a command can commit the entry as soon as it stores it.
-/// Its request for a read index also confirms the leader. A read takes longer while a write is in progress.
+/// Its request for a read index also confirms the leader's authority. A read takes longer while a write is in progress.
 #[test]
 fn operation_at_follower_of_three_nodes_takes_one_round_trip() {
     for_each_seed(|seed| {

@@ -73,7 +73,7 @@ fn slow_disks_do_not_depose_the_leader() {
 fn acknowledged_changes_survive_torn_writes() {
     let (unsynced, torn) = (AtomicU64::new(0), AtomicU64::new(0));
     for_each_seed(|seed| {
-        // With slow disks more crashes occur during a write.
+        // Use slow disks, so that more crashes occur during a write.
         let disks = Disks::new(10 * SYNC);
         let kills = Kill::of(Target::Minority).every(secs(1));
         let run = cluster(seed, 3, &disks).nemesis(kills).run(load(3));
@@ -82,7 +82,7 @@ fn acknowledged_changes_survive_torn_writes() {
         unsynced.fetch_add(disks.losses().unsynced, Ordering::Relaxed);
         torn.fetch_add(disks.losses().torn, Ordering::Relaxed);
     });
-    // A single seed may produce no torn write.
+    // Skip these checks when only one seed runs, because it may produce no torn write.
     if std::env::var_os("EDDY_SEED").is_none() {
         assert!(unsynced.into_inner() > 0, "no crash lost unsynced bytes");
         assert!(torn.into_inner() > 0, "no crash tore a write");

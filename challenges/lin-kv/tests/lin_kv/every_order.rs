@@ -7,7 +7,7 @@ use raft::Disks;
 
 use crate::cluster::{nodes, options};
 
-/// The time in which three nodes elect their first leader, with timeouts that are a tenth of the usual ones.
+/// The time that three nodes need to elect their first leader, with timeouts that are a tenth of the usual ones.
 const ELECTION: std::time::Duration = ms(90);
 
 /// Under `make sim`, the search also duplicates a message.

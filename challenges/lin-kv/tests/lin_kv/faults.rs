@@ -123,7 +123,7 @@ fn all_faults_at_once_preserve_linearizability() {
         print_metrics("everything", &run);
         assert_recovered(&run);
     });
-    // With only a few runs, some kind of fault may never take effect.
+    // Check this only with enough runs. In just a few runs, one kind of fault may never take effect.
     if total.runs >= 5 {
         let of_network = [total.dropped, total.lost, total.duplicated, total.delayed];
         let counts = of_network.into_iter().chain([total.kills, total.pauses]);
@@ -134,7 +134,7 @@ fn all_faults_at_once_preserve_linearizability() {
     }
 }
 
-/// A node without a leader fails operations before the client's timeout and with a definite error, so
+/// A node without a leader returns a definite error before the client times out, so
 /// the client may retry elsewhere.
 #[test]
 fn isolated_node_fails_operations_definitely_and_in_time() {

@@ -27,14 +27,14 @@ fn operations_without_faults_take_little_more_than_a_round_trip() {
                 let expected = 2 * round_trips * LATENCY + slack;
                 // One queue per node delivers all messages, so a request may wait for a message in transit.
                 assert!(at(0.5) <= expected + LATENCY, "{f}: {:?}", at(0.5));
-                // In the tail, it may also wait for another operation that is in progress.
+                // At the 99th percentile, a request may also wait for another operation that is in progress.
                 assert!(at(0.99) <= 2 * expected + LATENCY, "{f}: {:?}", at(0.99));
             }
         });
     }
 }
 
-/// Returns Maelstrom's partitions, except for the kind that isolates no node in a three-node cluster.
+/// Returns Maelstrom's partitions, except for the kind that would cut no link in a three-node cluster.
 fn partitions() -> Schedule {
     let kinds = [
         PartitionKind::One,
@@ -45,7 +45,7 @@ fn partitions() -> Schedule {
 }
 
 /// `--nemesis partition --nemesis-interval 3`. Partitions last half of the time and make up to half
-/// of the nodes unavailable. The others continue once they have a leader.
+/// of the nodes unavailable. The other nodes continue once they have a leader.
 #[test]
 fn majority_stays_available_under_partitions() {
     for count in [3, 5] {

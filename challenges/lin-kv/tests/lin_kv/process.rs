@@ -12,7 +12,7 @@ fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lin-kv"));
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     command.stderr(Stdio::null()).env_remove("EDDY_DATA_DIR");
-    // An election takes at least 200 ms, and a request must not time out on a busy machine.
+    // Use a long timeout: a request first waits at least 200 ms for an election, and longer on a busy machine.
     command.args(["--request-timeout", "60000"]);
     if let Some(data_dir) = data_dir {
         command.env("EDDY_DATA_DIR", data_dir);
@@ -37,7 +37,7 @@ fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
 const WRITE: &str = r#""type":"write","key":1,"value":5"#;
 const READ: &str = r#""type":"read","key":1"#;
 
-/// Successive tests of one harness process must be independent, as with Maelstrom's `--test-count 2`.
+/// Successive tests run by one harness process must be independent, as with Maelstrom's `--test-count 2`.
 #[test]
 fn second_process_without_data_dir_finds_no_earlier_log() {
     assert!(run(None, &[WRITE])[1].contains("write_ok"));

@@ -10,10 +10,10 @@ use lin_kv::steps::watched::Watched;
 
 use crate::attack::{Traffic, assert_survives};
 
-/// Enough for several split votes.
+/// The time allowed for recovery, which is enough for several split votes.
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
 
-/// Every fault but kills, which need a disk.
+/// Returns a swarm with every fault except kills, because the one-file Raft has no disk.
 fn swarm() -> Swarm {
     crate::swarm::swarm().without(&[FaultKind::Kill])
 }

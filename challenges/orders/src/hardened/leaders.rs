@@ -11,8 +11,8 @@ use crate::hardened::node::{ShopNode, unexpected};
 use crate::hardened::replicas::{Replicas, no_replica};
 use crate::hardened::shop::{Command, Order, Output, Product, Shard, ShardId};
 
-/// How long a node waits for a reply before it retries. This should exceed most response times, but it is also the
-/// time wasted on a dead leader.
+/// How long a node waits for a reply before it retries. This should exceed most response times, but a longer
+/// timeout wastes more time on a dead leader.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// Delay before a retry if no leader is known.

@@ -4,13 +4,14 @@
 //!
 //! 1. It sends *begin* to the home shard and *reserve* to every product shard, in parallel. If all products are in one
 //!    shard, the reservation is a sale, and the client gets its reply now.
-//! 2. It sends *settle* to every product shard. They sell, or they release their reservations if any shard voted no.
+//! 2. It sends *settle* to every product shard. The shards sell the items, or release their reservations if any
+//! shard voted no.
 //!    Then the client gets its reply.
 //! 3. It sends *decide* to the home shard, which closes the order.
 //!
 //! The decision is fixed after phase 1, because every vote is final. All commands are idempotent, and a shard
-//! keeps the order open until it has done its last part. If the coordinator crashes, the leader of any such shard runs
-//! all phases again.
+//! keeps the order open until it has executed its last command for that order. If the coordinator crashes, the
+//! leader of any such shard runs all phases again.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -192,7 +193,7 @@ impl<R: Replicas> ShopNode<R> {
             for form in self.recovery().due(self.replicas().open_orders(cx)) {
                 let node = self.clone();
                 cx.spawn_with(async move |cx| {
-                    // If this fails, the order is open in the next scan too.
+                    // If this fails, the order stays open, and the next scan retries it.
                     let _ = node.conclude(&cx, &form, node.deadline()).await;
                     node.recovery().running.borrow_mut().remove(&form.order);
                 });

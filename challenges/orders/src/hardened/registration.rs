@@ -1,11 +1,11 @@
 //! The protocol by which spare nodes join the cluster.
 //!
 //! A new node sends a join request to the leader of the [configuration shard](CONFIGURATION_SHARD), which stores
-//! the list of joined nodes. That leader sends the list to every node until the node acknowledges it. A restarted
+//! the list of joined nodes. That leader resends the list to each node until that node acknowledges it. A restarted
 //! node requests the list.
 //!
-//! The list only grows, so a longer list is newer. It determines only where shards should be. Where they are is
-//! determined by the configuration of each Raft group, so it is safe for nodes to have different lists.
+//! The list only grows, so a longer list is newer. The list determines only the desired placement of shards. The
+//! actual placement is the configuration of each Raft group, so it is safe for nodes to have different lists.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -32,7 +32,7 @@ const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct Registration {
     /// True if nodes may join.
     is_possible: bool,
-    /// Time from the start of this node to its registration; `None` if it need not register.
+    /// The delay between this node's start and its registration; `None` if it need not register.
     after: Option<Duration>,
 }
 
@@ -106,7 +106,7 @@ impl ShopNode<Groups> {
     fn announce(&self, cx: &Context, acknowledged: &Acknowledged) {
         let leader = self.replicas().leader(cx, CONFIGURATION_SHARD);
         if leader.is_none_or(|leader| *leader != *cx.id()) {
-            // A node may restart and forget the list, and then learns it from another leader.
+            // Discard the acknowledgements, which may become stale: a node forgets the list when it restarts.
             acknowledged.borrow_mut().clear();
             return;
         }

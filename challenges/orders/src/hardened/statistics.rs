@@ -1,6 +1,6 @@
 //! Distributes sales statistics to the nodes that have no replica of a product.
 //!
-//! Once per round, the leader of a shard sends each other node the sales that it has not acknowledged. Both
+//! Once per round, the leader of a shard sends every other node the sales that the node has not acknowledged. Both
 //! counters only grow, so the receiver keeps the larger values, and messages may be lost, duplicated or reordered.
 //! A node that has no statistics for a product requests them from the product's leader once.
 
@@ -18,8 +18,8 @@ use crate::hardened::shop::{Product, Shard, ShardId};
 /// The time between rounds.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The time for which an acknowledgement still counts. On a network with longer round trips, every round would
-/// repeat the previous one. A longer time only keeps more calls open during a partition.
+/// How long to wait for an acknowledgement. If round trips took longer than this, every round would resend the same
+/// sales. The only cost of a longer timeout is that it keeps more calls open during a partition.
 pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The sales of a product.
@@ -127,7 +127,7 @@ impl<R: Replicas> ShopNode<R> {
         led
     }
 
-    /// Sends `peer` the sales in the `led` shards that it has not acknowledged, if there are any.
+    /// Sends `peer` any sales that it has not acknowledged, from the shards that this node leads.
     fn send_sales(&self, cx: &Context, peer: &NodeId, led: &[ShardId]) {
         let mut by_shard = Vec::new();
         let has_replica = |shard: ShardId| self.replicas().members(shard).contains(peer);

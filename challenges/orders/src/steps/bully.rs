@@ -36,7 +36,7 @@ impl Step for HighestId {
     fn join(&self, replicas: &PrimaryBackup, cx: &Context) {
         let (bully, replicas) = (Rc::clone(&self.0), replicas.clone());
         cx.spawn_with(async move |cx| {
-            // A restarted node has forgotten everything.
+            // Copy the state from the primary first, because a restarted node has lost its own.
             replicas.copy_all(&cx).await;
             replicas.set_ready();
             bully.run(&cx).await;

@@ -32,7 +32,7 @@ impl OneNode {
         }
     }
 
-    /// Returns the nodes of each shard.
+    /// Returns the nodes that hold each shard.
     pub(crate) fn places(&self) -> BTreeMap<ShardId, Vec<NodeId>> {
         BTreeMap::from([(SHARD, self.members(SHARD))])
     }
@@ -68,7 +68,7 @@ impl Replicas for OneNode {
     }
 
     fn open_orders(&self, _: &Context) -> Vec<Rc<OrderForm>> {
-        // The only shard decides every order at once.
+        // No order is ever open, because the only shard decides every order immediately.
         Vec::new()
     }
 }

@@ -15,7 +15,7 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// "Temporarily unavailable" if no shard has received or will receive its part, otherwise a timeout.
+    /// Returns "temporarily unavailable" if no shard has received or will receive its part, and otherwise a timeout.
     pub(crate) async fn sell_parts(&self, cx: &Context, form: &OrderForm) -> Result<bool> {
         let deadline = self.deadline();
         let sell = |(shard, quantities): &(ShardId, Quantities)| {

@@ -7,7 +7,7 @@ use glomers::prelude::*;
 
 use crate::steps::primary::{Executed, PrimaryBackup, Step};
 
-/// Follows the first live node of each list.
+/// Chooses the first live member of each shard as its primary.
 pub(crate) struct FirstLive;
 
 impl Step for FirstLive {

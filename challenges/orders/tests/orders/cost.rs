@@ -89,8 +89,8 @@ fn latencies(seed: Seed, sync: Duration, load: Load) -> Latencies {
     Latencies::of(&run)
 }
 
-/// A single-shard order takes a round trip to the leaders, which includes a round trip to their followers. A
-/// cross-shard order does this twice, to reserve and to settle.
+/// A single-shard order takes two nested round trips: from the coordinator to the leaders, and from each leader to
+/// its followers. A cross-shard order does this twice, to reserve and to settle.
 #[test]
 fn order_takes_four_messages_in_sequence_within_a_shard_and_eight_across_shards() {
     for_seeds(2, |seed| {

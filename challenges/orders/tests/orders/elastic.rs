@@ -89,7 +89,8 @@ fn nodes_that_die_one_after_the_other_are_replaced() {
     });
 }
 
-/// The control for the previous test, which shows that replacement is what keeps the shards available.
+/// This is the control for the previous test. It shows that the shards stay available only because dead nodes are
+/// replaced.
 #[test]
 fn without_replacement_shards_are_lost_when_a_second_replica_dies() {
     let run = run(eddy_bench::seed::Seed(1), None);

@@ -38,7 +38,8 @@ fn last_item_is_sold_once_in_every_schedule() {
     explored.assert_exhausted();
 }
 
-/// The products are in two shards, so the order needs two phases. The search kills a node at every point in both.
+/// The products are in two shards, so the order needs two phases. The search kills a node at every point in both
+/// phases.
 #[test]
 fn order_is_atomic_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTIONS).crashes(1);

@@ -19,7 +19,7 @@ fn reply(request: &Value, answer: Value) -> Value {
     json!({"type": "primary_ok", "in_reply_to": request["msg_id"], "answer": answer})
 }
 
-/// The test plays n0, which is the primary while n1 restarts. There is no partition, so the step's known flaw of
+/// The test acts as n0, which is the primary while n1 restarts. There is no partition, so the step's known flaw of
 /// split brain does not apply.
 #[test]
 fn late_state_of_the_old_primary_does_not_undo_what_the_new_one_acknowledged() {

@@ -3,8 +3,9 @@
 //! The candidate buffers the pre-vote replies until all servers have shown that they are empty. It then
 //! records those servers and their disk IDs as the founders, and the election continues.
 //!
-//! A quorum is enough only if its servers started together. A server that has been cut off since the first
-//! start is empty too, and could otherwise found a second cluster with one that has just lost its disk.
+//! A quorum of empty servers may bootstrap without the others only if its servers started together. A server that
+//! has been cut off since the first start is empty too, and could otherwise found a second cluster with a server
+//! that has just lost its disk.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,10 +14,10 @@ use glomers::NodeId;
 
 use super::standing::{DiskId, Founders};
 
-/// The number of intervals within which servers count as having started together. A quorum waits equally long
-/// for the remaining servers. A server that later loses its data and restarts therefore falls outside the
-/// window of any server that missed the bootstrap. A longer window would delay a bootstrap with missing
-/// servers, and a shorter one would refuse it more often.
+/// The number of intervals within which servers count as having started together. A quorum also waits this long for
+/// the remaining servers before it bootstraps. So if a founder later loses its disk and restarts, it cannot appear
+/// to have started together with a server that missed the bootstrap. A longer window would delay a bootstrap with
+/// missing servers, and a shorter one would more often prevent such a bootstrap.
 const START_INTERVALS: u32 = 3;
 
 /// The number of intervals for which a server's report that it is empty stays valid. Empty servers retry
@@ -31,7 +32,7 @@ pub(super) struct Founding<P> {
     interval: Duration,
     disks: Founders,
     sightings: BTreeMap<NodeId, Sighting>,
-    /// The time since which a quorum of servers that started together has been known to be empty.
+    /// The time at which this server first saw an empty quorum whose servers started together.
     quorum_since: Option<Duration>,
     /// The latest pre-vote reply of each server.
     held: BTreeMap<NodeId, P>,

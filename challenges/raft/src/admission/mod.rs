@@ -5,12 +5,12 @@
 //! loss, because a first start looks the same. Every empty server therefore stays out of the protocol until
 //! it is admitted in one of two ways:
 //!
-//! - [`founding`]: the cluster is new, because all servers are empty, or a quorum that started together is.
+//! - [`founding`]: the cluster is new, because all servers are empty, or a quorum of empty servers started together.
 //! - [`roll_call`]: the other servers report enough state to cover any promise that the server may have made.
 //!
-//! [`Admission`] sits between a server and its network. It drops messages, which the protocol
-//! tolerates anyway, and attaches [`Note`]s to others. The first start of a cluster needs no extra
-//! message, because its notes travel with the first pre-vote.
+//! [`Admission`] sits between a server and its network. It drops some messages, which is safe because the protocol
+//! tolerates loss, and attaches [`Note`]s to other messages. The first start of a cluster needs no extra message,
+//! because its notes travel with the first pre-vote.
 
 mod founding;
 mod note;
@@ -165,7 +165,7 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    /// Takes the pending log message, if the server has become blocked or has finished its recovery.
+    /// Takes the pending diagnostic message, if the server has become blocked or has finished its recovery.
     pub fn take_remark(&mut self) -> Option<String> {
         self.remark.take()
     }
@@ -186,7 +186,8 @@ impl<S: Participant> Admission<S> {
             (Status::Member { floor, .. }, _) if floor.allows(purpose) => {
                 server.step(now, from, packet);
             }
-            // A server that has caught up rejects this pre-vote on its own, and the candidate learns from the reply.
+            // Let the pre-vote through: a server that has caught up rejects it anyway, and the candidate may need
+            // the information in the reply.
             (Status::Member { floor, .. }, Purpose::PreVote(_))
                 if server.report().log >= floor.log =>
             {
@@ -315,7 +316,8 @@ impl<S: Participant> Admission<S> {
             }
             Status::Member { floor, .. } => {
                 let mut report = server.report();
-                // This server may have lost its disk too, and may not have caught up with its floor yet.
+                // Report at least the floor, because this server may have lost its own disk and may not have caught
+                // up yet.
                 report.log = report.log.max(floor.log);
                 Some(report)
             }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::standing::{DiskId, Founders, LogEnd};
 use crate::message::{Term, Voters};
 
-/// An attachment to a message. A message without one comes from a server that has been admitted.
+/// An attachment to a message. A message without a note comes from a server that has been admitted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Note {
@@ -39,11 +39,11 @@ pub enum Note {
 /// A server's state, as reported to a server that has lost its disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
-    /// The latest term that it has seen.
+    /// The latest term that the server has seen.
     pub term: Term,
-    /// The end of its log.
+    /// The end of the server's log.
     pub log: LogEnd,
-    /// The voters of its latest configuration.
+    /// The voters of the server's latest configuration.
     pub voters: Voters,
     /// Whether the server is the leader of `term` and its latest configuration is committed.
     pub leads: bool,

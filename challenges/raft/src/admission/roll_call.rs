@@ -9,8 +9,9 @@
 //! - No term after *T* + 1 had a candidate, because a candidate needs pre-votes from a quorum in the term
 //!   before its own. The server therefore votes from term *T* + 2 on.
 //! - A server that has not responded may be a candidate of *T* + 1, and win with the lost disk's vote. That
-//!   vote was a promise to acknowledge no more entries of *T*. The server keeps it by rejoining in *T* + 1,
-//!   which deposes the leader. If all servers have responded, there is no such candidate, and it rejoins in *T*.
+//!   vote was a promise to acknowledge no more entries of *T*. The server keeps that promise by rejoining in *T* + 1,
+//!   which deposes the leader. If all servers have responded, there is no such candidate, and the server rejoins in
+//!   *T*.
 //!
 //! If too few servers have data to elect a leader, as in a cluster of two, all servers must respond instead.
 
@@ -27,10 +28,11 @@ use crate::message::{Term, Voters};
 pub(super) struct RollCall {
     /// The latest response of each server; `None` if it is empty too.
     responses: BTreeMap<NodeId, Option<Report>>,
-    /// Servers that have sent a message. After changes of membership, the first voters may all be gone.
+    /// Servers that have sent a message to this server. Roll calls go to them too, because membership changes may
+    /// have removed all initial voters.
     senders: BTreeSet<NodeId>,
     interval: Duration,
-    /// The time of the next call.
+    /// The time of the next roll call.
     due_at: Duration,
 }
 
@@ -92,14 +94,15 @@ impl RollCall {
         }
 
         let (term, first_vote) = if is_led && !voters.contains(id) {
-            // A learner's removal is committed, so no candidate that counts its vote can win.
+            // This server is not a voter in the leader's committed configuration, so no candidate that depends on
+            // its vote can win.
             (term, term + 1)
         } else if is_complete && voters == first_voters {
             (term, term + 2)
         } else if now >= self.due_at {
             (term + 1, term + 2)
         } else {
-            // The missing responses may still arrive, and spare the cluster an election.
+            // Keep waiting: the missing responses may still arrive, which would avoid an election.
             return None;
         };
         let log = self

@@ -29,12 +29,12 @@ impl fmt::Display for DiskId {
 /// The servers that started a cluster, with the disks that they had then.
 pub type Founders = BTreeMap<NodeId, DiskId>;
 
-/// A server's disk, and whether it has been admitted with that disk.
+/// A server's admission state: the ID of its disk, and whether the server has been admitted with that disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standing {
     /// The disk.
     pub disk: DiskId,
-    /// The stage of its admission.
+    /// The stage of the server's admission.
     pub status: Status,
 }
 
@@ -50,7 +50,7 @@ pub enum Status {
     Member {
         /// The founders, if this server is one of them.
         founders: Founders,
-        /// The limits on its votes.
+        /// The limits on this server's votes.
         floor: Floor,
     },
 }

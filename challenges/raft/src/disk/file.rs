@@ -1,4 +1,4 @@
-//! A log in a real file, and the directory it is kept in.
+//! A log in a real file, and the directory that contains it.
 
 use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
@@ -37,7 +37,7 @@ impl FileDisk {
     pub fn open(data_dir: &Path, node: &str) -> io::Result<Self> {
         let dir = NodeDir::lock(data_dir.join(file_name(node)))?;
         let path = dir.path().join("raft.log");
-        // The log is the first file that a node creates.
+        // A node creates its log first, so other files without a log mean that the log was lost.
         if !path.try_exists().map_err(|e| about(&path, &e))?
             && let Some(other) = dir.any_file()?
         {
@@ -49,7 +49,7 @@ impl FileDisk {
             return Err(io::Error::new(ErrorKind::NotFound, text));
         }
         let file = open(&path)?;
-        // The file is durable only if its name in the directory is.
+        // Sync the directory, because a new file is not durable until its directory entry is.
         dir.sync()?;
         Ok(Self {
             dir: Arc::new(dir),
@@ -174,7 +174,7 @@ async fn on_a_thread<T: Send + 'static>(
 /// Returns the directory in which this process keeps its logs: `given`, or the value of
 /// `EDDY_DATA_DIR`, or a new temporary directory.
 ///
-/// Only the first two survive the process, so a node that will be restarted needs one of them. Eddy sets
+/// Only the first two can be found again after a restart, so a node that will be restarted needs one of them. Eddy sets
 /// `EDDY_DATA_DIR`. Maelstrom sets no directory, but never restarts a node. Each process gets a new temporary
 /// directory, because it must not recover the log of an earlier test. On systems with `/proc`, the temporary
 /// directories of exited processes are removed.
@@ -218,7 +218,7 @@ fn remove_abandoned(temp: &Path) {
     for entry in fs::read_dir(temp).into_iter().flatten().flatten() {
         let owner = owner(&entry.file_name());
         if owner.is_some_and(|(pid, started)| start_time(pid) != Some(started)) {
-            // A directory that cannot be removed does no harm.
+            // Ignore errors, because a leftover directory does no harm.
             let _ = fs::remove_dir_all(entry.path());
         }
     }

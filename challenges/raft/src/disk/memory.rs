@@ -36,7 +36,7 @@ struct DiskContents {
     durable: Vec<u8>,
     /// Number of bytes that the last replacement wrote.
     replaced: usize,
-    /// Appended but not yet synced.
+    /// The bytes that have been appended but not yet synced.
     cached: Vec<u8>,
     opened: bool,
 }
@@ -97,7 +97,7 @@ pub struct MemoryDisk {
 }
 
 impl MemoryDisk {
-    /// Waits for the time of an fsync, during which the node may crash.
+    /// Waits for the duration of an fsync, during which the node may crash.
     async fn fsync_delay(&self) {
         let sync_time = self.sync_time.get();
         if !sync_time.is_zero() {

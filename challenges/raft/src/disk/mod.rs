@@ -30,7 +30,7 @@ pub trait Disk: 'static {
     /// Reads the whole file. Called once, before anything is written.
     fn read(&mut self) -> io::Result<Vec<u8>>;
 
-    /// Returns the length in bytes of a prefix of the file that is known to have been durable. Recovery fails
+    /// Returns the length in bytes of a prefix of the file that is known to have been synced. Recovery fails
     /// if any of those bytes are damaged or missing. With the default of 0, recovery treats any damage at the
     /// end as a torn write.
     fn synced_length(&self) -> io::Result<u64> {

@@ -102,7 +102,8 @@ fn decode(bytes: &[u8]) -> Option<u64> {
     bytes.starts_with(&encode(length)).then_some(length)
 }
 
-/// Locks the directory itself. Creating a lock file would modify the directory even if the node then refuses to start.
+/// Locks the directory itself. A lock file is not used, because creating one would modify the directory even if the
+/// node then refuses to start.
 #[cfg(unix)]
 fn lock(dir: &File) -> io::Result<()> {
     use std::time::Duration;
@@ -110,8 +111,9 @@ fn lock(dir: &File) -> io::Result<()> {
     use rustix::fs::{FlockOperation, flock};
     use rustix::io::Errno;
 
-    /// A killed process keeps its lock until its last sync has returned. A shorter wait could refuse a node that is
-    /// restarted at once; a longer one delays the error of a second process.
+    /// How long to wait for the lock. A killed process keeps its lock until its last sync has returned. A shorter
+    /// wait could refuse a node that is restarted at once; a longer one delays the error when another process
+    /// really is using the directory.
     const WAIT: Duration = Duration::from_secs(1);
     const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 

@@ -30,7 +30,8 @@ pub(super) struct Asked {
 }
 
 impl Asked {
-    /// Returns whether a request must be sent. `asked` is its last attempt, and `now` has the current leader and time.
+    /// Returns whether a request must be sent. `asked` is the last attempt, and `now` holds the current term,
+    /// leader and time.
     fn is_due(asked: Option<&Self>, now: &Self, retry_interval: Duration) -> bool {
         asked.is_none_or(|asked| {
             asked.term != now.term
@@ -42,7 +43,7 @@ impl Asked {
 
 /// Commands of this node's clients whose outcome is not known yet.
 pub(super) struct Commands<M: StateMachine> {
-    /// The name of this node's session, which includes its disk.
+    /// The name of this node's session, which includes the ID of its disk.
     node: NodeId,
     boot: u64,
     last_sequence: u64,
@@ -117,7 +118,7 @@ impl<M: StateMachine> Commands<M> {
             waiting.asked = Some(asked.clone());
             let stamped = Rc::clone(&waiting.stamped);
             if lead {
-                // `propose` fails only on a server that does not lead.
+                // Ignore the result: `propose` fails only on a server that is not the leader.
                 let _ = raft.propose(stamped);
                 continue;
             }
@@ -139,7 +140,7 @@ impl<M: StateMachine> Commands<M> {
         asked.map(|asked| asked.at + retry_interval).min()
     }
 
-    /// Answers the client of a command, if this node accepted the command since it started.
+    /// Replies to the client of a command, if this node accepted the command during the current boot.
     pub(super) fn answer(&mut self, stamped: &Stamped<M::Command>, output: &M::Output) {
         let ours = *stamped.node == *self.node && stamped.boot == self.boot;
         let waiting = ours.then(|| self.waiting.remove(&stamped.sequence));
@@ -172,7 +173,7 @@ impl<M: StateMachine> Commands<M> {
 
 /// Pending reads of this node's clients.
 pub(super) struct Reads {
-    /// Reads for which no leader has been asked yet.
+    /// Reads for which no read index has been requested yet.
     new: Vec<oneshot::Sender<()>>,
     waiting: BTreeMap<ReadId, WaitingReads>,
     last_id: ReadId,
@@ -231,7 +232,7 @@ impl Reads {
         }
     }
 
-    /// Returns the time at which a follower asks its leader again.
+    /// Returns the time at which a follower next retries a request for a read index.
     pub(super) fn retry_at(&self, retry_interval: Duration) -> Option<Duration> {
         let unanswered = self.waiting.values().filter(|it| it.index.is_none());
         let asked = unanswered.filter_map(|it| it.asked.as_ref());

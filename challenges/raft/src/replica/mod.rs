@@ -42,12 +42,12 @@ const MAX_WAITING: usize = 10_000;
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
 
 /// A replicated state machine: every server applies the same commands in the same order, so all
-/// have the same state. It must depend only on the commands, not on clocks or random numbers.
+/// have the same state. The state must depend only on the commands, not on clocks or random numbers.
 pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// A change to the state.
     type Command: Serialize + DeserializeOwned + 'static;
 
-    /// The outcome of a command. It is a part of snapshots, for clients that still wait for it.
+    /// The outcome of a command. Snapshots include the outcomes that clients are still waiting for.
     type Output: Clone + Serialize + DeserializeOwned + 'static;
 
     /// Applies a command.
@@ -224,8 +224,8 @@ impl<M: StateMachine> Replica<M> {
     async fn turns(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
         loop {
             if self.state.borrow().raft.deadline() <= self.now() {
-                // The node may have been suspended. Messages that have arrived meanwhile are handled
-                // before the deadline is acted on.
+                // The node may have been suspended. Yield, so that messages that arrived in the meantime are
+                // handled before the expired deadline.
                 yield_now().await;
             }
             let mut output = self.state.borrow_mut().turn(self.now(), &self.options);
@@ -291,7 +291,7 @@ impl<M: StateMachine> Replica<M> {
             send(cx, self.state.borrow().admission.filter(messages));
         };
         if has_input {
-            // This loop consumed a notification that the next turn also needs.
+            // Restore the notification that this loop consumed, because the next turn needs it too.
             self.arrived.notify_one();
         }
         outcome
@@ -322,7 +322,7 @@ enum Outgoing<C> {
 }
 
 impl<M: StateMachine> State<M> {
-    /// Returns this state if it can accept another request of a client.
+    /// Returns `self` if the replica can accept another client request, and an error otherwise.
     fn accepting(&mut self) -> Result<&mut Self> {
         if let Some(failure) = &self.failure {
             return Err(Error::temporarily_unavailable(failure.clone()));
@@ -341,7 +341,7 @@ impl<M: StateMachine> State<M> {
         error
     }
 
-    /// Advances the server's clock, hands requests of clients to the leader, and takes the output.
+    /// Advances the server's clock, submits client requests to the leader, and takes the output.
     fn turn(&mut self, now: Duration, options: &Options) -> Output<LogCommand<M>> {
         self.admission.tick(&mut self.raft, now);
         self.raft.tick(now);
@@ -359,7 +359,7 @@ impl<M: StateMachine> State<M> {
         self.raft.output()
     }
 
-    /// Returns the time at which the next turn is due if nothing arrives before.
+    /// Returns the time at which the next turn is due if no input arrives first.
     fn deadline(&self, retry_interval: Duration) -> Duration {
         let follows = self.raft.leader_id().is_some() && !self.raft.is_leader();
         let commands = self.commands.retry_at(retry_interval);

@@ -80,8 +80,8 @@ impl<C: Command> Raft<C> {
     }
 
     /// Counts a pre-vote. If the reply contains a configuration, the candidate also asks the voters in it.
-    /// This lets a server that missed its own removal reach the leader, which then
-    /// [informs](Self::inform_removed) it.
+    /// This lets a server that missed its own removal reach the leader, which then [informs](Self::inform_removed)
+    /// it of the removal.
     pub(super) fn pre_vote_reply(&mut self, from: &NodeId, granted: bool, voters: Option<Voters>) {
         self.ask_for_pre_votes(voters.as_deref().unwrap_or_default());
         if let (Role::Candidate(candidate), true) = (&mut self.role, granted) {
@@ -117,8 +117,8 @@ impl<C: Command> Raft<C> {
         self.count_votes();
     }
 
-    /// RequestVote, receiver's rule 2: one vote per term, and only for a candidate whose log is at
-    /// least as up-to-date as the receiver's.
+    /// Handles RequestVote (Figure 2, receiver's rule 2). A server grants one vote per term, and only to a
+    /// candidate whose log is at least as up-to-date as the receiver's.
     pub(super) fn request_vote(
         &mut self,
         from: &NodeId,
@@ -130,7 +130,7 @@ impl<C: Command> Raft<C> {
             && self.is_up_to_date(last_log_index, last_log_term);
         if vote_granted {
             if voted_for.is_none() {
-                // The vote is a record, so it is on disk before the reply leaves.
+                // Persist the vote, so that it is on disk before the reply is sent.
                 self.persist_term(self.current_term(), Some(from));
             }
             self.reset_election_deadline();
@@ -152,7 +152,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Candidates rule 2: votes from a majority make a leader.
+    /// Becomes the leader once a majority has voted for this server (Figure 2, candidates rule 2).
     fn count_votes(&mut self) {
         match &self.role {
             Role::Candidate(it) if self.count_voters(&it.votes) >= self.majority() => {
@@ -171,7 +171,7 @@ impl<C: Command> Raft<C> {
     /// Becomes the leader and appends a no-op entry. A leader learns which entries are committed only by
     /// committing an entry of its own term (§8).
     fn become_leader(&mut self) {
-        // The first replies may take long on a slow network, so followers get extra time for them.
+        // Allow extra time for each follower's first reply, which may be late on a slow network.
         let heard_at = self.now + self.config.election_timeout.end * 3;
         let next_index = self.log().last_index() + 1;
         self.role = Role::Leader(Leader::new(&self.peers, next_index, heard_at));

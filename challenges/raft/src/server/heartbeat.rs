@@ -4,7 +4,7 @@
 //! that takes longer than an election timeout would depose a leader. A heartbeat needs no new records, so the
 //! driver sends it during the write. Such a heartbeat refers only to entries that the follower has
 //! acknowledged or that a snapshot includes. The reply acknowledges only entries that are already durable.
-//! Both require the current term to be durable.
+//! Neither message is sent until the current term is durable.
 //!
 //! A leader whose disk hangs cannot commit anything, so it must be replaced. It stops sending heartbeats
 //! after [`slow_write_limit`](super::Config::slow_write_limit).

@@ -5,7 +5,7 @@
 //! (§4.1). Three rules keep changes safe:
 //!
 //! - A leader appends a configuration only after the previous one is committed, and after it has
-//!   committed an entry of its own term. Without the latter, two leaders could each change the same
+//!   committed an entry of its own term. Without the second condition, two leaders could each change the same
 //!   configuration in a different way (Ongaro, "Bug in single-server membership changes", raft-dev,
 //!   July 2015).
 //! - A server handles requests from any sender, because it may be needed in a configuration that it has not received
@@ -186,12 +186,12 @@ impl<C: Command> Raft<C> {
         self.voters.len() / 2 + 1
     }
 
-    /// Returns whether two servers form a majority.
+    /// Returns whether the servers `a` and `b` together form a majority.
     pub(super) fn are_majority(&self, a: &NodeId, b: &NodeId) -> bool {
         self.majority() == 2 && self.is_voter(a) && self.is_voter(b)
     }
 
-    /// Returns the number of voters among some servers.
+    /// Returns the number of voters among `ids`.
     pub(super) fn count_voters<'a>(&self, ids: impl IntoIterator<Item = &'a NodeId>) -> usize {
         ids.into_iter().filter(|id| self.is_voter(id)).count()
     }
@@ -279,7 +279,7 @@ impl<C: Command> Raft<C> {
     }
 
     /// Stops replicating to removed servers that are unresponsive or have stored the log up to their removal.
-    /// The latter receive a final message with the commit index.
+    /// A server that has stored its removal receives a final message with the commit index.
     pub(super) fn dismiss_removed(&mut self) {
         for id in self.nonvoters() {
             let Role::Leader(leader) = &self.role else {

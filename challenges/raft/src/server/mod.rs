@@ -96,7 +96,7 @@ pub struct Output<C> {
     pub records: Vec<Record<C>>,
     /// Messages to other servers.
     pub messages: Vec<(NodeId, Packet<C>)>,
-    /// Snapshot that replaces the state of the state machine, if entries have to be skipped.
+    /// A snapshot from which to restore the state machine before it applies `committed`.
     pub snapshot: Option<Snapshot>,
     /// Entries that the state machine applies next, in order.
     pub committed: Vec<Entry<C>>,
@@ -120,7 +120,7 @@ impl<C> Default for Output<C> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotLeader(pub Option<NodeId>);
 
-/// A Raft server. The fields have the names of Figure 2.
+/// A Raft server. Its fields are named as in Figure 2 of the paper.
 pub struct Raft<C> {
     id: NodeId,
     /// The initial configuration, which applies until the log contains another.
@@ -146,7 +146,7 @@ pub struct Raft<C> {
     role: Role,
     /// The leader of the current term, once a message from it has arrived.
     leader_id: Option<NodeId>,
-    /// Index up to which the log is known to be identical to that of the current term's leader.
+    /// Index up to which the log is known to be identical to the current leader's log.
     matched: Index,
     /// Time of the last message from the leader.
     leader_heard_at: Option<Duration>,
@@ -218,8 +218,7 @@ impl<C: Command> Raft<C> {
         raft.output.snapshot = raft.persistent.snapshot.clone();
         raft.reset_election_deadline();
         if is_new && first_voters.first() == Some(&raft.id) {
-            // In a new cluster the first server does not compete with a leader, so it need not wait
-            // for the full timeout.
+            // A new cluster has no leader to disrupt, so its first server need not wait for the full election timeout.
             raft.election_deadline = raft.config.election_timeout.start / 2;
         }
         raft

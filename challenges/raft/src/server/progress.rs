@@ -53,7 +53,7 @@ pub(super) struct Progress {
     pub(super) heard_at: Duration,
     /// The latest round that the follower has acknowledged.
     pub(super) answered_round: u64,
-    /// The latest round that the follower was sent.
+    /// The latest round that was sent to the follower.
     pub(super) sent_round: u64,
     /// True if the follower must be sent the new commit index, for example because an entry that it forwarded
     /// has been committed.
@@ -63,8 +63,8 @@ pub(super) struct Progress {
 }
 
 impl Leader {
-    /// Creates the state of a new leader. `next_index` is the index after its last entry. `heard_at` stands
-    /// in for the time of each follower's last reply.
+    /// Creates the state of a new leader. `next_index` is the index after its last entry. Each follower is treated
+    /// as if it had last replied at `heard_at`.
     pub(super) fn new(peers: &[NodeId], next_index: Index, heard_at: Duration) -> Self {
         let follower = |peer: &NodeId| (peer.clone(), Progress::new(next_index, heard_at));
         Self {
@@ -85,7 +85,7 @@ impl Leader {
 }
 
 impl Progress {
-    /// Creates the state of a follower that has not replied yet. `heard_at` stands in for the time of its last reply.
+    /// Creates the state of a follower that has not replied yet. It is treated as if it had last replied at `heard_at`.
     pub(super) fn new(next_index: Index, heard_at: Duration) -> Self {
         Self {
             next_index,

@@ -2,7 +2,7 @@
 //!
 //! A driver that runs many groups may stop calling [tick](Raft::tick) and [output](Raft::output) for a group
 //! while all its servers are [quiet](Raft::is_quiet). Such a group sends no heartbeats and holds no
-//! elections. This affects only timers, so it cannot violate safety. Before the driver continues, it
+//! elections. This affects only timers, so it cannot violate safety. Before the driver ticks a server again, it
 //! [resumes](Raft::resume) the server, so that the elapsed time triggers neither an election nor the leader's
 //! resignation.
 

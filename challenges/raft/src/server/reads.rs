@@ -10,8 +10,8 @@
 //! small cluster a follower may learn of a commit before the leader does (see `commit_with_leader`). Waiting
 //! for that entry costs no extra messages, since it is already being replicated.
 //!
-//! A follower requests the index from its leader and reads from its own state machine. The request also
-//! confirms the leader, because the follower had seen no later term when it sent the request. In a cluster of
+//! A follower requests the index from its leader and reads from its own state machine. The request also confirms
+//! the leader's authority, because the follower had seen no later term when it sent the request. In a cluster of
 //! two or three, these two servers are a majority, so the leader needs no round.
 
 use std::collections::VecDeque;
@@ -76,8 +76,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Begins a round for reads that arrived since the last one, unless the leader and the asking
-    /// follower are already a majority.
+    /// Begins a round for reads that arrived since the last one, unless the leader and the requesting follower are
+    /// already a majority.
     pub(super) fn begin_round_for_reads(&mut self) {
         let voters = Rc::clone(&self.voters);
         let (majority, leader_votes) = (self.majority(), usize::from(self.is_member()));

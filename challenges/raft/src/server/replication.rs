@@ -15,7 +15,7 @@ use super::{NotLeader, Raft, Role};
 use crate::message::{Appended, Command, Entry, Index, Rpc, Term, Voters};
 use crate::persistent::Record;
 
-/// Commands enter the leader's log.
+/// Appending commands to the leader's log.
 impl<C: Command> Raft<C> {
     /// Appends a client's command to the log.
     ///
@@ -70,7 +70,7 @@ impl<C: Command> Raft<C> {
     }
 }
 
-/// The leader sends entries.
+/// Sending entries from the leader.
 impl<C: Command> Raft<C> {
     /// Sends each follower what it lacks (leaders rule 3), or a heartbeat if that is due (rule 1).
     pub(super) fn replicate(&mut self) {
@@ -168,9 +168,9 @@ impl<C: Command> Raft<C> {
     }
 }
 
-/// A follower stores entries.
+/// Storing entries on a follower.
 impl<C: Command> Raft<C> {
-    /// AppendEntries, receiver's rules 2 to 5.
+    /// Handles AppendEntries (Figure 2, receiver's rules 2 to 5).
     pub(super) fn append_entries(
         &mut self,
         prev_log_index: Index,
@@ -199,10 +199,10 @@ impl<C: Command> Raft<C> {
                 self.persist(Record::Entry(entry));
             }
         }
-        // Entries that a snapshot includes are committed, so the leader has them.
+        // Entries in this server's snapshot match too, because they are committed and so the leader has them.
         let matched = last_new_entry.max(self.log().last_included_index());
         self.matched = self.matched.max(matched);
-        // 5. The leader's commit index holds as far as the logs are known to be identical.
+        // 5. Adopt the leader's commit index, but only as far as the logs are known to match.
         self.commit_to(leader_commit.min(self.matched));
         self.commit_with_leader();
         Appended::Matched(matched)
@@ -229,7 +229,7 @@ impl<C: Command> Raft<C> {
     }
 }
 
-/// The leader counts acknowledgements.
+/// Counting acknowledgements on the leader.
 impl<C: Command> Raft<C> {
     pub(super) fn append_entries_reply(&mut self, from: &NodeId, outcome: Appended, round: u64) {
         let Some(follower) = self.heard_from(from) else {
@@ -274,8 +274,8 @@ impl<C: Command> Raft<C> {
         let Some(follower) = leader.followers.get_mut(from) else {
             return;
         };
-        // A follower that rejects the last entry it acknowledged may have lost its disk. If the reply is only
-        // late, forgetting the acknowledgement is still safe.
+        // A follower that rejects the last entry it acknowledged may have lost its disk, so reset its
+        // `match_index`. This is also safe if the rejection is merely late.
         if prev == follower.match_index && prev + 1 == follower.next_index {
             follower.match_index = 0;
         }
@@ -292,9 +292,9 @@ impl<C: Command> Raft<C> {
         follower.sent_at = None;
     }
 
-    /// Leaders rule 4: an entry **of the current term** that a majority has stored is committed, and
-    /// with it all entries before it. Entries of earlier terms are never committed by counting
-    /// (Figure 8).
+    /// Advances the commit index (Figure 2, leaders rule 4). An entry **of the current term** that a majority has
+    /// stored is committed, and with it all entries before it. Entries of earlier terms are never committed by
+    /// counting replicas (Figure 8).
     fn advance_commit_index(&mut self) {
         let Role::Leader(leader) = &self.role else {
             return;

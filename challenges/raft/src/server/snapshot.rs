@@ -10,8 +10,9 @@ use super::{Raft, Role};
 use crate::message::{Command, Index, Rpc, Snapshot, Term, Voters};
 use crate::persistent::Record;
 
-/// The number of entries that a leader keeps for a lagging follower. A follower that is slower than the writes
-/// would otherwise make the log grow without limit. It allows a transfer of 50 s at 5,000 writes per second.
+/// The maximum number of entries that a leader keeps for a lagging follower. Without a limit, a follower that
+/// cannot keep up with the writes would make the log grow forever. This value allows a snapshot transfer of 50 s at
+/// 5,000 writes per second.
 const MAX_KEPT_ENTRIES: usize = 250_000;
 
 /// A snapshot of which some chunks have arrived.
@@ -22,17 +23,17 @@ pub(super) struct IncomingSnapshot {
 }
 
 impl<C: Command> Raft<C> {
-    /// Replaces all entries up to an applied one by a snapshot of the state machine. The driver
+    /// Replaces all entries up to `last_included_index` with a snapshot of the state machine. The driver
     /// calls this when the log has become long, between two outputs.
     ///
     /// Returns the whole persistent state, which must replace the contents of the disk before the next output
-    /// is taken. It includes the records that have not been output yet, so nothing is written twice. An
-    /// existing snapshot at the same index is replaced, because the new data may refer to different local
-    /// files ([`Config::local_snapshots`](super::Config)).
+    /// is taken. That state includes any records that have not been output yet. They are removed from the next
+    /// output, so that nothing is written twice. An existing snapshot at the same index is replaced, because the
+    /// new data may refer to different local files ([`Config::local_snapshots`](super::Config)).
     ///
     /// # Panics
     ///
-    /// Panics if the entry is not applied.
+    /// Panics if the entry at `last_included_index` has not been applied.
     pub fn compact(&mut self, last_included_index: Index, data: Rc<str>) -> Vec<Record<C>> {
         assert!(
             last_included_index <= self.last_applied,
@@ -153,8 +154,8 @@ impl<C: Command> Raft<C> {
         self.send(peer, request);
     }
 
-    /// InstallSnapshot, receiver's rules 2 to 8. Returns how many bytes of the snapshot have arrived
-    /// and whether this server's state includes it.
+    /// Handles InstallSnapshot (Figure 13, receiver's rules 2 to 8). Returns how many bytes of the snapshot have
+    /// arrived, and whether this server's state now includes the snapshot.
     pub(super) fn install_snapshot(
         &mut self,
         place: (Index, Term),
@@ -164,7 +165,7 @@ impl<C: Command> Raft<C> {
         done: bool,
     ) -> (usize, bool) {
         let (last_included_index, last_included_term) = place;
-        // The entries of this snapshot are committed here, so the leader may treat it as installed.
+        // This server has already committed the snapshot's entries, so report the snapshot as installed.
         if last_included_index <= self.commit_index {
             self.matched = self.matched.max(last_included_index);
             return (0, true);
@@ -218,7 +219,7 @@ impl<C: Command> Raft<C> {
             follower.match_index = follower.match_index.max(last_included_index);
             follower.next_index = follower.next_index.max(last_included_index + 1);
         } else if follower.transfer == (last_included_index, received) {
-            // A duplicated or late reply. A lost chunk is sent again after the heartbeat interval.
+            // Ignore a duplicate or late reply. A lost chunk is resent after the heartbeat interval.
             return;
         } else if follower.transfer.0 == last_included_index {
             follower.transfer.1 = received;

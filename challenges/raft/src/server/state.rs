@@ -5,7 +5,8 @@ use serde::Serialize;
 use super::{Raft, Role};
 use crate::message::{Command, Entry, Index, Term};
 
-/// The maximum number of reported entries. They come from the tail of the log, which is the part that viewers compare.
+/// The maximum number of reported entries. Only the tail of the log is reported, because that is the part worth
+/// comparing between servers.
 const ENTRIES_MAX: usize = 16;
 
 /// The role of a server, its term, and the end of its log.

@@ -80,8 +80,8 @@ impl<C: Command> Raft<C> {
     }
 
     /// Refuses a message of an earlier term. The reply carries the current term, from which the
-    /// sender learns that its term is over. Forwarded commands are accepted from any term, because
-    /// they do not depend on one.
+    /// sender learns that its term is over. Forwarded commands are accepted from any term, because a command is not
+    /// tied to a term.
     ///
     /// The sender may have been reelected in the meantime, and would then mistake the rejection for a reply
     /// in its new term. A rejection must therefore not confirm anything.
@@ -101,7 +101,8 @@ impl<C: Command> Raft<C> {
                     term: None,
                     index: prev_log_index,
                 };
-                // Rounds restart in each term, so the request's round could confirm later reads.
+                // Reply with round 0. Rounds restart in each term, so echoing the request's round could wrongly
+                // confirm reads of a later term.
                 self.send(from, Rpc::AppendEntriesReply { outcome, round: 0 });
             }
             Rpc::InstallSnapshot {

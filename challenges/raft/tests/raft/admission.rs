@@ -99,7 +99,7 @@ fn server_from_the_only_quorum_with_an_entry_waits_for_the_other_one() {
     timed.assert_applied(THREE, &["a", "b"]);
 }
 
-/// The leader fails after it has admitted the server, but before it has sent it any entry.
+/// The leader fails after it has admitted the server, but before the server has received any entry.
 #[test]
 fn admitted_server_elects_no_candidate_that_lacks_its_lost_entries() {
     let mut timed = started(THREE);
@@ -132,8 +132,8 @@ fn server_of_five_is_repaired_while_another_is_down() {
     timed.assert_applied(&[1, 2, 3], &["a", "b"]);
 }
 
-/// Server 4 has the vote of server 1 in term 2, and needs one more. If the new server 1 helped the leader of term 1
-/// to commit `b`, server 4 could still win without `b`.
+/// Server 1 votes for server 4 in term 2 and then loses its disk. Server 4 needs one more vote. If server 1 now
+/// helped the leader of term 1 to commit `b`, server 4 could still win without `b`.
 #[test]
 fn vote_of_a_lost_disk_still_fences_the_old_leader() {
     let mut timed = started(FIVE);

@@ -100,7 +100,7 @@ fn torn_last_frame_is_cut_off_with_a_remark() {
             "{remark}"
         );
 
-        // Later records are recovered after the next crash.
+        // Records that are appended after this recovery must survive the next crash.
         let mut wal = recovered.wal;
         block_on(wal.write(vec![entry(3, 3)])).expect("memory can be written");
         let recovered = reopen(&disks).expect("an undamaged disk");
@@ -161,7 +161,7 @@ impl Command for Foreign {
     }
 }
 
-/// A power loss between a write and its sync keeps what was synced, and a prefix of the rest.
+/// A power loss between a write and its sync keeps the synced bytes and a prefix of the unsynced bytes.
 #[test]
 fn power_loss_loses_only_unsynced_bytes() {
     let (mut kept, mut lost) = (0, 0);

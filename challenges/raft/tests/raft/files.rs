@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use crate::disk::block_on;
 
-/// The directory of a node whose records are numbers.
+/// The directory of a node. In these tests, each log record is a plain number.
 struct Dir(TempDir);
 
 impl Dir {
@@ -46,8 +46,8 @@ impl Dir {
         Ok((wal, records))
     }
 
-    /// Asserts that recovery rejects a bit flip in any byte of the log, and a truncation to any length from
-    /// `shortest` up.
+    /// Asserts that recovery rejects a bit flip in any byte of the log, and a truncation to any length of at least
+    /// `shortest` bytes.
     fn assert_damage_is_refused(&self, shortest: usize) {
         let log = self.read("raft.log");
         let cuts = (shortest..log.len()).map(|length| log[..length].to_vec());

@@ -14,7 +14,7 @@ struct Server {
 }
 
 impl Server {
-    /// Starts a follower of term 1 that has this many entries of that term, in a cluster of five.
+    /// Starts a follower of term 1 in a cluster of five. Its log has `entries` entries, all from term 1.
     fn follower(entries: Index) -> Self {
         let mut persistent = Persistent::default();
         persistent.replay(Record::Term {
@@ -31,17 +31,17 @@ impl Server {
         Self { raft, now }
     }
 
-    /// Starts a follower whose acknowledgement of entry 1 to `n1`, the leader of term 1, is durable.
+    /// Starts a follower that has durably stored entry 1 from `n1`, the leader of term 1, and acknowledged it.
     fn acknowledging_follower() -> Self {
         let mut server = Self::follower(0);
         server.receive("n1", 1, append(0, vec![entry(1)]));
         server.raft.output();
-        // Taking an output implies that the previous output is durable.
+        // Take a second output, which tells the server that the first one is durable.
         server.raft.output();
         server
     }
 
-    /// Elects a follower in term 2. It has sent its first entry and received no reply.
+    /// Creates a server that has just been elected in term 2. It has sent its first entry and received no reply.
     fn leader(earlier_entries: Index) -> Self {
         let mut server = Self::follower(earlier_entries);
         server.pass(server.raft.deadline());

@@ -20,7 +20,7 @@ struct Schedule {
     reads: u64,
     counts: Counts,
     weights: Weights,
-    /// For each server, the side of the partition on which it is.
+    /// The side of the partition that each server is on.
     sides: Vec<bool>,
     disks: Disks,
 }
@@ -36,10 +36,10 @@ enum Disks {
 /// The probabilities of events. They are sampled for each schedule, because a fixed mix would miss bugs that
 /// need an unusual one.
 struct Weights {
-    /// Relative frequency of deliveries, clock ticks, commands, reads, crashes, and restarts or
-    /// snapshots, and changes of the configuration.
+    /// The relative frequency of each kind of step: delivery, clock tick, command, read, crash, restart or
+    /// snapshot, and configuration change.
     steps: [u32; 7],
-    /// Maximum length of a clock tick. Above the election timeout, every tick starts an election.
+    /// Maximum length of a clock tick. A tick that exceeds the election timeout starts an election.
     tick_max_ms: u64,
     in_order: f64,
     duplicated: f64,
@@ -77,7 +77,7 @@ impl Weights {
     }
 }
 
-/// The number of events that occurred, so that no test passes because nothing happened.
+/// Counts of the events that occurred. Tests assert on them, so that they cannot pass vacuously.
 #[derive(Debug, Default)]
 struct Counts {
     committed: usize,
@@ -217,7 +217,7 @@ impl Schedule {
         if network.is_empty() {
             return 0;
         }
-        // Mostly in order, so that exchanges of several messages complete.
+        // Deliver most messages in order, so that exchanges of several messages complete.
         let position = match self.rng.random_bool(self.weights.in_order) {
             true => 0,
             false => self.rng.random_range(0..network.len()),
@@ -275,8 +275,9 @@ impl Schedule {
         let is_removal = self.rng.random_bool(0.5);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
             if is_removal && self.disks == Disks::GetLost && raft.voters().len() <= 3 {
-                // Keep three voters. Two cannot elect a leader once one has lost its disk, and that server
-                // then waits for the most up-to-date log of any server, even a removed one.
+                // Keep at least three voters. If one of only two voters lost its disk, they could not elect a
+                // leader. The empty server would then wait for the most up-to-date log, which might be on a removed
+                // server.
             } else if is_removal {
                 let is_removed = raft.remove_voter(&id).is_ok();
                 self.counts.removed_leaders += usize::from(is_removed && i == other);

@@ -38,7 +38,7 @@ impl DataDir {
         Self { temp, make }
     }
 
-    /// Copies the package's `tests/data-0.1.0`, which its program wrote before there was a `raft.synced`.
+    /// Copies the package's `tests/data-0.1.0`, which was written by a release that had no `raft.synced` file.
     pub fn of_earlier_release(make: Make) -> Self {
         let dir = Self::empty(make);
         let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data-0.1.0/n0");
@@ -137,7 +137,7 @@ fn damaged(intact: &Files) -> Vec<(String, Files)> {
 }
 
 /// Asserts that a second process of the program exits with a message if it has the same directory and node id as the first.
-/// Another node may share the directory, and a kill of the first process releases it.
+/// Another node may share the directory, and killing the first process releases the lock.
 pub fn assert_second_process_exits(program: &str) {
     let temp = tempfile::tempdir().expect("a temporary directory");
     let start = |id| Process::start(program, temp.path(), id);

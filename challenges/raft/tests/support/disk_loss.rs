@@ -19,7 +19,8 @@ const RECOVERED: Duration = secs(14);
 /// Creates a program's node from its disk.
 type Make<N> = fn(&Context, MemoryDisk) -> N;
 
-/// Asserts that a cluster of three stays correct and recovers if each node, including the leader, loses its disk in turn.
+/// Asserts that a cluster of three stays correct and recovers when each node, including the leader, loses its disk
+/// in turn.
 pub fn assert_survives_loss_of_each_disk<N: IntoNode + 'static>(make: Make<N>, load: fn() -> Load) {
     for_seeds(2, |seed| {
         let kill = |node: u64| {

@@ -1,7 +1,7 @@
 //! Step 4, the solution: a replicated log of transactions.
 //!
-//! The [`raft`] crate replicates the log, as in the lin-kv lesson. A transaction is one entry, so this file only decides
-//! which transactions need one.
+//! The [`raft`] crate replicates the log, as in the lin-kv lesson. Each transaction fits in one log entry, so this
+//! file only decides which transactions need an entry.
 
 pub mod lists;
 

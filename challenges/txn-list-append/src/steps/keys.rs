@@ -1,6 +1,6 @@
 //! Step 1: store each list under its own key in lin-kv.
 //!
-//! **Wrong**: transactions are not atomic, so other clients can see half of one.
+//! **Wrong**: transactions are not atomic, so other clients can see a partial transaction.
 
 use glomers::prelude::*;
 use raft::ExactJson;

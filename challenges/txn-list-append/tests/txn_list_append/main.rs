@@ -58,7 +58,7 @@ fn load() -> Load {
         .time_limit(TIME_LIMIT)
 }
 
-/// Prints one line about a run for the README.
+/// Prints a run's metrics on one line, for the README.
 fn print_figures(scenario: &str, run: &Run) {
     eprintln!(
         "{scenario}: {:?} median, {:?} p99, {:.2} msgs/op, ok {:.3}",
@@ -92,7 +92,7 @@ fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
     run
 }
 
-/// The official options: two nodes, no latency.
+/// Uses the official options: two nodes and no latency.
 #[test]
 fn transaction_on_log_of_two_nodes_takes_at_most_three_messages() {
     for_each_seed(|seed| {
@@ -130,7 +130,7 @@ fn transaction_on_root_of_two_nodes_takes_at_most_ten_messages() {
     });
 }
 
-/// Transactions that arrive during a swap are committed together by the next one.
+/// Transactions that arrive during a swap of the root pointer are committed together by the next swap.
 #[test]
 fn concurrent_transactions_on_root_share_a_swap() {
     for_seeds(3, |seed| {

@@ -30,7 +30,7 @@ enum Stage {
 }
 
 impl Candidate {
-    /// Returns whether the candidate is in the pre-vote, so it has not yet voted for itself.
+    /// Returns whether the candidate is still in the pre-vote stage, and so has not yet voted for itself.
     pub(super) fn is_asking(&self) -> bool {
         self.stage == Stage::PreVote
     }

@@ -121,7 +121,7 @@ impl Elector {
         }
         let latest = leader.acknowledged.entry(from.clone()).or_default();
         *latest = sent_at.max(*latest);
-        // A quorum has acknowledged the round, so no renewal is retried.
+        // Once a quorum has acknowledged the round, cancel the retry and schedule the next round.
         if leader.acknowledged_since(needed) >= leader.round_at
             && let Some(round_at) = leader.round_at
         {

@@ -29,7 +29,7 @@ use super::message::{Message, Packet};
 use super::timing::Timing;
 use crate::Term;
 
-/// The number of unsent messages per node of the cluster at which incoming messages are dropped.
+/// The limit on unsent messages, per node in the cluster. At this limit, incoming messages are dropped.
 /// Replies wait for the disk, so a write that hangs would otherwise let them pile up without limit. A
 /// peer sends fewer than ten requests per lease, so a working disk stays far below this number.
 const MAX_UNSENT_PER_NODE: usize = 64;
@@ -52,7 +52,7 @@ pub struct Elector {
     leader: Option<NodeId>,
     /// The most recent known leader. The nodes after it in the list become candidates first.
     last_leader: Option<NodeId>,
-    /// The time before which the node votes for no node but the leader.
+    /// The end of the node's promise not to vote for any node except the leader.
     promise_until: Duration,
     /// The time at which the node starts an election, unless it leads.
     election_at: Duration,

@@ -66,7 +66,7 @@ fn leader_is_reported_until_its_lease_or_the_election_timeout_expires() {
         assert_eq!(elector.leader(ms(1999)), Some((node(0), 1)));
     }
     assert_eq!(electors[0].leader(ms(2000)), None);
-    // The first successor stands for election 40 ms after its promise of 1010 ms has ended.
+    // The next node in the list becomes a candidate 40 ms after its promise of 1010 ms has ended.
     assert_eq!(electors[1].leader(ms(2049)), Some((node(0), 1)));
     assert_eq!(electors[1].leader(ms(2050)), None);
 }

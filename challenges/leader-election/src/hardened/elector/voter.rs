@@ -17,7 +17,7 @@ impl Elector {
         }
     }
 
-    /// Replies whether the node would vote for a candidate. A pre-vote binds neither side.
+    /// Replies whether the node would vote for a candidate. A pre-vote is not binding.
     pub(super) fn pre_vote(&mut self, now: Duration, from: &NodeId, term: Term) {
         if term <= self.term {
             return self.send(from, Message::Refused);
@@ -25,8 +25,8 @@ impl Elector {
         if self.is_bound(now) {
             return;
         }
-        // A candidate's term then exceeds that of a quorum by at most one. A node that has lost its disk
-        // relies on this to bound the terms in which it may have voted.
+        // Enter the term before the candidate's, so that a candidate is never more than one term ahead of a quorum.
+        // A node that has lost its disk relies on this to bound the terms in which it may have voted.
         if term - 1 > self.term {
             self.enter(now, term - 1);
         }
@@ -55,8 +55,8 @@ impl Elector {
         }
     }
 
-    /// Votes at most once in a term, and never while it is bound to a leader. A request that arrives
-    /// while it is bound changes nothing, not even the node's term.
+    /// Votes at most once in a term, and never while a promise or the node's own lease is in effect. A request that
+    /// arrives during that time changes nothing, not even the node's term.
     pub(super) fn vote(&mut self, now: Duration, from: &NodeId, term: Term) {
         if term < self.term {
             return self.send(from, Message::Refused);
@@ -80,9 +80,9 @@ impl Elector {
     /// Follows the leader of a term and promises not to vote for another node. If the term is stale, makes no
     /// promise and returns false.
     ///
-    /// A promise to the leader of an earlier term does not prevent this. A quorum has elected the new
-    /// leader, and it intersects the quorum of every old lease. The shared voter was free to vote, so
-    /// those leases have expired.
+    /// The node may follow a new leader despite a promise to an earlier one. The quorum that elected the new leader
+    /// shares a voter with the quorum of every old lease. That voter's promise had expired, so the old leases have
+    /// expired too.
     pub(super) fn follow(&mut self, now: Duration, leader: &NodeId, term: Term) -> bool {
         if term < self.term {
             self.send(leader, Message::Refused);

@@ -11,7 +11,8 @@ use super::check::Invariants;
 use super::{Reach, Turn};
 use crate::support::driven::Driven;
 
-/// With only three nodes, the leader and any follower would be a quorum, which would hide counting bugs.
+/// The cluster has five nodes. With only three, the leader and any follower would be a quorum, which would hide
+/// counting bugs.
 const NODES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
 
 /// The followers that complete the quorums of the two rivals, n0 and n1.
@@ -42,8 +43,8 @@ impl Cluster {
         let start = |id: &&str| {
             let node = Driven::start(id, &NODES, move |cx| {
                 let disk = || Ok(Disks::default().open(cx.id(), &mut cx.rng()));
-                // Writes time out within their turn. Otherwise the `raft` crate would propose them again to
-                // every new leader, and the logs would outgrow the tail that a node reports.
+                // Use a short timeout, so that writes expire within their turn. Otherwise the `raft` crate would
+                // propose them again to every new leader, and the logs would outgrow the tail that a node reports.
                 strategy.node(cx, disk, Options::with_request_timeout(ms(100)))
             });
             node.expect("the node starts")
@@ -65,7 +66,8 @@ impl Cluster {
     /// Lets the next rival hold an election that reaches all nodes. Returns whether it wins.
     pub fn elect(&mut self) -> bool {
         if self.strategy == Strategy::Raft {
-            // The `raft` crate denies pre-votes for one election timeout after a message from a leader.
+            // Advance all clocks, because the `raft` crate denies pre-votes for one election timeout after a
+            // message from a leader.
             for node in 0..NODES.len() {
                 self.nodes[node].run_for(Config::default().election_timeout.start);
                 self.observe(node);

@@ -1,4 +1,5 @@
-//! An exhaustive search of short terms, with Raft's invariants checked on the nodes' states after every message.
+//! An exhaustive search over sequences of short leader terms, with Raft's invariants checked on the nodes' states
+//! after every message.
 //!
 //! Runs under a nemesis rarely reach the hard cases of Raft. In those runs, a leader always has writes in its
 //! own term, replies arrive long before the next election ends, and a wrong commit is detected only if a
@@ -19,8 +20,8 @@ use self::cluster::Cluster;
 /// What a leader does in its term.
 #[derive(Clone, Copy, Debug)]
 struct Turn {
-    /// The number of writes that the leader accepts. Zero to two is enough to add no entries, or fewer or
-    /// more than the rival.
+    /// The number of writes that the leader accepts. The range from zero to two covers three cases: no new entries,
+    /// fewer than the rival, and more than the rival.
     writes: usize,
     reach: Reach,
 }

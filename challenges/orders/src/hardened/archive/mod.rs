@@ -5,9 +5,9 @@
 //! segments are merged if they are of similar size (a log-structured merge tree, O'Neil et al., 1996). Segment
 //! sizes therefore grow geometrically, and the number of segments grows logarithmically.
 //!
-//! The node's log lists the current segments next to its snapshots, which omit the archived records. Writing that
-//! log atomically makes new segments valid and replaced segments invalid. A crash in between leaves unreferenced
-//! files, which the node removes when it next starts.
+//! The node's log lists the current segments along with the snapshots, which omit the archived records. An atomic
+//! rewrite of that log switches from the old segments to the new ones. A crash just before or after the rewrite
+//! leaves unreferenced files, which the node removes when it next starts.
 
 #[cfg(unix)]
 mod directory;
@@ -55,7 +55,7 @@ pub trait ReadAt: Send + Sync {
 
 /// Durable storage for numbered files.
 pub trait Files: 'static {
-    /// Writes a new file, which is durable once the future completes. An earlier crash may leave a partial file.
+    /// Writes a new file, which is durable once the future completes. A crash before then may leave a partial file.
     fn create(&self, number: FileNumber, fill: Fill) -> Written<'_>;
 
     /// Opens a file.

@@ -69,7 +69,8 @@ impl Item {
 
 /// Returns the hash of a key, which determines its bucket.
 pub(super) fn hash_of(shard: ShardId, key: &str) -> u64 {
-    // The high bits select the bucket, but FNV-1a barely mixes the last bytes of a key into them.
+    // Mix the hash further. Its high bits select the bucket, and FNV-1a barely mixes the last bytes of a key into
+    // those bits.
     let hash = stable_hash_with(shard.into(), key.as_bytes());
     (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd)
 }
@@ -148,7 +149,8 @@ impl Segment {
         }
     }
 
-    /// Reads the whole segment. Checks every bucket, and the number of items in the footer, which has no checksum.
+    /// Reads the whole segment. Verifies the checksum of every bucket. The footer has no checksum, so its item
+    /// count is compared with the actual count.
     pub(super) fn verify(&self) -> io::Result<()> {
         let mut count = 0;
         for bucket in 0..1 << self.bits {

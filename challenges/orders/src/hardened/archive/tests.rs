@@ -143,7 +143,7 @@ fn damaged_record_is_an_error_and_not_a_missing_record() {
 fn every_flipped_bit_of_a_segment_is_found_when_it_is_opened() {
     let files = MemoryFiles::default();
     let mut archive = open(&files, &[]).expect("no files");
-    // These fill two buckets.
+    // Seventeen records need two buckets.
     let records = (0..17).map(|it| ((0, format!("o{it}")), Record::default()));
     add(&mut archive, &records.collect());
     for bit in 0..8 * files.bytes("n0") {

@@ -105,7 +105,8 @@ impl Group {
         self.admission.standing()
     }
 
-    /// Returns whether this replica is a voter. One that has lost its disk is not until it is admitted.
+    /// Returns whether this replica is a voter. A replica that has lost its disk does not count as a voter until it
+    /// is readmitted.
     pub(super) fn is_member(&self) -> bool {
         self.raft.is_member() && self.standing().status != Status::Recovering
     }
@@ -162,7 +163,7 @@ impl Group {
         self.has_input = true;
     }
 
-    /// Makes the group check its deadlines again.
+    /// Wakes the group, so that it checks its deadlines again.
     pub(super) fn wake(&mut self, now: Duration) {
         self.used_at = now;
         self.has_input = true;
@@ -214,7 +215,7 @@ impl Group {
         self.admission.output(std::mem::take(&mut work.messages))
     }
 
-    /// Returns whether the snapshot and the entries after it must stay, because a follower needs them.
+    /// Returns whether the snapshot and the entries after it must be kept, because a follower needs them.
     pub(super) fn keeps_snapshot(&self) -> bool {
         let has_snapshot = self.raft.persistent().snapshot.is_some();
         self.raft.is_sending_snapshot() || has_snapshot && self.raft.has_lagging_follower()
@@ -234,7 +235,8 @@ impl Group {
     /// Returns the sleep request that the leader attaches to its messages, if the group may sleep.
     pub(super) fn ask_to_sleep(&self, now: Duration) -> Option<Sleep> {
         let is_unused = now >= self.used_at + SLEEP_AFTER && !self.movement.is_possible();
-        // The leader recovers open orders, so the followers must stay awake to detect its failure.
+        // Stay awake while an order is open. Only a leader recovers open orders, so the followers must be able to
+        // detect its failure.
         let may_sleep = is_unused && self.raft.is_leader() && self.raft.is_quiet();
         (may_sleep && self.shard.open_orders().next().is_none()).then(|| self.sleep())
     }
@@ -248,7 +250,7 @@ impl Group {
         consents
     }
 
-    /// Records that a follower is asleep. The leader sleeps once all followers do.
+    /// Records that a follower is asleep. The leader goes to sleep once all followers are asleep.
     pub(super) fn note_sleeping(&mut self, now: Duration, follower: &NodeId, consent: Sleep) {
         if self.ask_to_sleep(now) == Some(consent) {
             self.sleeping.insert(follower.clone());

@@ -63,7 +63,7 @@ impl Layout {
 
 /// Returns the products in a group's snapshot and in its later restocks.
 fn products_of(group: &Persistent<Command>) -> Vec<String> {
-    // A snapshot that cannot be parsed stops the node when the group applies it.
+    // Ignore a snapshot that cannot be parsed here. The node stops later, when the group applies that snapshot.
     let snapshot = group.snapshot.as_ref();
     let shard: Option<Shard> = snapshot.and_then(|it| serde_json::from_str(&it.data).ok());
     let stocked = shard.iter().flat_map(Shard::products).map(|(name, _)| name);

@@ -166,7 +166,8 @@ impl Groups {
         self.groups.borrow_mut().insert(shard, group);
     }
 
-    /// Creates a replica of each shard whose leader sent `message` to add this node as a learner.
+    /// Creates any missing replica for which `message` has a packet from the shard's leader. That leader is adding
+    /// this node as a learner.
     fn join(&self, cx: &Context, message: &Message) {
         for (shard, packet) in &message.packets {
             let is_known = self.groups.borrow().contains_key(shard);
@@ -250,7 +251,7 @@ impl Groups {
         }
     }
 
-    /// Returns the state that the player and the book display: this node's role in each shard, and the stock there.
+    /// Returns the state that the player and the book display: this node's role in each shard, and that shard's stock.
     fn shown(&self) -> Value {
         let groups = self.groups.borrow();
         let shards = groups.iter().map(|(shard, group)| {

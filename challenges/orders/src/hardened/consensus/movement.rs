@@ -11,7 +11,7 @@
 //! An unresponsive voter is removed before the learner is promoted, so that no quorum depends on that voter. If all
 //! voters respond, the learner is promoted first, so that the shard always has three replicas. A new leader
 //! continues from the current configuration. If the unresponsive node recovers before step 2, nothing changes. If
-//! it recovers later, it becomes a voter again when the leader retries it.
+//! the node recovers later, it becomes a voter again when the leader next tries to add it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -30,11 +30,11 @@ const LEARNER_TIMEOUT: Duration = Duration::from_secs(2);
 /// for longer, and a shorter one sends more messages to a dead node.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
-/// The state with which a leader moves its group.
+/// The state that a leader uses to move its group to other nodes.
 #[derive(Clone, Debug)]
 pub(super) struct Movement {
     /// How long a voter may be unresponsive before it is replaced, or `None` to never replace voters. A new leader
-    /// allows every voter up to 2.4 s more.
+    /// gives every voter an additional grace period of up to 2.4 s.
     replace_after: Option<Duration>,
     /// True if nodes may join.
     may_grow: bool,

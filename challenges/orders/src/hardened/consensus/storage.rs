@@ -31,7 +31,7 @@ const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum NodeRecord {
-    /// The segments of the archive to which the snapshots belong.
+    /// The archive segments that hold the records omitted from the snapshots.
     Archive(Vec<FileNumber>),
     /// A change to the persistent state of a group.
     Group(ShardId, Record<Command>),
@@ -76,7 +76,8 @@ pub(super) fn recover(
             "{name} {mismatch}: refusing to start. Use the original settings, or an empty data directory"
         )));
     }
-    // A node writes to its log before it creates an archive file, so these files were not left by a crash.
+    // A node writes to its log before it creates an archive file, so a crash cannot leave archive files next to an
+    // empty log.
     if log.is_empty() && !files.numbers().map_err(failed)?.is_empty() {
         return Err(Error::crash(format!(
             "{name} is empty, although archive files exist: refusing to start, since orders may be missing. {REPLACEMENT}"
@@ -128,8 +129,8 @@ impl Groups {
 
     /// Moves idle records to the archive, and replaces the log with snapshots of all groups.
     ///
-    /// No shard changes meanwhile, because only the caller applies commands. A group that is sending its snapshot
-    /// to another node keeps that snapshot and all later entries.
+    /// No shard changes during the compaction, because commands are applied only by the task that calls this. A
+    /// group that is sending its snapshot to another node keeps that snapshot and all later entries.
     pub(super) async fn compact(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
         if let Some((number, outcome)) = self.merged.take() {
             outcome?;

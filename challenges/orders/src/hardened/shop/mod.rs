@@ -25,15 +25,15 @@ pub type ShardId = u32;
 /// A quantity per product. No product occurs twice.
 pub type Quantities = Box<[(String, u64)]>;
 
-/// An order, with its lines grouped by shard. Any node that has it can finish the order.
+/// An order, with its lines grouped by shard. Any node that has this form can finish the order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderForm {
     /// The ID of the order.
     pub order: String,
     /// The home shard, which is derived from the order ID. It stores the decision and the payments.
     pub home: ShardId,
-    /// The quantities that the order takes from each shard. No shard occurs twice. Slices take a quarter of the
-    /// memory of maps.
+    /// The quantities that the order takes from each shard. No shard occurs twice. This is a slice because a map
+    /// would take four times as much memory.
     pub parts: Box<[(ShardId, Quantities)]>,
 }
 

@@ -139,7 +139,7 @@ impl Shard {
     }
 
     /// Adds items of a product, unless the sum of all its restocks would overflow 64 bits. That sum bounds every
-    /// field of a [`Product`]. It only grows, so a retry of a refused restock is refused too.
+    /// field of a [`Product`]. The sum only grows, so a retry of a refused restock is refused too.
     fn restock(&mut self, id: &str, product: &str, quantity: u64) -> Output {
         let key = restock_key(id);
         if self.holds(&key) {
@@ -203,7 +203,7 @@ impl Shard {
         let form = self.open.get(order).cloned();
         match (self.part(order), &form) {
             (Some(Part::Reserved), Some(form)) => self.end_reservation(form, accepted),
-            // The rejection overtook the reserve command, which must be refused when it arrives.
+            // The rejection arrived before the reserve command. Record it, so that the late command is refused.
             (None, _) if !accepted => self.set_part(order, Part::Released),
             _ => {}
         }

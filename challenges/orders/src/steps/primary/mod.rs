@@ -1,9 +1,9 @@
 //! Primary-backup replication without consensus. One replica of a shard, the primary, executes all commands, and the
 //! backups follow.
 //!
-//! A [`Step`] chooses the primary, and decides when the client gets its reply. Both steps assume that a silent node has
-//! crashed. A partition can therefore cause split brain, in which two primaries sell the same items. When it heals, one
-//! of them overwrites its state with the other's.
+//! A [`Step`] chooses the primary, and decides when the client gets its reply. Both implementations assume that a
+//! silent node has crashed. A partition can therefore cause split brain, in which two primaries sell the same
+//! items. When the partition heals, one primary overwrites its state with the other's.
 
 mod replica;
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::hardened::shop::{Command, Output, Shard, ShardId};
 
-/// Number of buffered out-of-order commands at which their predecessors are considered lost.
+/// The limit on buffered out-of-order commands. At this limit, the replica assumes that the missing commands were lost.
 const MAX_EARLY: usize = 20;
 
 /// The version of a shard's state: a random epoch that identifies one uninterrupted tenure of a primary, and the
@@ -81,8 +81,8 @@ impl Replica {
         let is_stale = if is_same_epoch {
             self.version.commands >= version.commands
         } else {
-            // Epochs are unordered. But if this replica has entered a new epoch since its request, as primary or as
-            // backup, the received state lacks the sales of that epoch.
+            // Epochs are random, so they cannot be compared. But if this replica has entered a new epoch since its
+            // request, as primary or as backup, the received state lacks the sales of that epoch.
             self.version.epoch != asked_at.epoch
         };
         if is_stale {

@@ -28,7 +28,7 @@ struct Content {
 #[derive(Default)]
 pub struct Invariants {
     leaders: BTreeMap<Term, usize>,
-    /// The candidate that each voter chose in each term, whichever disk it had.
+    /// The candidate that each voter chose in each term, including votes cast before the voter lost a disk.
     votes: BTreeMap<(usize, Term), usize>,
     /// Every entry seen so far, by index and term.
     entries: BTreeMap<(Index, Term), Content>,
@@ -52,13 +52,13 @@ impl Invariants {
         self.reads.insert(id, last.unwrap_or(0));
     }
 
-    /// Checks a server after a step, with its output.
+    /// Checks server `i` and its output after a step.
     pub fn check(&mut self, cluster: &Cluster, i: usize, output: &Output<Op>) {
         let server = &cluster.servers[i];
         let Some(raft) = &server.raft else { return };
-        // A cluster's only voter elects itself and commits alone. If it crashes before persisting that, the
-        // term may get another leader and other entries. This is safe, because it has not sent any message
-        // yet.
+        // Skip these checks for a cluster's only voter, which elects itself and commits alone. If it crashes before
+        // persisting its term and entries, the term may get another leader and other entries. This is safe, because
+        // it has not sent any message yet.
         if !(raft.is_member() && raft.voters().len() == 1) {
             self.election_safety(raft, i);
             self.log_matching(raft);
@@ -118,7 +118,7 @@ impl Invariants {
         }
     }
 
-    /// Entries of equal index and term have equal commands and equal predecessors; by induction, all
+    /// Checks that entries with the same index and term have equal commands and equal predecessors; by induction, all
     /// entries before them are equal too.
     fn log_matching(&mut self, raft: &Raft<Op>) {
         let log = &raft.persistent().log;
@@ -135,7 +135,7 @@ impl Invariants {
         }
     }
 
-    /// Committed configurations differ from their predecessors by one server, so that any two majorities
+    /// Checks that each committed configuration differs from its predecessor by one server, so that any two majorities
     /// share a server.
     fn configuration_safety(&self, cluster: &Cluster) {
         let first = Voters::from(&cluster.names[..cluster.first_voters]);

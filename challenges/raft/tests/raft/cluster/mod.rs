@@ -62,7 +62,7 @@ pub struct Server {
 /// A cluster of servers `n1`, `n2`, ….
 pub struct Cluster {
     pub names: Vec<NodeId>,
-    /// Number of servers in the first configuration.
+    /// Number of servers in the initial configuration.
     pub first_voters: usize,
     pub servers: Vec<Server>,
     pub network: Vec<InFlight>,
@@ -96,7 +96,7 @@ impl Server {
 }
 
 impl Cluster {
-    /// Starts servers with empty disks, of which the first `first_voters` are the first configuration.
+    /// Starts `size` servers with empty disks. The first `first_voters` servers form the initial configuration.
     pub fn new(size: usize, first_voters: usize, config: Config, seed: u64) -> Self {
         let server = |_| Server {
             raft: None,
@@ -281,7 +281,7 @@ impl Cluster {
         output
     }
 
-    /// Delivers a message, if its receiver runs.
+    /// Delivers a message, if its receiver is running.
     pub fn deliver(&mut self, message: InFlight) {
         let from = self.names[message.from].clone();
         let server = &mut self.servers[message.to];

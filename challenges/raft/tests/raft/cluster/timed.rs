@@ -1,4 +1,4 @@
-//! A cluster whose clocks run together, and whose messages take one tick.
+//! A cluster whose clocks advance in lockstep, and whose messages take one tick.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use super::{Cluster, InFlight, Invariants, Op};
 
 const TICK_MS: u64 = 10;
 
-/// Servers with admission. The invariants are checked after every tick.
+/// A cluster whose servers use the admission protocol. The invariants are checked after every tick.
 pub struct Timed {
     pub cluster: Cluster,
     invariants: Invariants,
@@ -22,14 +22,14 @@ impl Timed {
         }
     }
 
-    /// Runs for this many milliseconds, in which only these servers reach each other.
+    /// Runs for `ms` milliseconds, during which only the `connected` servers can reach each other.
     pub fn run(&mut self, ms: u64, connected: &[usize]) {
         self.run_with(ms, |message| {
             connected.contains(&message.from) && connected.contains(&message.to)
         });
     }
 
-    /// Runs for this many milliseconds, and drops the messages that `is_delivered` rejects.
+    /// Runs for `ms` milliseconds, and drops the messages that `is_delivered` rejects.
     pub fn run_with(&mut self, ms: u64, mut is_delivered: impl FnMut(&InFlight) -> bool) {
         for _ in 0..ms / TICK_MS {
             for message in std::mem::take(&mut self.cluster.network) {
@@ -45,7 +45,7 @@ impl Timed {
         }
     }
 
-    /// Returns the running server that leads in the latest term.
+    /// Returns the running server that is the leader with the highest term.
     pub fn leader(&self) -> Option<usize> {
         let servers = self.cluster.servers.iter().enumerate();
         let running = servers.filter_map(|(i, server)| Some((i, server.raft.as_ref()?)));
