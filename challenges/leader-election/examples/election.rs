@@ -9,7 +9,9 @@ use std::time::Duration;
 use eddy_bench::nemesis::Fault;
 use eddy_bench::simulation::{Run, secs};
 
-use cluster::{LeaderFault, OfLeader, Strategy, analysis, cluster, load, messages_per_node_second};
+use cluster::{
+    LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load, messages_per_node_second,
+};
 
 /// The number of seeds. Every metric is the worst value over these seeds, except for the median failover
 /// time, which covers all failovers of all runs.
@@ -77,7 +79,7 @@ fn main() -> io::Result<()> {
                     let (simulation, claim) = cluster(seed.into(), strategy, count);
                     let simulation = match fault {
                         Some(fault) => {
-                            simulation.nemesis(OfLeader::new(fault, &claim).every(secs(3)))
+                            simulation.nemesis(LeaderNemesis::new(fault, &claim).every(secs(3)))
                         }
                         None => simulation,
                     };

@@ -89,16 +89,16 @@ impl Node {
     fn order(&mut self, orders: impl Iterator<Item = u64>) -> io::Result<()> {
         let orders = Vec::from_iter(orders);
         for window in orders.chunks(WINDOW) {
-            let mut open = window.to_vec();
-            while !open.is_empty() {
-                let replies = self.call_all(open.iter().map(|it| order(*it)))?;
+            let mut pending = window.to_vec();
+            while !pending.is_empty() {
+                let replies = self.call_all(pending.iter().map(|it| order(*it)))?;
                 assert!(
                     replies.iter().all(|it| it["status"] != "rejected"),
                     "{replies:?}"
                 );
-                let answered = open.into_iter().zip(replies);
+                let answered = pending.into_iter().zip(replies);
                 let failed = answered.filter(|(_, reply)| reply["status"] != "accepted");
-                open = failed.map(|(order, _)| order).collect();
+                pending = failed.map(|(order, _)| order).collect();
             }
         }
         Ok(())
@@ -170,12 +170,12 @@ fn main() -> io::Result<()> {
         "| orders made | MiB of memory | most | MiB on disk |\n|---|---|---|---|"
     )?;
     let temp = std::env::temp_dir().join(format!("orders-idle-{}", std::process::id()));
-    let measured = |count: u64| {
+    let measure_total = |count: u64| {
         let data_dir: PathBuf = temp.join(count.to_string());
         fs::create_dir_all(&data_dir)?;
         measure(count, &data_dir)
     };
-    let outcome = measured(ACTIVE).and_then(|few| Ok((few, measured(many)?)));
+    let outcome = measure_total(ACTIVE).and_then(|few| Ok((few, measure_total(many)?)));
     fs::remove_dir_all(&temp)?;
     let (few, many) = outcome?;
     writeln!(stdout(), "\n{:.2} times the memory", many / few)

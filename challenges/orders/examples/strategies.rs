@@ -42,12 +42,12 @@ struct Scenario {
 }
 
 const SCENARIOS: [Scenario; 5] = [
-    Scenario::of_five("quiet", Vec::new),
-    Scenario::of_five("partitions", || vec![Partition::halves().every(secs(3))]),
-    Scenario::of_five("one node dead", || {
+    Scenario::with_five_nodes("quiet", Vec::new),
+    Scenario::with_five_nodes("partitions", || vec![Partition::halves().every(secs(3))]),
+    Scenario::with_five_nodes("one node dead", || {
         vec![Kill::one().between(secs(3), secs(17))]
     }),
-    Scenario::of_five("kills and restarts", || vec![Kill::one().every(secs(2))]),
+    Scenario::with_five_nodes("kills and restarts", || vec![Kill::one().every(secs(2))]),
     Scenario {
         name: "two of seven nodes dead for good",
         nodes: 7,
@@ -61,7 +61,7 @@ const SCENARIOS: [Scenario; 5] = [
 ];
 
 impl Scenario {
-    const fn of_five(name: &'static str, faults: fn() -> Vec<Schedule>) -> Self {
+    const fn with_five_nodes(name: &'static str, faults: fn() -> Vec<Schedule>) -> Self {
         Self {
             name,
             nodes: 5,

@@ -215,8 +215,8 @@ impl Orders {
     /// Creates a node that forwards requests to the first node, which keeps the stock in memory.
     pub fn one_node(cx: &Context, options: &Options) -> Self {
         let stock = OneNode::new(cx);
-        let places = stock.places();
-        Self(Shop::OneNode(ShopNode::new(cx, stock, places, options)))
+        let contacts = stock.contacts();
+        Self(Shop::OneNode(ShopNode::new(cx, stock, contacts, options)))
     }
 
     /// Creates a node whose primary is elected by the Bully algorithm and replicates to all live nodes. Oversells
@@ -229,7 +229,7 @@ impl Orders {
     /// Creates a node that treats the first live replica of each shard as its primary. Oversells during a
     /// partition, and loses unreplicated commands in a crash.
     pub fn ring(cx: &Context, options: &Options) -> Self {
-        let members = Placement::new(options.shards, cx.nodes(), 0).first();
+        let members = Placement::new(options.shards, cx.nodes(), 0).initial_replicas();
         Self::with_primary_backup(cx, FirstLive, members, options)
     }
 
@@ -255,7 +255,7 @@ fn with_groups(
     let registration = Registration::new(cx, &placement, options);
     let contacts = match options.replace_after.is_some() || placement.has_spares() {
         true => placement.contacts(),
-        false => placement.first(),
+        false => placement.initial_replicas(),
     };
     let groups = Groups::new(cx, disk, files, placement, options)?;
     let node = ShopNode::new(cx, groups, contacts, options);

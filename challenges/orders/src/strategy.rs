@@ -41,12 +41,12 @@ impl Strategy {
             Self::Bully => Ok(Orders::bully(cx, options)),
             Self::Ring => Ok(Orders::ring(cx, options)),
             Self::OneLog => {
-                let one = Options {
+                let single_shard_options = Options {
                     shards: 1,
                     ..options.clone()
                 };
                 let (disk, files) = storage()?;
-                Orders::sharded(cx, disk, files, &one)
+                Orders::sharded(cx, disk, files, &single_shard_options)
             }
             Self::Parts => {
                 let (disk, files) = storage()?;

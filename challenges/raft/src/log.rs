@@ -65,7 +65,7 @@ impl<C: Clone> Log<C> {
     /// Returns the last configuration at or before `index`, and the index of its entry. Ignores the snapshot.
     pub fn configuration_at(&self, index: Index) -> Option<&(Index, Voters)> {
         let mut latest_first = self.configurations.iter().rev();
-        latest_first.find(|(at, _)| *at <= index)
+        latest_first.find(|(entry_index, _)| *entry_index <= index)
     }
 
     /// Returns as many entries from `index` on as fit in `bytes_max` bytes. The first entry is included
@@ -77,9 +77,9 @@ impl<C: Clone> Log<C> {
         let start = index.saturating_sub(self.last_included_index + 1) as usize;
         let mut bytes = 0;
         let fits = |entry: &&Entry<C>| {
-            let before = bytes;
+            let bytes_before = bytes;
             bytes += entry.command.as_ref().map_or(0, Command::size_bytes);
-            before == 0 || bytes <= bytes_max
+            bytes_before == 0 || bytes <= bytes_max
         };
         let rest = self.entries.get(start..).unwrap_or_default();
         rest.iter().take_while(fits).cloned().collect()
@@ -91,10 +91,11 @@ impl<C: Clone> Log<C> {
     ///
     /// Panics if the entry would leave a gap or replace an entry that a snapshot includes.
     pub fn store(&mut self, entry: Entry<C>) {
-        let place = entry.index.checked_sub(self.last_included_index + 1);
-        let place = place.expect("an entry that a snapshot includes is never replaced") as usize;
-        assert!(place <= self.entries.len(), "a log has no gaps");
-        self.entries.truncate(place);
+        let position = entry.index.checked_sub(self.last_included_index + 1);
+        let position =
+            position.expect("an entry that a snapshot includes is never replaced") as usize;
+        assert!(position <= self.entries.len(), "a log has no gaps");
+        self.entries.truncate(position);
         while self
             .configurations
             .pop_if(|(index, _)| *index >= entry.index)
@@ -113,8 +114,8 @@ impl<C: Clone> Log<C> {
             return;
         }
         if self.term_at(last_included_index) == Some(last_included_term) {
-            let included = (last_included_index - self.last_included_index) as usize;
-            self.entries.drain(..included);
+            let included_count = (last_included_index - self.last_included_index) as usize;
+            self.entries.drain(..included_count);
             self.configurations
                 .retain(|(index, _)| *index > last_included_index);
         } else {
@@ -157,8 +158,8 @@ impl<C: Clone> Log<C> {
     /// Returns the first index of a term, or the first index after the snapshot if the term began
     /// earlier.
     fn first_of_term(&self, term: Term) -> Index {
-        let before = self.entries.partition_point(|entry| entry.term < term);
-        self.last_included_index + 1 + before as Index
+        let earlier_entries = self.entries.partition_point(|entry| entry.term < term);
+        self.last_included_index + 1 + earlier_entries as Index
     }
 }
 
@@ -212,29 +213,32 @@ mod tests {
     }
 
     #[test]
-    fn configuration_leaves_the_log_with_its_entry() {
+    fn configuration_is_removed_with_its_entry() {
         let configuration = |index, term| Entry {
             index,
             term,
             command: None,
             voters: Some(Voters::from([])),
         };
-        let at = |log: &Log<char>, index| Some(log.configuration_at(index)?.0);
+        let configuration_index = |log: &Log<char>, index| Some(log.configuration_at(index)?.0);
         let mut log = log(&[1]);
         log.store(configuration(2, 1));
         log.store(configuration(3, 1));
         assert_eq!(
-            [1, 2, 9].map(|index| at(&log, index)),
+            [1, 2, 9].map(|index| configuration_index(&log, index)),
             [None, Some(2), Some(3)]
         );
         let mut compacted = log.clone();
         compacted.compact(2, 1);
-        assert_eq!([2, 3].map(|index| at(&compacted, index)), [None, Some(3)]);
+        assert_eq!(
+            [2, 3].map(|index| configuration_index(&compacted, index)),
+            [None, Some(3)]
+        );
         log.store(Entry {
             voters: None,
             ..configuration(3, 2)
         });
-        assert_eq!(at(&log, 9), Some(2));
+        assert_eq!(configuration_index(&log, 9), Some(2));
     }
 
     #[test]

@@ -54,18 +54,18 @@ impl<C> Stamped<C> {
 impl<C: Serialize> Command for Rc<Stamped<C>> {
     fn size_bytes(&self) -> usize {
         *self.size_bytes.get_or_init(|| {
-            let mut count = Count(0);
+            let mut counter = ByteCounter(0);
             // A command that cannot be serialized is not sent either, so its size does not matter.
-            let _ = serde_json::to_writer(&mut count, &**self);
-            count.0
+            let _ = serde_json::to_writer(&mut counter, &**self);
+            counter.0
         })
     }
 }
 
 /// A writer that counts bytes.
-struct Count(usize);
+struct ByteCounter(usize);
 
-impl io::Write for Count {
+impl io::Write for ByteCounter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0 += bytes.len();
         Ok(bytes.len())
@@ -117,7 +117,7 @@ impl<O> Sessions<O> {
         }
         match session.executed.entry(stamped.sequence) {
             Entry::Occupied(_) => None,
-            Entry::Vacant(place) => Some(place.insert(apply(&stamped.command))),
+            Entry::Vacant(slot) => Some(slot.insert(apply(&stamped.command))),
         }
     }
 
@@ -159,10 +159,10 @@ mod tests {
     #[test]
     fn abandoned_command_is_never_executed() {
         let mut sessions = Sessions::default();
-        let given_up = [(1, 5, 5), (1, 4, 3)];
-        assert_eq!(execute(&mut sessions, &given_up), [true, false]);
-        let of_an_earlier_boot = [(2, 1, 1), (1, 6, 5)];
-        assert_eq!(execute(&mut sessions, &of_an_earlier_boot), [true, false]);
+        let abandoned = [(1, 5, 5), (1, 4, 3)];
+        assert_eq!(execute(&mut sessions, &abandoned), [true, false]);
+        let from_earlier_boot = [(2, 1, 1), (1, 6, 5)];
+        assert_eq!(execute(&mut sessions, &from_earlier_boot), [true, false]);
     }
 
     #[test]

@@ -62,7 +62,7 @@ pub struct Wal {
     settings: Option<Value>,
     standings: Standings,
     /// The standings that the next write has to store.
-    unwritten: Standings,
+    unwritten_standings: Standings,
     /// True once a frame of this boot is on the disk.
     boot_written: bool,
     bytes: u64,
@@ -89,15 +89,15 @@ pub struct Scanned {
     settings: Option<Value>,
     standings: Standings,
     /// Number of bytes in intact frames.
-    intact: u64,
+    intact_bytes: u64,
     /// Number of bytes after the last intact frame.
-    torn: usize,
+    torn_bytes: usize,
 }
 
 impl Scanned {
     /// Returns whether the log has no intact frame, as before the first start of a server.
     pub fn is_empty(&self) -> bool {
-        self.intact == 0
+        self.intact_bytes == 0
     }
 
     /// Returns the last [settings](Wal::store_settings) that the log contains, if any.
@@ -116,12 +116,12 @@ impl Scanned {
         // Truncate even if nothing is torn, because that also syncs the file: a killed process may have written its
         // last frame without syncing it, and the server is about to rely on that frame.
         self.disk
-            .truncate(self.intact)
+            .truncate(self.intact_bytes)
             .map_err(|e| Error::crash(format!("{name}: {e}")))?;
-        let remark = (self.torn > 0).then(|| {
+        let remark = (self.torn_bytes > 0).then(|| {
             format!(
                 "{name}: cut off {} bytes that were being written when the server crashed",
-                self.torn
+                self.torn_bytes
             )
         });
         let wal = Wal {
@@ -129,9 +129,9 @@ impl Scanned {
             boot: self.boot + 1,
             settings: self.settings,
             standings: self.standings,
-            unwritten: Standings::new(),
+            unwritten_standings: Standings::new(),
             boot_written: false,
-            bytes: self.intact,
+            bytes: self.intact_bytes,
             bytes_after_rewrite: 0,
             bytes_min,
         };
@@ -187,18 +187,21 @@ impl Wal {
         mut replay: impl FnMut(R),
     ) -> Result<Scanned, Error> {
         let name = disk.name();
-        let failed = |e: io::Error| Error::crash(format!("{name}: {e}"));
-        let bytes = disk.read().map_err(failed)?;
-        let synced = disk.synced_length().map_err(failed)?;
+        let to_error = |e: io::Error| Error::crash(format!("{name}: {e}"));
+        let bytes = disk.read().map_err(to_error)?;
+        let synced_bytes = disk.synced_length().map_err(to_error)?;
         let mut boot = 0;
         let mut settings = None;
         let mut standings = Standings::new();
         let mut rest = &bytes[..];
         while let Some((contents, after)) = next_frame(rest) {
             let frame: Frame<R> = serde_json::from_slice(contents).map_err(|e| {
-                let at = bytes.len() - rest.len();
-                let why = "is intact but has unknown contents: was it written by another program?";
-                Error::crash(format!("{name}: the frame at byte {at} {why} ({e})"))
+                let offset = bytes.len() - rest.len();
+                let problem =
+                    "is intact but has unknown contents: was it written by another program?";
+                Error::crash(format!(
+                    "{name}: the frame at byte {offset} {problem} ({e})"
+                ))
             })?;
             boot = frame.boot;
             settings = frame.settings.or(settings);
@@ -206,23 +209,25 @@ impl Wal {
             frame.records.into_iter().for_each(&mut replay);
             rest = after;
         }
-        let intact = (bytes.len() - rest.len()) as u64;
+        let intact_bytes = (bytes.len() - rest.len()) as u64;
         let damage = match rest {
-            [] if intact < synced => format!("has {intact} bytes, but {synced} were synced"),
-            [_, further @ ..] if has_frame(further) => {
-                format!("is damaged at byte {intact}, before intact frames")
+            [] if intact_bytes < synced_bytes => {
+                format!("has {intact_bytes} bytes, but {synced_bytes} were synced")
             }
-            _ if intact < synced => {
-                format!("is damaged at byte {intact}, in a frame that was synced")
+            [_, tail @ ..] if has_frame(tail) => {
+                format!("is damaged at byte {intact_bytes}, before intact frames")
             }
-            torn => {
+            _ if intact_bytes < synced_bytes => {
+                format!("is damaged at byte {intact_bytes}, in a frame that was synced")
+            }
+            torn_bytes => {
                 return Ok(Scanned {
                     disk,
                     boot,
                     settings,
                     standings,
-                    intact,
-                    torn: torn.len(),
+                    intact_bytes,
+                    torn_bytes: torn_bytes.len(),
                 });
             }
         };
@@ -252,7 +257,7 @@ impl Wal {
     pub fn store_standing(&mut self, group: u32, standing: &Standing) {
         if self.standing(group) != Some(standing) {
             self.standings.insert(group, standing.clone());
-            self.unwritten.insert(group, standing.clone());
+            self.unwritten_standings.insert(group, standing.clone());
         }
     }
 
@@ -263,10 +268,10 @@ impl Wal {
     ///
     /// Returns an error if the disk fails. The disk must not be used again.
     pub async fn write<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
-        if records.is_empty() && self.unwritten.is_empty() && self.boot_written {
+        if records.is_empty() && self.unwritten_standings.is_empty() && self.boot_written {
             return Ok(());
         }
-        let standings = std::mem::take(&mut self.unwritten);
+        let standings = std::mem::take(&mut self.unwritten_standings);
         let settings = self.settings.as_ref().filter(|_| !self.boot_written);
         let bytes = self.frame(settings, standings, records)?;
         self.bytes += bytes.len() as u64;
@@ -278,15 +283,15 @@ impl Wal {
 
     /// Returns whether the log should be rewritten from a snapshot.
     pub fn is_long(&self) -> bool {
-        self.bytes > self.long_from()
+        self.bytes > self.rewrite_threshold()
     }
 
     /// Returns whether the log must be rewritten even if a follower still needs its entries.
     pub(crate) fn is_overlong(&self) -> bool {
-        self.bytes > self.long_from().saturating_mul(POSTPONEMENT_MAX)
+        self.bytes > self.rewrite_threshold().saturating_mul(POSTPONEMENT_MAX)
     }
 
-    fn long_from(&self) -> u64 {
+    fn rewrite_threshold(&self) -> u64 {
         self.bytes_min.max(GROWTH_MAX * self.bytes_after_rewrite)
     }
 
@@ -296,7 +301,7 @@ impl Wal {
     ///
     /// Returns an error if the disk fails. The disk must not be used again.
     pub async fn rewrite<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
-        self.unwritten.clear();
+        self.unwritten_standings.clear();
         let bytes = self.frame(self.settings.as_ref(), self.standings.clone(), records)?;
         self.bytes = bytes.len() as u64;
         self.bytes_after_rewrite = self.bytes;

@@ -30,7 +30,7 @@ impl Clock {
     pub async fn sleep_until(&self, until: Duration) {
         let until = until.min(self.now() + Duration::from_secs(3600));
         // Round up, so that the clock has reached `until` when the sleep ends.
-        let real = until.div_f64(self.rate) + Duration::from_micros(1);
-        sleep_until(self.start + real).await;
+        let real_time = until.div_f64(self.rate) + Duration::from_micros(1);
+        sleep_until(self.start + real_time).await;
     }
 }

@@ -88,8 +88,8 @@ impl Lease {
 
     /// Returns the current leader and its term. The caller must reply immediately, before the lease can expire.
     pub(crate) fn leader(&self) -> Option<(NodeId, Term)> {
-        let known = self.elector.borrow().leader(self.clock.now());
-        known.filter(|(_, term)| *term <= self.durable_term.get())
+        let current_leader = self.elector.borrow().leader(self.clock.now());
+        current_leader.filter(|(_, term)| *term <= self.durable_term.get())
     }
 
     /// Handles a message from another node.
@@ -109,7 +109,7 @@ impl Lease {
     /// Runs the node; call it from the node's `background`.
     pub(crate) async fn run(&self, cx: &Context) {
         let wal = self.wal.take().expect("a node is run once");
-        if let Err(e) = self.turns(cx, wal).await {
+        if let Err(e) = self.run_turns(cx, wal).await {
             // The content of the disk is now unknown, so the node must not vote or lead again.
             cx.fail(Error::crash(format!("the disk failed: {e}")));
         }
@@ -121,7 +121,7 @@ impl Lease {
         crate::show(cx, leader, elector.term(), elector.is_candidate());
     }
 
-    async fn turns(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
+    async fn run_turns(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
         loop {
             let Turn { vote, messages } = self.turn(cx, &mut wal);
             let record = vote

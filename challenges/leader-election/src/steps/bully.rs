@@ -137,11 +137,11 @@ impl Bully {
             (Message::Coordinator { term }, _) if is_higher => state.follow(sender, term),
             // Follow this coordinator unless a higher one is known.
             (Message::Heartbeat { term }, phase) if is_higher => {
-                let higher = match phase {
+                let knows_higher_coordinator = match phase {
                     Phase::Following { coordinator, .. } => self.positions[coordinator] > position,
                     _ => false,
                 };
-                if !higher {
+                if !knows_higher_coordinator {
                     state.follow(sender, term);
                 }
             }

@@ -103,8 +103,8 @@ impl FirstLive {
                 state.term
             };
             let leader = self.leader(cx);
-            let highest = leader.as_ref().map_or(0, |(_, term)| *term);
-            crate::show(cx, leader, highest, false);
+            let leader_term = leader.as_ref().map_or(0, |(_, term)| *term);
+            crate::show(cx, leader, leader_term, false);
             for peer in cx.peers() {
                 cx.send(peer, &Outgoing::FirstLive(Heartbeat { term }));
             }

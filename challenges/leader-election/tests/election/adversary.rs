@@ -8,8 +8,8 @@ use crate::swarm::{run, swarm};
 
 #[test]
 fn lease_has_at_most_one_leader_despite_kills() {
-    assert_survives(swarm(), Traffic::BetweenNodes, |drawn| {
-        let run = run(drawn, Strategy::Lease);
+    assert_survives(swarm(), Traffic::BetweenNodes, |config| {
+        let run = run(config, Strategy::Lease);
         run.assert_safe();
         assert_eq!(analysis(&run).split_brain(), ms(0));
         run
@@ -18,8 +18,8 @@ fn lease_has_at_most_one_leader_despite_kills() {
 
 #[test]
 fn split_brain_of_majority_is_found() {
-    assert_finds(swarm().without(&[FaultKind::Kill]), |drawn| {
-        let run = run(drawn, Strategy::Majority);
+    assert_finds(swarm().without(&[FaultKind::Kill]), |config| {
+        let run = run(config, Strategy::Majority);
         has_anomaly(&run) && analysis(&run).split_brain() > ms(0)
     });
 }

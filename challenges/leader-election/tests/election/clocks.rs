@@ -7,7 +7,7 @@ use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
 use leader_election::Timing;
 
 use crate::cluster::{
-    LatestClaim, LeaderFault, LeaseOptions, OfLeader, Strategy, analysis, load, nodes,
+    LatestClaim, LeaderFault, LeaderNemesis, LeaseOptions, Strategy, analysis, load, nodes,
 };
 
 /// Runs a cluster in which the first node's clock is slow by `factor`, so that its leases last too long. That
@@ -24,7 +24,7 @@ fn run(seed: Seed, factor: f64) -> Run {
         disks: raft::Disks::default(),
         clock_rates: vec![1.0 / factor],
     };
-    let cut = OfLeader::new(LeaderFault::Cut, &claim).between(secs(2), secs(6));
+    let cut = LeaderNemesis::new(LeaderFault::Cut, &claim).between(secs(2), secs(6));
     Simulation::new(seed)
         .nodes(3, nodes(Strategy::Lease, options, &claim))
         .latency(Latency::constant(ms(0)))

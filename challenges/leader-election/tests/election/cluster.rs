@@ -27,12 +27,12 @@ pub const SYNC: Duration = ms(2);
 pub struct LatestClaim(Rc<Cell<Option<usize>>>);
 
 /// A node whose claims to lead are recorded in a [`LatestClaim`].
-pub struct Observed {
+pub struct ObservedNode {
     node: LeaderElection,
     claim: LatestClaim,
 }
 
-impl Node for Observed {
+impl Node for ObservedNode {
     type Request = Request;
     type Reply = Option<Reply>;
 
@@ -80,7 +80,7 @@ pub fn nodes(
     strategy: Strategy,
     options: LeaseOptions,
     claim: &LatestClaim,
-) -> impl Fn(&Context) -> Result<Observed> + Clone + use<> {
+) -> impl Fn(&Context) -> Result<ObservedNode> + Clone + use<> {
     let claim = claim.clone();
     move |cx: &Context| {
         let disk = || Ok(options.disks.open(cx.id(), &mut cx.rng()));
@@ -88,7 +88,7 @@ pub fn nodes(
         let clock = Clock::at_rate(rate.unwrap_or(1.0));
         let node = strategy.node(cx, disk, options.timing.clone(), clock)?;
         let claim = claim.clone();
-        Ok::<_, Error>(Observed { node, claim })
+        Ok::<_, Error>(ObservedNode { node, claim })
     }
 }
 
@@ -131,19 +131,19 @@ pub enum LeaderFault {
 }
 
 /// A fault that hits the node that most recently claimed to lead.
-pub struct OfLeader {
+pub struct LeaderNemesis {
     fault: LeaderFault,
     claim: LatestClaim,
-    hit: Option<usize>,
+    target: Option<usize>,
     cut: Option<FaultId>,
 }
 
-impl OfLeader {
+impl LeaderNemesis {
     pub fn new(fault: LeaderFault, claim: &LatestClaim) -> Self {
         Self {
             fault,
             claim: claim.clone(),
-            hit: None,
+            target: None,
             cut: None,
         }
     }
@@ -164,10 +164,16 @@ impl OfLeader {
             .map(|(node, senders)| (endpoint(node), senders.iter().map(endpoint).collect()));
         self.cut = Some(cx.faults.borrow_mut().cut(links.collect()));
         let name = |node: &usize| Value::from(cx.nodes[*node].as_str());
-        let shown = blocked
+        let blocked_names = blocked
             .iter()
             .map(|(node, senders)| (name(node), Value::set(senders.iter().map(name))));
-        Value::Vector([Value::keyword("isolated"), Value::Map(shown.collect())].into())
+        Value::Vector(
+            [
+                Value::keyword("isolated"),
+                Value::Map(blocked_names.collect()),
+            ]
+            .into(),
+        )
     }
 }
 
@@ -178,10 +184,10 @@ fn state(cx: &FaultContext<'_>, node: Option<usize>, state: &str) -> Value {
     Value::Map(states.into_iter().collect())
 }
 
-impl Fault for OfLeader {
+impl Fault for LeaderNemesis {
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
-        self.hit = self.claim.0.get();
-        let (f, result) = match (self.fault, self.hit) {
+        self.target = self.claim.0.get();
+        let (f, result) = match (self.fault, self.target) {
             (LeaderFault::Kill, node) => {
                 cx.actions.extend(node.map(Action::Kill));
                 ("kill", state(cx, node, "killed"))
@@ -198,7 +204,7 @@ impl Fault for OfLeader {
     }
 
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
-        let node = self.hit.take();
+        let node = self.target.take();
         let (f, result) = match self.fault {
             LeaderFault::Kill => {
                 cx.actions.extend(node.map(Action::Restart));

@@ -10,7 +10,7 @@ use eddy_bench::simulation::{Run, for_seeds, ms, secs};
 use glomers::prelude::Value;
 
 use crate::cluster::{
-    LeaderFault, OfLeader, Strategy, analysis, cluster, load, messages_per_node_second,
+    LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load, messages_per_node_second,
 };
 
 #[test]
@@ -31,7 +31,7 @@ fn messages_of_an_election(strategy: Strategy, count: usize) -> f64 {
     let messages = seeds.clone().map(|seed| {
         let (simulation, claim) = cluster(seed.into(), strategy, count);
         let killed_at = secs(5);
-        let kill = OfLeader::new(LeaderFault::Kill, &claim).between(killed_at, secs(8));
+        let kill = LeaderNemesis::new(LeaderFault::Kill, &claim).between(killed_at, secs(8));
         let load = load(count)
             .rate(50.0)
             .time_limit(secs(8))
@@ -91,7 +91,7 @@ fn failovers(strategy: Strategy) -> Vec<Duration> {
     let mut failovers = Vec::new();
     for seed in 0..5 {
         let (simulation, claim) = cluster(seed.into(), strategy, 5);
-        let kill = OfLeader::new(LeaderFault::Kill, &claim).every(secs(3));
+        let kill = LeaderNemesis::new(LeaderFault::Kill, &claim).every(secs(3));
         let run = simulation.nemesis(kill).run(load(5).time_limit(secs(40)));
         failovers.extend(analysis(&run).failovers());
     }
@@ -100,7 +100,7 @@ fn failovers(strategy: Strategy) -> Vec<Duration> {
 }
 
 #[test]
-fn lease_failover_takes_at_most_a_second_and_three_times_that_of_bully() {
+fn median_lease_failover_is_at_most_one_second_and_comparable_to_bully() {
     let median = |failovers: &[Duration]| failovers[failovers.len() / 2];
     let [lease, bully] = [Strategy::Lease, Strategy::Bully].map(failovers);
     eprintln!(

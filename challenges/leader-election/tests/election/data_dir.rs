@@ -22,9 +22,9 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
 /// The stored log contains a vote in term 1. Each restart begins a new term.
 #[test]
 fn damage_never_makes_a_node_reuse_a_term() {
-    let dir = DataDir::of_earlier_release(node);
+    let dir = DataDir::from_earlier_release(node);
     let leader = [json!({"type": "leader"})];
-    assert_eq!(dir.ask(&leader).expect("it opens")[0]["term"], 2);
+    assert_eq!(dir.run_requests(&leader).expect("it opens")[0]["term"], 2);
     assert_eq!(dir.assert_damage_loses_nothing(&leader)[0]["term"], 3);
 }
 

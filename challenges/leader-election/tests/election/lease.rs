@@ -6,14 +6,17 @@ use eddy_bench::nemesis::{
 };
 use eddy_bench::simulation::{Run, for_seeds, ms, secs};
 
-use crate::cluster::{LatestClaim, LeaderFault, OfLeader, Strategy, analysis, cluster, load};
+use crate::cluster::{LatestClaim, LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
 
 /// Default number of seeds of each scenario; `EDDY_SEEDS` overrides it.
 const SEEDS: u64 = 4;
 
 /// Runs five nodes under faults and asserts that the run is valid: at most one leader at a time,
 /// and the same leader for all nodes in the end.
-fn survives(faults: impl Fn(&LatestClaim) -> Vec<Schedule> + Sync, has_hit: fn(&Run) -> bool) {
+fn assert_lease_survives(
+    faults: impl Fn(&LatestClaim) -> Vec<Schedule> + Sync,
+    fault_occurred: fn(&Run) -> bool,
+) {
     for_seeds(SEEDS, |seed| {
         let (simulation, claim) = cluster(seed, Strategy::Lease, 5);
         let faults = faults(&claim).into_iter();
@@ -23,7 +26,7 @@ fn survives(faults: impl Fn(&LatestClaim) -> Vec<Schedule> + Sync, has_hit: fn(&
         run.assert_valid();
         assert_eq!(analysis(&run).split_brain(), ms(0));
         assert_eq!(run.protocol_violations(), 0);
-        assert!(has_hit(&run), "the fault has not occurred");
+        assert!(fault_occurred(&run), "the fault has not occurred");
     });
 }
 
@@ -42,24 +45,24 @@ fn quiet_cluster_keeps_its_first_leader() {
 
 #[test]
 fn killed_leader_is_replaced() {
-    survives(
-        |claim| vec![OfLeader::new(LeaderFault::Kill, claim).every(secs(2))],
+    assert_lease_survives(
+        |claim| vec![LeaderNemesis::new(LeaderFault::Kill, claim).every(secs(2))],
         |run| run.kills() > 0 && analysis(run).tenures().len() > 2,
     );
 }
 
 #[test]
 fn paused_leader_does_not_claim_to_lead_after_its_successor() {
-    survives(
-        |claim| vec![OfLeader::new(LeaderFault::Pause, claim).every(secs(2))],
+    assert_lease_survives(
+        |claim| vec![LeaderNemesis::new(LeaderFault::Pause, claim).every(secs(2))],
         |run| run.pauses() > 0 && analysis(run).tenures().len() > 2,
     );
 }
 
 #[test]
 fn isolated_leader_stops_before_its_successor_begins() {
-    survives(
-        |claim| vec![OfLeader::new(LeaderFault::Cut, claim).every(secs(2))],
+    assert_lease_survives(
+        |claim| vec![LeaderNemesis::new(LeaderFault::Cut, claim).every(secs(2))],
         |run| run.net().dropped > 0 && analysis(run).tenures().len() > 2,
     );
 }
@@ -73,7 +76,7 @@ fn partitions_of_every_kind_give_at_most_one_leader() {
         PartitionKind::MajoritiesRing,
     ];
     for kind in kinds {
-        survives(
+        assert_lease_survives(
             move |_| vec![Partition::of([kind]).every(secs(2))],
             |run| run.net().dropped > 0,
         );
@@ -82,7 +85,7 @@ fn partitions_of_every_kind_give_at_most_one_leader() {
 
 #[test]
 fn one_way_cuts_give_at_most_one_leader() {
-    survives(
+    assert_lease_survives(
         |_| {
             let one_way = || Partition::one_way().every(secs(2));
             vec![one_way(), one_way(), one_way()]
@@ -93,7 +96,7 @@ fn one_way_cuts_give_at_most_one_leader() {
 
 #[test]
 fn lost_repeated_and_reordered_messages_give_at_most_one_leader() {
-    survives(
+    assert_lease_survives(
         |_| {
             vec![
                 Loss::of(0.2).always(),
@@ -107,7 +110,7 @@ fn lost_repeated_and_reordered_messages_give_at_most_one_leader() {
 
 #[test]
 fn restarted_voters_keep_their_promises() {
-    survives(
+    assert_lease_survives(
         |_| vec![Kill::of(Target::Minority).every(ms(700))],
         |run| run.kills() > 3,
     );
@@ -115,7 +118,7 @@ fn restarted_voters_keep_their_promises() {
 
 #[test]
 fn wall_clock_steps_of_hours_have_no_effect() {
-    survives(
+    assert_lease_survives(
         |_| {
             vec![
                 ClockSkew::up_to_ms(10 * 3_600_000).every(ms(500)),

@@ -5,18 +5,18 @@ use eddy_bench::nemesis::Fault;
 use eddy_bench::simulation::{ms, secs};
 use eddy_bench::steering::Schedule;
 
-use crate::cluster::{LeaderFault, OfLeader, Strategy, analysis, cluster, load};
+use crate::cluster::{LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
 
 /// The steps that have two leaders under some fault.
-const WRONG: [Strategy; 3] = [Strategy::FirstLive, Strategy::Bully, Strategy::Majority];
+const UNSAFE_STRATEGIES: [Strategy; 3] = [Strategy::FirstLive, Strategy::Bully, Strategy::Majority];
 
 /// Returns whether the fault causes split brain for any of a few seeds. The fault hits the leader of a
 /// three-node cluster for three seconds. Prints the checker's explanation.
-fn splits(strategy: Strategy, fault: LeaderFault) -> bool {
+fn causes_split_brain(strategy: Strategy, fault: LeaderFault) -> bool {
     (0..5).any(|seed| {
         let (simulation, claim) = cluster(seed.into(), strategy, 3);
         let run = simulation
-            .nemesis(OfLeader::new(fault, &claim).between(secs(2), secs(5)))
+            .nemesis(LeaderNemesis::new(fault, &claim).between(secs(2), secs(5)))
             .run(
                 load(3)
                     .rate(30.0)
@@ -33,7 +33,7 @@ fn splits(strategy: Strategy, fault: LeaderFault) -> bool {
 
 #[test]
 fn quiet_cluster_agrees_on_one_leader() {
-    for strategy in WRONG {
+    for strategy in UNSAFE_STRATEGIES {
         for count in [1, 2, 3, 5] {
             let (simulation, _) = cluster(1.into(), strategy, count);
             let run = simulation.run(load(count));
@@ -45,9 +45,9 @@ fn quiet_cluster_agrees_on_one_leader() {
 
 #[test]
 fn crashed_leader_is_replaced() {
-    for strategy in WRONG {
+    for strategy in UNSAFE_STRATEGIES {
         let (simulation, claim) = cluster(1.into(), strategy, 5);
-        let kill = OfLeader::new(LeaderFault::Kill, &claim).between(secs(5), secs(10));
+        let kill = LeaderNemesis::new(LeaderFault::Kill, &claim).between(secs(5), secs(10));
         let run = simulation.nemesis(kill).run(load(5));
         run.assert_valid();
         assert!(!analysis(&run).failovers().is_empty());
@@ -56,19 +56,19 @@ fn crashed_leader_is_replaced() {
 
 #[test]
 fn bully_has_two_leaders_when_its_coordinator_is_cut_off() {
-    assert!(splits(Strategy::Bully, LeaderFault::Cut));
+    assert!(causes_split_brain(Strategy::Bully, LeaderFault::Cut));
 }
 
 #[test]
 fn first_live_has_two_leaders_when_the_first_node_is_cut_off_or_paused() {
-    assert!(splits(Strategy::FirstLive, LeaderFault::Cut));
-    assert!(splits(Strategy::FirstLive, LeaderFault::Pause));
+    assert!(causes_split_brain(Strategy::FirstLive, LeaderFault::Cut));
+    assert!(causes_split_brain(Strategy::FirstLive, LeaderFault::Pause));
 }
 
 #[test]
 fn majority_stops_a_leader_that_is_cut_off_but_not_one_that_is_paused() {
-    assert!(!splits(Strategy::Majority, LeaderFault::Cut));
-    assert!(splits(Strategy::Majority, LeaderFault::Pause));
+    assert!(!causes_split_brain(Strategy::Majority, LeaderFault::Cut));
+    assert!(causes_split_brain(Strategy::Majority, LeaderFault::Pause));
 }
 
 /// This is the scenario that the README illustrates.
@@ -93,6 +93,6 @@ fn majority_has_two_leaders_when_its_leader_hears_the_others_but_they_do_not_hea
 
 #[test]
 fn lease_has_one_leader_when_it_is_cut_off_or_paused() {
-    assert!(!splits(Strategy::Lease, LeaderFault::Cut));
-    assert!(!splits(Strategy::Lease, LeaderFault::Pause));
+    assert!(!causes_split_brain(Strategy::Lease, LeaderFault::Cut));
+    assert!(!causes_split_brain(Strategy::Lease, LeaderFault::Pause));
 }

@@ -16,10 +16,10 @@ pub fn swarm() -> Swarm {
 }
 
 /// Runs a generated configuration. Disks lose unsynced bytes, and clock rates differ by up to 1%.
-pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
-    let mut rng = drawn.rng();
+pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+    let mut rng = config.rng();
     let sync = ms(rng.random_range(0..10));
-    let clock_rates: Vec<f64> = (0..drawn.nodes)
+    let clock_rates: Vec<f64> = (0..config.nodes)
         .map(|_| rng.random_range(1.0..=1.01))
         .collect();
     let options = LeaseOptions {
@@ -29,14 +29,14 @@ pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
     };
     let note = format!("syncs of {sync:?}, clocks at {:.4?}", options.clock_rates);
     let nodes = nodes(strategy, options, &LatestClaim::default());
-    let simulation = drawn.simulation().nodes(drawn.nodes, nodes).note(note);
-    simulation.run(drawn.load())
+    let simulation = config.simulation().nodes(config.nodes, nodes).note(note);
+    simulation.run(config.load())
 }
 
 #[test]
 fn random_faults_give_at_most_one_leader() {
-    swarm().for_each(10, |drawn| {
-        let run = run(drawn, Strategy::Lease);
+    swarm().for_each(10, |config| {
+        let run = run(config, Strategy::Lease);
         run.assert_valid();
         assert_eq!(analysis(&run).split_brain(), ms(0));
     });
@@ -44,5 +44,5 @@ fn random_faults_give_at_most_one_leader() {
 
 #[test]
 fn same_seed_gives_same_messages() {
-    swarm().assert_repeatable(2, |drawn| run(drawn, Strategy::Lease));
+    swarm().assert_repeatable(2, |config| run(config, Strategy::Lease));
 }

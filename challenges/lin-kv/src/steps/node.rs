@@ -103,7 +103,7 @@ pub struct Outcome {
 /// The requests that nodes send.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-enum Sent<O, M> {
+enum Outgoing<O, M> {
     Forward(O),
     Peer(M),
 }
@@ -114,23 +114,23 @@ pub async fn forward(operation: &Operation, to: &str, cx: &Context) -> Result<Ex
         let text = "the nodes do not agree on a leader yet";
         return Err(Error::temporarily_unavailable(text));
     }
-    let outcome: Outcome = cx.call(to, &Sent::<_, ()>::Forward(operation)).await?;
+    let outcome: Outcome = cx.call(to, &Outgoing::<_, ()>::Forward(operation)).await?;
     Ok(outcome.value)
 }
 
-/// Sends a request to another node, and waits at most `within` for its reply.
+/// Sends a request to another node, and waits at most `timeout` for its reply.
 pub fn ask<A: DeserializeOwned>(
     node: &str,
     message: &impl Serialize,
-    within: Duration,
+    timeout: Duration,
     cx: &Context,
 ) -> Call<A> {
-    cx.call_within(within, node, &Sent::<(), _>::Peer(message))
+    cx.call_within(timeout, node, &Outgoing::<(), _>::Peer(message))
 }
 
 /// Sends a request to another node, and retries until it is acknowledged.
 pub fn deliver(node: &str, message: impl Serialize + 'static, cx: &Context) {
-    cx.deliver(node, Sent::<(), _>::Peer(message));
+    cx.deliver(node, Outgoing::<(), _>::Peer(message));
 }
 
 /// A node that replicates its store with the protocol `S`.

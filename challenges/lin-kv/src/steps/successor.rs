@@ -6,8 +6,8 @@
 //!
 //! Step 3 is **wrong**: a partitioned primary looks the same as a crashed one, so a partition causes split brain.
 //!
-//! Step 4 also requires replies from a quorum. Any two quorums share a node, and that node knows the later view. So only
-//! one primary can reach a quorum, and a new primary learns everything that its predecessor acknowledged.
+//! Step 4 also requires replies from a quorum. Any two quorums share a node, and that node knows the later view. So
+//! only one primary can reach a quorum, and a new primary learns everything that its predecessor acknowledged.
 
 use std::cell::{Cell, RefCell};
 
@@ -76,16 +76,16 @@ pub struct Answer {
 impl Successor {
     /// Creates a node of step 3, which needs no replies.
     pub fn alone() -> Self {
-        Self::requiring(0)
+        Self::with_required_replies(0)
     }
 
     /// Creates a node of step 4.
     pub fn with_majority(cx: &Context) -> Self {
         // Together with the primary, this many backups form a quorum.
-        Self::requiring(cx.nodes().len() / 2)
+        Self::with_required_replies(cx.nodes().len() / 2)
     }
 
-    fn requiring(required_replies: usize) -> Self {
+    fn with_required_replies(required_replies: usize) -> Self {
         Self {
             required_replies,
             view: Cell::default(),
@@ -153,8 +153,9 @@ impl Successor {
         let nodes = cx.nodes();
         let position = nodes.iter().position(|node| **node == *cx.id());
         let position = position.expect("a node is in the list of nodes");
-        let turns = (nodes.len() + position - self.view.get() as usize % nodes.len()) % nodes.len();
-        TAKEOVER_TIMEOUT * turns as u32
+        let distance =
+            (nodes.len() + position - self.view.get() as usize % nodes.len()) % nodes.len();
+        TAKEOVER_TIMEOUT * distance as u32
     }
 }
 

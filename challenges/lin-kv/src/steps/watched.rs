@@ -54,12 +54,12 @@ impl Watched {
         }
         cx.show(|| {
             let log = &server.log[1..];
-            let before = log.len().saturating_sub(SHOWN_ENTRIES);
+            let hidden_count = log.len().saturating_sub(SHOWN_ENTRIES);
             json!({
                 "role": format!("{:?}", server.role).to_lowercase(),
                 "term": server.current_term,
-                "log": log[before..].iter().map(describe).collect::<Value>(),
-                "before": before,
+                "log": log[hidden_count..].iter().map(describe).collect::<Value>(),
+                "before": hidden_count,
                 "committed": server.commit_index,
             })
         });

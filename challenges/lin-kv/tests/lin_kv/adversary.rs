@@ -9,13 +9,13 @@ use crate::swarm::{run, swarm};
 /// Excludes kills and duplication, because the steps have no disk and do not deduplicate forwarded requests.
 fn assert_step_survives(step: Strategy) {
     let swarm = swarm().without(&[FaultKind::Kill, FaultKind::Duplication]);
-    assert_survives(swarm, Traffic::BetweenNodes, |drawn| run(drawn, step));
+    assert_survives(swarm, Traffic::BetweenNodes, |config| run(config, step));
 }
 
 #[test]
 fn raft_stays_linearizable_despite_kills() {
-    assert_survives(swarm(), Traffic::BetweenNodes, |drawn| {
-        run(drawn, Strategy::Raft)
+    assert_survives(swarm(), Traffic::BetweenNodes, |config| {
+        run(config, Strategy::Raft)
     });
 }
 
@@ -32,5 +32,7 @@ fn primary_stays_linearizable() {
 #[test]
 fn split_brain_of_successor_is_found() {
     let swarm = swarm().without(&[FaultKind::Kill]);
-    assert_finds(swarm, |drawn| has_anomaly(&run(drawn, Strategy::Successor)));
+    assert_finds(swarm, |config| {
+        has_anomaly(&run(config, Strategy::Successor))
+    });
 }

@@ -82,9 +82,12 @@ pub fn assert_recovered(run: &Run) {
     run.assert_valid();
     assert_eq!(run.protocol_violations(), 0);
     let recovered = TIME_LIMIT - FAULT_FREE_TAIL + RECOVERY;
-    let asked = || operations(run).filter(|(invocation, _)| invocation.time >= recovered);
-    assert!(asked().count() > 200, "too few operations after recovery");
-    let unanswered = asked().filter(|(_, completion)| !is_answered(completion));
+    let late_operations = || operations(run).filter(|(invocation, _)| invocation.time >= recovered);
+    assert!(
+        late_operations().count() > 200,
+        "too few operations after recovery"
+    );
+    let unanswered = late_operations().filter(|(_, completion)| !is_answered(completion));
     let unanswered: Vec<_> = unanswered.collect();
     assert!(
         unanswered.is_empty(),
@@ -101,25 +104,25 @@ pub fn operations(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
 
 /// Returns whether the register answered, with a value or a rejection.
 pub fn is_answered(completion: &Operation) -> bool {
-    let refusal = |error: &eddy_bench::edn::Value| {
+    let is_rejection = |error: &eddy_bench::edn::Value| {
         let error = error.to_string();
         error.contains(":key-does-not-exist") || error.contains(":precondition-failed")
     };
     match completion.kind {
         Kind::Ok => true,
-        Kind::Fail => completion.error.as_deref().is_some_and(refusal),
+        Kind::Fail => completion.error.as_deref().is_some_and(is_rejection),
         _ => false,
     }
 }
 
 /// Returns the fraction of operations that were answered, among those that began at `from` or later.
-pub fn answered(run: &Run, from: Duration) -> f64 {
-    let (mut all, mut answered) = (0_u32, 0_u32);
+pub fn answered_fraction(run: &Run, from: Duration) -> f64 {
+    let (mut total, mut answered_count) = (0_u32, 0_u32);
     for (_, completion) in operations(run).filter(|(invocation, _)| invocation.time >= from) {
-        all += 1;
-        answered += u32::from(is_answered(completion));
+        total += 1;
+        answered_count += u32::from(is_answered(completion));
     }
-    f64::from(answered) / f64::from(all)
+    f64::from(answered_count) / f64::from(total)
 }
 
 /// Returns the node that received an operation. A client keeps its node when its process number
@@ -132,17 +135,20 @@ pub fn node_of(invocation: &Operation, count: usize) -> usize {
 }
 
 /// Returns the sorted latencies of the answered operations of type `f` that began at `from` or later and whose
-/// invocation matches the predicate `of`.
+/// invocation matches the predicate `is_selected`.
 pub fn latencies(
     run: &Run,
     f: &str,
     from: Duration,
-    of: impl Fn(&Operation) -> bool,
+    is_selected: impl Fn(&Operation) -> bool,
 ) -> Vec<Duration> {
-    let chosen = operations(run).filter(|(invocation, completion)| {
-        invocation.f == f && invocation.time >= from && is_answered(completion) && of(invocation)
+    let matching = operations(run).filter(|(invocation, completion)| {
+        invocation.f == f
+            && invocation.time >= from
+            && is_answered(completion)
+            && is_selected(invocation)
     });
-    let mut latencies: Vec<Duration> = chosen
+    let mut latencies: Vec<Duration> = matching
         .map(|(invocation, completion)| completion.time - invocation.time)
         .collect();
     latencies.sort_unstable();
@@ -153,7 +159,7 @@ pub fn latencies(
 pub fn print_metrics(scenario: &str, run: &Run) {
     eprintln!(
         "{scenario}: answered {:.3}, read {:?}/{:?}, write {:?}/{:?} (median/p99), {:.2} msgs/op",
-        answered(run, Duration::ZERO),
+        answered_fraction(run, Duration::ZERO),
         run.latency_of("read", 0.5),
         run.latency_of("read", 0.99),
         run.latency_of("write", 0.5),

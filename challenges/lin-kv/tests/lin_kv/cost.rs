@@ -7,7 +7,7 @@ use eddy_bench::seed::Seed;
 use eddy_bench::simulation::{Run, Simulation, for_each_seed, ms, secs};
 use raft::Disks;
 
-use crate::cluster::{answered, latencies, load, node_of, nodes, options};
+use crate::cluster::{answered_fraction, latencies, load, node_of, nodes, options};
 
 /// The network latency. It is high enough to make other delays negligible.
 const LATENCY: Duration = ms(50);
@@ -27,10 +27,10 @@ const QUEUE_DELAY: Duration = LATENCY;
 const LEADER: usize = 0;
 
 /// Time by which a leader is elected.
-const ELECTED: Duration = secs(2);
+const ELECTED_BY: Duration = secs(2);
 
 /// Runs a load so light that most operations do not overlap. Disk writes are instant.
-fn run_quietly(seed: Seed, count: usize) -> Run {
+fn run_light_load(seed: Seed, count: usize) -> Run {
     let run = Simulation::new(seed)
         .nodes(count, nodes(&Disks::default(), options()))
         .latency(Latency::constant(LATENCY))
@@ -42,21 +42,23 @@ fn run_quietly(seed: Seed, count: usize) -> Run {
                 .time_limit(secs(90)),
         );
     run.assert_valid();
-    assert_eq!(answered(&run, ELECTED), 1.0);
+    assert_eq!(answered_fraction(&run, ELECTED_BY), 1.0);
     run
 }
 
 /// Asserts that operations of type `f` at the chosen nodes take at least `expected`. The fraction `share` of
 /// them must take at most `expected` plus the queue delay.
 #[track_caller]
-fn assert_takes(
+fn assert_latency(
     run: &Run,
     f: &str,
     (share, expected): (f64, Duration),
-    at: impl Fn(usize) -> bool,
+    is_selected_node: impl Fn(usize) -> bool,
     count: usize,
 ) {
-    let latencies = latencies(run, f, ELECTED, |invocation| at(node_of(invocation, count)));
+    let latencies = latencies(run, f, ELECTED_BY, |invocation| {
+        is_selected_node(node_of(invocation, count))
+    });
     assert!(latencies.len() > 3, "too few {f} operations");
     let shortest = latencies[0];
     assert!(
@@ -79,9 +81,9 @@ fn assert_takes(
 fn operation_at_leader_takes_one_round_trip() {
     for_each_seed(|seed| {
         for count in [3, 5] {
-            let run = run_quietly(seed, count);
+            let run = run_light_load(seed, count);
             for f in ["read", "write", "cas"] {
-                assert_takes(&run, f, (1.0, ROUND_TRIP), |node| node == LEADER, count);
+                assert_latency(&run, f, (1.0, ROUND_TRIP), |node| node == LEADER, count);
             }
         }
     });
@@ -92,9 +94,9 @@ fn operation_at_leader_takes_one_round_trip() {
 #[test]
 fn operation_at_follower_of_three_nodes_takes_one_round_trip() {
     for_each_seed(|seed| {
-        let run = run_quietly(seed, 3);
+        let run = run_light_load(seed, 3);
         for (f, share) in [("read", 0.6), ("write", 1.0), ("cas", 1.0)] {
-            assert_takes(&run, f, (share, ROUND_TRIP), |node| node != LEADER, 3);
+            assert_latency(&run, f, (share, ROUND_TRIP), |node| node != LEADER, 3);
         }
     });
 }
@@ -103,9 +105,9 @@ fn operation_at_follower_of_three_nodes_takes_one_round_trip() {
 #[test]
 fn operation_at_follower_of_five_nodes_takes_two_round_trips() {
     for_each_seed(|seed| {
-        let run = run_quietly(seed, 5);
+        let run = run_light_load(seed, 5);
         for f in ["read", "write", "cas"] {
-            assert_takes(&run, f, (1.0, 2 * ROUND_TRIP), |node| node != LEADER, 5);
+            assert_latency(&run, f, (1.0, 2 * ROUND_TRIP), |node| node != LEADER, 5);
         }
     });
 }
@@ -114,10 +116,10 @@ fn operation_at_follower_of_five_nodes_takes_two_round_trips() {
 #[test]
 fn single_node_sends_no_messages() {
     for_each_seed(|seed| {
-        let run = run_quietly(seed, 1);
+        let run = run_light_load(seed, 1);
         assert_eq!(run.messages_per_op(), 0.0);
         for f in ["read", "write", "cas"] {
-            assert_takes(&run, f, (1.0, Duration::ZERO), |_| true, 1);
+            assert_latency(&run, f, (1.0, Duration::ZERO), |_| true, 1);
         }
     });
 }

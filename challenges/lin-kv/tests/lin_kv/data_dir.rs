@@ -16,7 +16,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
 fn damage_loses_no_acknowledged_write() {
     let dir = DataDir::empty(node);
     let writes = [1, 2].map(|key| json!({"type": "write", "key": key, "value": 10 * key}));
-    dir.ask(&writes).expect("a new directory");
+    dir.run_requests(&writes).expect("a new directory");
     let reads = [1, 2].map(|key| json!({"type": "read", "key": key}));
     let replies = dir.assert_damage_loses_nothing(&reads);
     assert_eq!([&replies[0]["value"], &replies[1]["value"]], [10, 20]);
@@ -25,9 +25,12 @@ fn damage_loses_no_acknowledged_write() {
 /// The stored log consists of a snapshot.
 #[test]
 fn directory_of_earlier_release_opens_and_is_then_protected() {
-    let dir = DataDir::of_earlier_release(node);
+    let dir = DataDir::from_earlier_release(node);
     let reads = [json!({"type": "read", "key": 1})];
-    assert_eq!(dir.ask(&reads).expect("it opens")[0]["value"], "kept");
+    assert_eq!(
+        dir.run_requests(&reads).expect("it opens")[0]["value"],
+        "kept"
+    );
     assert_eq!(dir.assert_damage_loses_nothing(&reads)[0]["value"], "kept");
 }
 

@@ -8,12 +8,12 @@ use raft::Disks;
 use crate::cluster::{nodes, options};
 
 /// The time that three nodes need to elect their first leader, with timeouts that are a tenth of the usual ones.
-const ELECTION: std::time::Duration = ms(90);
+const ELECTION_TIME: std::time::Duration = ms(90);
 
 /// Under `make sim`, the search also duplicates a message.
 #[test]
 fn write_and_read_are_linearizable_in_every_order() {
-    let scope = Scope::new().warm_up(ELECTION).crashes(1);
+    let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);
     let scope = scope.or_in_sim(|scope| scope.duplicates(1));
     let explored = explore(&scope, |order| {
         let load = Load::of(workload::LinKv)

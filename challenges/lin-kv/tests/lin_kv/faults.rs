@@ -15,8 +15,8 @@ use rand::seq::SliceRandom;
 use tokio::time::sleep;
 
 use crate::cluster::{
-    FAULT_FREE_TAIL, SYNC, TIME_LIMIT, answered, assert_recovered, cluster, load, node_of, nodes,
-    operations, options, print_metrics, run_with_faults,
+    FAULT_FREE_TAIL, SYNC, TIME_LIMIT, answered_fraction, assert_recovered, cluster, load, node_of,
+    nodes, operations, options, print_metrics, run_with_faults,
 };
 
 /// Each link is cut in each direction, two at a time.
@@ -30,10 +30,10 @@ fn one_way_cuts_leave_the_cluster_available() {
         links.shuffle(&mut seed.stream("links"));
         let pause = (TIME_LIMIT - FAULT_FREE_TAIL) / links.len() as u32;
         let run = cluster(seed, 5, &Disks::new(SYNC))
-            .script(async move |world| {
+            .script(async move |network| {
                 let mut cuts = VecDeque::new();
                 for (receiver, sender) in links {
-                    cuts.push_back(world.cut_one_way(&[receiver], &[sender]));
+                    cuts.push_back(network.cut_one_way(&[receiver], &[sender]));
                     if cuts.len() > 2 {
                         cuts.pop_front();
                     }
@@ -44,7 +44,7 @@ fn one_way_cuts_leave_the_cluster_available() {
         print_metrics("one-way", &run);
         assert_recovered(&run);
         assert!(run.net().dropped > 20, "{:?}", run.net());
-        assert!(answered(&run, Duration::ZERO) > 0.8);
+        assert!(answered_fraction(&run, Duration::ZERO) > 0.8);
     });
 }
 
@@ -56,7 +56,7 @@ fn acknowledged_changes_survive_repeated_kills_of_a_minority() {
             let run = run_with_faults(seed, count, vec![kills]);
             print_metrics(&format!("kill, {count} nodes"), &run);
             assert!(run.kills() > 0, "no node was killed");
-            assert!(answered(&run, Duration::ZERO) > 0.7);
+            assert!(answered_fraction(&run, Duration::ZERO) > 0.7);
         });
     }
 }
@@ -67,7 +67,7 @@ fn paused_leader_serves_no_stale_reads() {
         let run = run_with_faults(seed, 3, vec![Pause::of(Target::Minority).every(secs(2))]);
         print_metrics("pause", &run);
         assert!(run.pauses() > 0, "no node was paused");
-        assert!(answered(&run, Duration::ZERO) > 0.6);
+        assert!(answered_fraction(&run, Duration::ZERO) > 0.6);
     });
 }
 
@@ -85,7 +85,7 @@ fn lost_duplicated_and_delayed_messages_are_tolerated() {
         for count in [net.lost, net.duplicated, net.delayed] {
             assert!(count > 100, "{net:?}");
         }
-        assert!(answered(&run, Duration::ZERO) > 0.85);
+        assert!(answered_fraction(&run, Duration::ZERO) > 0.85);
     });
 }
 
@@ -96,7 +96,7 @@ fn clock_skew_has_no_effect() {
         let run = run_with_faults(seed, 3, vec![ClockSkew::up_to_ms(5_000).every(secs(2))]);
         let bumps = run.history().iter().filter(|op| op.f == "bump-clock");
         assert!(bumps.count() > 0, "the clocks were never set");
-        assert_eq!(answered(&run, secs(1)), 1.0);
+        assert_eq!(answered_fraction(&run, secs(1)), 1.0);
     });
 }
 
@@ -125,8 +125,10 @@ fn all_faults_at_once_preserve_linearizability() {
     });
     // Check this only with enough runs. In just a few runs, one kind of fault may never take effect.
     if total.runs >= 5 {
-        let of_network = [total.dropped, total.lost, total.duplicated, total.delayed];
-        let counts = of_network.into_iter().chain([total.kills, total.pauses]);
+        let network_faults = [total.dropped, total.lost, total.duplicated, total.delayed];
+        let counts = network_faults
+            .into_iter()
+            .chain([total.kills, total.pauses]);
         assert!(
             counts.min() > Some(0),
             "a fault never had an effect: {total}"
@@ -141,18 +143,18 @@ fn isolated_node_fails_operations_definitely_and_in_time() {
     for_each_seed(|seed| {
         let cut_at = secs(5);
         let run = cluster(seed, 3, &Disks::new(SYNC))
-            .script(async move |world| {
+            .script(async move |network| {
                 sleep(cut_at).await;
-                let _cut = world.cut(&[2], &[0, 1]);
+                let _cut = network.cut(&[2], &[0, 1]);
                 std::future::pending().await
             })
             .run(load(3));
         run.assert_valid();
         // Until this time, requests that the node forwarded to the leader have an unknown outcome.
-        let noticed = cut_at + REQUEST_TIMEOUT;
+        let noticed_at = cut_at + REQUEST_TIMEOUT;
         let mut refused = 0;
         for (invocation, completion) in operations(&run) {
-            if node_of(invocation, 3) == 2 && invocation.time > noticed {
+            if node_of(invocation, 3) == 2 && invocation.time > noticed_at {
                 assert_eq!(completion.kind, Kind::Fail, "{completion:?}");
                 let latency = completion.time - invocation.time;
                 assert!(latency < secs(1), "{completion:?}");

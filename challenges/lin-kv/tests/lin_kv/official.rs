@@ -7,8 +7,8 @@ use eddy_bench::simulation::{for_each_seed, ms, secs};
 use raft::Disks;
 
 use crate::cluster::{
-    LATENCY, RECOVERY, SYNC, answered, assert_recovered, cluster, latencies, load, operations,
-    print_metrics, run_with_faults,
+    LATENCY, RECOVERY, SYNC, answered_fraction, assert_recovered, cluster, latencies, load,
+    operations, print_metrics, run_with_faults,
 };
 
 #[test]
@@ -19,16 +19,25 @@ fn operations_without_faults_take_little_more_than_a_round_trip() {
         for_each_seed(|seed| {
             let run = run_with_faults(seed, count, vec![]);
             print_metrics(&format!("{count} nodes"), &run);
-            assert_eq!(answered(&run, RECOVERY), 1.0);
+            assert_eq!(answered_fraction(&run, RECOVERY), 1.0);
             assert!(run.messages_per_op() < messages_per_op);
             for f in ["read", "write", "cas"] {
                 let latencies = latencies(&run, f, RECOVERY, |_| true);
-                let at = |quantile: f64| latencies[(latencies.len() as f64 * quantile) as usize];
+                let latency_at =
+                    |quantile: f64| latencies[(latencies.len() as f64 * quantile) as usize];
                 let expected = 2 * round_trips * LATENCY + slack;
                 // One queue per node delivers all messages, so a request may wait for a message in transit.
-                assert!(at(0.5) <= expected + LATENCY, "{f}: {:?}", at(0.5));
+                assert!(
+                    latency_at(0.5) <= expected + LATENCY,
+                    "{f}: {:?}",
+                    latency_at(0.5)
+                );
                 // At the 99th percentile, a request may also wait for another operation that is in progress.
-                assert!(at(0.99) <= 2 * expected + LATENCY, "{f}: {:?}", at(0.99));
+                assert!(
+                    latency_at(0.99) <= 2 * expected + LATENCY,
+                    "{f}: {:?}",
+                    latency_at(0.99)
+                );
             }
         });
     }
@@ -53,7 +62,7 @@ fn majority_stays_available_under_partitions() {
             let run = run_with_faults(seed, count, vec![partitions()]);
             print_metrics(&format!("{count} nodes, partitions"), &run);
             assert!(run.net().dropped > 0, "the partition never cut anything");
-            assert!(answered(&run, Duration::ZERO) > 0.7);
+            assert!(answered_fraction(&run, Duration::ZERO) > 0.7);
             for f in ["read", "write"] {
                 assert!(run.latency_of(f, 0.5) <= ms(60));
             }

@@ -8,7 +8,7 @@ use glomers::{Context, Result};
 use lin_kv::LinKv;
 use raft::{Disks, MemoryDisk};
 
-use crate::cluster::{answered, nodes, options};
+use crate::cluster::{answered_fraction, nodes, options};
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
     assert_survives_loss_in_the_only_quorum, assert_survives_loss_of_each_disk,
@@ -45,7 +45,7 @@ fn each_node_can_lose_its_disk_in_turn() {
 }
 
 #[test]
-fn lost_disk_in_the_only_quorum_breaks_no_promise() {
+fn cluster_stays_safe_when_a_member_of_the_only_quorum_loses_its_disk() {
     assert_survives_loss_in_the_only_quorum(node, load);
 }
 
@@ -62,5 +62,5 @@ fn follower_catches_up_by_snapshot_under_steady_writes() {
         .nemesis(Kill::of(Target::Node(2)).between(secs(2), secs(4)))
         .run(load().rate(100.0).time_limit(secs(12)));
     run.assert_valid();
-    assert_eq!(answered(&run, secs(9)), 1.0);
+    assert_eq!(answered_fraction(&run, secs(9)), 1.0);
 }

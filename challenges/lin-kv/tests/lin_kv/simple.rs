@@ -19,12 +19,12 @@ fn swarm() -> Swarm {
 }
 
 /// Runs a configuration, and asserts that the cluster serves requests again after the faults.
-fn run_until_recovered(drawn: &Configuration) -> Run {
-    let run = drawn
+fn run_until_recovered(config: &Configuration) -> Run {
+    let run = config
         .simulation()
-        .nodes(drawn.nodes, |cx: &Context| Watched::new(cx))
+        .nodes(config.nodes, |cx: &Context| Watched::new(cx))
         .check_convergence()
-        .run(drawn.load().concurrency(4 * drawn.nodes));
+        .run(config.load().concurrency(4 * config.nodes));
     run.recovery().assert_within(RECOVERY_TIME);
     run
 }
@@ -36,7 +36,7 @@ fn adversary_breaks_neither_linearizability_nor_recovery() {
 
 #[test]
 fn random_faults_break_neither_linearizability_nor_recovery() {
-    swarm().for_each(5, |drawn| run_until_recovered(drawn).assert_safe());
+    swarm().for_each(5, |config| run_until_recovered(config).assert_safe());
 }
 
 #[test]

@@ -13,7 +13,7 @@ use raft::Disks;
 
 use crate::cluster::{LATENCY, SYNC, is_answered, load, node_of, operations, options};
 
-const NOTHING: &str = "";
+const NO_FAULTS: &str = "";
 
 /// The first node dies.
 const CRASH: &str = r#"
@@ -53,18 +53,18 @@ fn run(strategy: Strategy, seed: Seed, latency: Duration, commands: &str) -> Run
         .run(load(names.len()).time_limit(secs(12)))
 }
 
-fn assert_wrong(run: &Run) {
+fn assert_not_linearizable(run: &Run) {
     let explanation = run.results().explanation().unwrap_or_default();
     assert_eq!(run.verdict(), Verdict::Invalid);
     assert!(explanation.contains("linearizable"), "{explanation}");
 }
 
 /// Returns the fraction of operations at n1 and n2 that were answered, among those that began in `from..to`.
-fn answered(run: &Run, from: Duration, to: Duration) -> f64 {
-    let asked = operations(run).filter(|(invocation, _)| {
+fn answered_fraction(run: &Run, from: Duration, to: Duration) -> f64 {
+    let selected = operations(run).filter(|(invocation, _)| {
         (from..to).contains(&invocation.time) && node_of(invocation, 3) > 0
     });
-    let answers: Vec<bool> = asked
+    let answers: Vec<bool> = selected
         .map(|(_, completion)| is_answered(completion))
         .collect();
     answers.iter().filter(|answer| **answer).count() as f64 / answers.len() as f64
@@ -73,7 +73,7 @@ fn answered(run: &Run, from: Duration, to: Duration) -> f64 {
 #[test]
 fn copies_serve_stale_reads_even_without_faults() {
     for_seeds(1, |seed| {
-        assert_wrong(&run(Strategy::Copies, seed, ms(100), NOTHING))
+        assert_not_linearizable(&run(Strategy::Copies, seed, ms(100), NO_FAULTS))
     });
 }
 
@@ -82,7 +82,7 @@ fn primary_answers_nothing_while_it_is_dead() {
     for_seeds(1, |seed| {
         run(Strategy::Primary, seed, LATENCY, PARTITION).assert_valid();
         let run = run(Strategy::Primary, seed, LATENCY, CRASH);
-        assert_eq!(answered(&run, secs(3), secs(6)), 0.0);
+        assert_eq!(answered_fraction(&run, secs(3), secs(6)), 0.0);
     });
 }
 
@@ -91,8 +91,8 @@ fn successor_survives_a_crash_but_not_a_partition() {
     for_seeds(1, |seed| {
         let after_crash = run(Strategy::Successor, seed, LATENCY, CRASH);
         after_crash.assert_valid();
-        assert!(answered(&after_crash, secs(5), secs(7)) > 0.9);
-        assert_wrong(&run(Strategy::Successor, seed, LATENCY, PARTITION));
+        assert!(answered_fraction(&after_crash, secs(5), secs(7)) > 0.9);
+        assert_not_linearizable(&run(Strategy::Successor, seed, LATENCY, PARTITION));
     });
 }
 
@@ -103,10 +103,10 @@ fn majority_and_one_file_raft_survive_a_crash_and_a_partition() {
             for commands in [CRASH, PARTITION] {
                 let run = run(strategy, seed, LATENCY, commands);
                 run.assert_valid();
-                let during = answered(&run, secs(5), secs(7));
-                assert!(during > 0.9, "{strategy:?}: {during}");
-                let after = answered(&run, secs(9), secs(12));
-                assert_eq!(after, 1.0, "{strategy:?}");
+                let during_fault = answered_fraction(&run, secs(5), secs(7));
+                assert!(during_fault > 0.9, "{strategy:?}: {during_fault}");
+                let after_fault = answered_fraction(&run, secs(9), secs(12));
+                assert_eq!(after_fault, 1.0, "{strategy:?}");
             }
         });
     }
@@ -115,7 +115,7 @@ fn majority_and_one_file_raft_survive_a_crash_and_a_partition() {
 #[test]
 fn majority_restart_loses_data_in_one_file_raft_but_not_in_raft() {
     for_seeds(1, |seed| {
-        assert_wrong(&run(Strategy::Simple, seed, LATENCY, MAJORITY_CRASH));
+        assert_not_linearizable(&run(Strategy::Simple, seed, LATENCY, MAJORITY_CRASH));
         run(Strategy::Raft, seed, LATENCY, MAJORITY_CRASH).assert_valid();
     });
 }

@@ -15,8 +15,8 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), secs(4))
 }
 
-pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
-    let mut rng = drawn.rng();
+pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+    let mut rng = config.rng();
     let sync_time = ms(rng.random_range(0..5));
     let disks = Disks::new(sync_time);
     let mut options = Options::with_request_timeout(REQUEST_TIMEOUT);
@@ -26,26 +26,29 @@ pub fn run(drawn: &Configuration, strategy: Strategy) -> Run {
         "syncs of {sync_time:?}, logs from {} bytes, messages up to {} bytes",
         options.log_bytes_min, options.raft.message_bytes_max
     );
-    let make = move |cx: &Context| {
+    let make_node = move |cx: &Context| {
         let disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
         strategy.node(cx, disk, options.clone())
     };
-    let simulation = drawn.simulation().nodes(drawn.nodes, make).note(note);
+    let simulation = config
+        .simulation()
+        .nodes(config.nodes, make_node)
+        .note(note);
     // Use an even number of clients per node, so that half of each node's clients only read.
-    let clients = 2 * drawn.nodes * rng.random_range(1..=5);
-    simulation.run(drawn.load().concurrency(clients))
+    let clients = 2 * config.nodes * rng.random_range(1..=5);
+    simulation.run(config.load().concurrency(clients))
 }
 
 /// Disks lose unsynced bytes. Logs are short and messages are small, so that snapshots are frequent and need
 /// several chunks. Only safety is checked, because some operations may never succeed in a harsh run.
 #[test]
 fn random_faults_preserve_linearizability() {
-    swarm().for_each(10, |drawn| run(drawn, Strategy::Raft).assert_safe());
+    swarm().for_each(10, |config| run(config, Strategy::Raft).assert_safe());
 }
 
 #[test]
 fn same_seed_gives_same_messages() {
-    swarm().assert_repeatable(2, |drawn| run(drawn, Strategy::Raft));
+    swarm().assert_repeatable(2, |config| run(config, Strategy::Raft));
 }
 
 /// The leader changes often, and n2 finds an empty disk after every restart.
@@ -53,7 +56,7 @@ fn same_seed_gives_same_messages() {
 fn node_that_keeps_losing_its_disk_preserves_linearizability() {
     for_seeds(4, |seed| {
         let disks = Disks::new(ms(0));
-        let make = move |cx: &Context| {
+        let make_node = move |cx: &Context| {
             if cx.id() == "n2" {
                 disks.damage(cx.id(), Vec::clear);
             }
@@ -62,7 +65,7 @@ fn node_that_keeps_losing_its_disk_preserves_linearizability() {
         };
         let load = Load::of(workload::LinKv).rate(100.0).concurrency(12);
         let run = Simulation::new(seed)
-            .nodes(3, make)
+            .nodes(3, make_node)
             .latency(Latency::exponential(ms(10)))
             .nemesis(Kill::of(Target::Node(2)).every(ms(700)))
             .nemesis(Partition::one().every(ms(900)))

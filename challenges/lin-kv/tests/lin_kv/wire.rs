@@ -13,11 +13,11 @@ pub fn exchange(bodies: &[&str]) -> Vec<String> {
     let runtime = runtime.enable_time().start_paused(true).build();
     let scenario = async {
         let (link, to_node, mut from_node) = Link::in_memory();
-        let make = |cx: &Context| {
+        let make_node = |cx: &Context| {
             let disk = Disks::default().open(cx.id(), &mut cx.rng());
             LinKv::new(cx, disk, options())
         };
-        let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make));
+        let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));
         let mut replies = Vec::new();
         let init = r#""type":"init","node_id":"n1","node_ids":["n1"]"#;
         for (msg_id, body) in [init].iter().chain(bodies).enumerate() {

@@ -55,7 +55,7 @@ impl Asks {
         }
     }
 
-    /// Sends a request about `shard` to `node`, and waits until `limit` for the reply.
+    /// Sends a request about `shard` to `node`, and waits until `deadline` for the reply.
     ///
     /// # Errors
     ///
@@ -65,15 +65,15 @@ impl Asks {
         node: &NodeId,
         shard: ShardId,
         ask: Ask,
-        limit: Instant,
+        deadline: Instant,
     ) -> Result<Answer> {
         let id = self.last_id.get() + 1;
         self.last_id.set(id);
         let (sender, answer) = oneshot::channel();
         self.waiting.borrow_mut().insert(id, sender);
-        let _waiting = Waiting { asks: self, id };
+        let _waiting = PendingGuard { asks: self, id };
         self.push(node, |message| message.asks.push((id, shard, ask)));
-        match timeout_at(limit, answer).await {
+        match timeout_at(deadline, answer).await {
             Ok(Ok(Answer::Failed)) => {
                 Err(Error::timeout(format!("{node} does not know the outcome")))
             }
@@ -93,12 +93,12 @@ impl Asks {
 }
 
 /// A guard that unregisters a pending request when it is dropped.
-struct Waiting<'a> {
+struct PendingGuard<'a> {
     asks: &'a Asks,
     id: AskId,
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for PendingGuard<'_> {
     fn drop(&mut self) {
         self.asks.waiting.borrow_mut().remove(&self.id);
     }
@@ -117,11 +117,13 @@ impl<R: Replicas> ShopNode<R> {
         for (id, shard, ask) in message.asks {
             let node = self.clone();
             cx.spawn_with(async move |cx| {
-                let answer = node.lead(&cx, shard, ask, node.deadline()).await;
+                let answer = node
+                    .handle_as_leader(&cx, shard, ask, node.deadline())
+                    .await;
                 let answer = answer.unwrap_or(Answer::Failed);
-                let asker = NodeId::from(cx.sender());
+                let requester = NodeId::from(cx.sender());
                 node.asks()
-                    .push(&asker, |message| message.answers.push((id, answer)));
+                    .push(&requester, |message| message.answers.push((id, answer)));
             });
         }
     }

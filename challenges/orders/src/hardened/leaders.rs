@@ -115,10 +115,10 @@ impl<R: Replicas> ShopNode<R> {
 
     /// Returns the node to try next: the leader if one is known, or else each contact in turn.
     fn presumed_leader(&self, cx: &Context, shard: ShardId, attempt: usize) -> NodeId {
-        let known = self.replicas().leader(cx, shard);
-        let known = known.or_else(|| self.remembered_leader(shard));
+        let known_leader = self.replicas().leader(cx, shard);
+        let known_leader = known_leader.or_else(|| self.remembered_leader(shard));
         let contacts = &self.contacts()[&shard];
-        known.unwrap_or_else(|| contacts[attempt % contacts.len()].clone())
+        known_leader.unwrap_or_else(|| contacts[attempt % contacts.len()].clone())
     }
 
     async fn attempt(
@@ -131,7 +131,7 @@ impl<R: Replicas> ShopNode<R> {
     ) -> Result<Answer> {
         let limit = deadline.min(Instant::now() + ATTEMPT_TIMEOUT);
         if **node == *cx.id() {
-            return Box::pin(self.lead(cx, shard, ask.clone(), limit)).await;
+            return Box::pin(self.handle_as_leader(cx, shard, ask.clone(), limit)).await;
         }
         self.asks().ask(node, shard, ask.clone(), limit).await
     }
@@ -141,7 +141,7 @@ impl<R: Replicas> ShopNode<R> {
     /// # Errors
     ///
     /// Returns a timeout, which is indefinite, if the outcome is not known by `deadline`.
-    pub(crate) async fn lead(
+    pub(crate) async fn handle_as_leader(
         &self,
         cx: &Context,
         shard: ShardId,
@@ -222,7 +222,7 @@ impl<R: Replicas> ShopNode<R> {
             form.filter(|form| form.home == home).cloned()
         };
         if let Some(form) = self.replicas().view(home, open).flatten() {
-            self.conclude(cx, &form, deadline).await?;
+            self.run_all_phases(cx, &form, deadline).await?;
             if self.replicas().view(home, open).flatten().is_some() {
                 return Err(Error::timeout("this node does not know the decision"));
             }

@@ -114,7 +114,7 @@ impl<R: Replicas> ShopNode<R> {
                 };
                 match self.execute(cx, shard, command, deadline).await? {
                     Output::Done => Reply::RestockOk {},
-                    Output::Decided(false) => return Err(too_many("restocks", &product)),
+                    Output::Decided(false) => return Err(overflow_error("restocks", &product)),
                     output => return Err(unexpected(output)),
                 }
             }
@@ -170,12 +170,12 @@ impl<R: Replicas> ShopNode<R> {
     async fn sales(&self, cx: &Context, product: String, deadline: Instant) -> Result<Sales> {
         let shard = self.0.sharding.shard_of_product(&product);
         let replica = |shard: &Shard| Sales::from(&shard.product(&product));
-        let known = self.replicas().view(shard, replica);
-        if let Some(sales) = known.or_else(|| self.statistics().sales(&product)) {
+        let local_sales = self.replicas().view(shard, replica);
+        if let Some(sales) = local_sales.or_else(|| self.statistics().sales(&product)) {
             return Ok(sales);
         }
         let sales = Sales::from(&self.product(cx, product.clone(), deadline).await?);
-        self.statistics().learn(&product, sales);
+        self.statistics().merge_sales(&product, sales);
         Ok(sales)
     }
 
@@ -193,7 +193,7 @@ impl<R: Replicas> ShopNode<R> {
             let total = part.entry(product.clone()).or_default();
             *total = total
                 .checked_add(quantity)
-                .ok_or_else(|| too_many("lines", &product))?;
+                .ok_or_else(|| overflow_error("lines", &product))?;
         }
         let parts = parts.into_iter();
         let parts = parts.map(|(shard, part)| (shard, part.into_iter().collect()));
@@ -204,10 +204,10 @@ impl<R: Replicas> ShopNode<R> {
 }
 
 /// Returns the error for a request that would overflow a count of items.
-fn too_many(what: &str, product: &str) -> Error {
+fn overflow_error(subject: &str, product: &str) -> Error {
     let max = u64::MAX;
     Error::abort(format!(
-        "the {what} of product {product} add up to more than {max} items"
+        "the {subject} of product {product} add up to more than {max} items"
     ))
 }
 

@@ -78,7 +78,7 @@ impl<R: Replicas> ShopNode<R> {
     /// # Errors
     ///
     /// Returns an error if a shard does not reply in time.
-    pub(crate) async fn conclude(
+    pub(crate) async fn run_all_phases(
         &self,
         cx: &Context,
         form: &Rc<OrderForm>,
@@ -194,7 +194,7 @@ impl<R: Replicas> ShopNode<R> {
                 let node = self.clone();
                 cx.spawn_with(async move |cx| {
                     // If this fails, the order stays open, and the next scan retries it.
-                    let _ = node.conclude(&cx, &form, node.deadline()).await;
+                    let _ = node.run_all_phases(&cx, &form, node.deadline()).await;
                     node.recovery().running.borrow_mut().remove(&form.order);
                 });
             }

@@ -57,7 +57,7 @@ impl Placement {
     }
 
     /// Returns the initial replicas of each shard.
-    pub(crate) fn first(&self) -> BTreeMap<ShardId, Ranking> {
+    pub(crate) fn initial_replicas(&self) -> BTreeMap<ShardId, Ranking> {
         let mut rankings = self.rankings(&[]);
         for ranking in rankings.values_mut() {
             ranking.truncate(REPLICAS);
@@ -67,7 +67,7 @@ impl Placement {
 
     /// Returns all nodes for each shard, initial replicas first.
     pub(crate) fn contacts(&self) -> BTreeMap<ShardId, Ranking> {
-        let mut rankings = self.first();
+        let mut rankings = self.initial_replicas();
         for ranking in rankings.values_mut() {
             let others = self.nodes.iter().filter(|node| !ranking.contains(node));
             let others: Ranking = others.cloned().collect();
@@ -111,13 +111,13 @@ mod tests {
     fn spares_hold_nothing_until_they_join() {
         let nodes = nodes(7);
         let placement = Placement::new(SHARDS, &nodes, 2);
-        for (shard, holders) in placement.first() {
+        for (shard, holders) in placement.initial_replicas() {
             assert_eq!(holders.len(), REPLICAS);
             assert!(holders.iter().all(|node| nodes[..5].contains(node)));
             let contacts = &placement.contacts()[&shard];
             assert_eq!((&contacts[..REPLICAS], contacts.len()), (&holders[..], 7));
         }
-        assert_eq!(holders(&placement, &[]), placement.first());
+        assert_eq!(holders(&placement, &[]), placement.initial_replicas());
         assert_eq!(
             [0, 5, 6].map(|it| placement.spare_number(&nodes[it])),
             [None, Some(0), Some(1)]
@@ -132,21 +132,26 @@ mod tests {
             let joined = &nodes[5..5 + joined];
             let (new, before) = joined.split_last().expect("a node joins");
             let (before, after) = (holders(&placement, before), holders(&placement, joined));
-            let mut taken = 0;
+            let mut moved = 0;
             for (shard, holders) in &after {
                 let newcomers = holders.iter().filter(|it| !before[shard].contains(it));
                 for newcomer in newcomers {
                     assert_eq!(newcomer, new, "a replica moved between old nodes");
-                    taken += 1;
+                    moved += 1;
                 }
             }
-            assert!(taken > 0, "{new} received no replica");
+            assert!(moved > 0, "{new} received no replica");
         }
     }
 
     #[test]
     fn one_node_holds_everything_if_all_are_spares() {
         let placement = Placement::new(4, &["n0".into()], 1);
-        assert!(placement.first().values().all(|it| *it == ["n0".into()]));
+        assert!(
+            placement
+                .initial_replicas()
+                .values()
+                .all(|it| *it == ["n0".into()])
+        );
     }
 }

@@ -31,9 +31,9 @@ const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Registration {
     /// True if nodes may join.
-    is_possible: bool,
+    has_spares: bool,
     /// The delay between this node's start and its registration; `None` if it need not register.
-    after: Option<Duration>,
+    delay: Option<Duration>,
 }
 
 /// The list of joined nodes, sent by the leader of the configuration shard:
@@ -53,10 +53,10 @@ type Acknowledged = Rc<RefCell<BTreeMap<NodeId, usize>>>;
 
 impl Registration {
     pub(crate) fn new(cx: &Context, placement: &Placement, options: &Options) -> Self {
-        let after = |spare: usize| options.join_interval * (spare as u32 + 1);
+        let delay = |spare: usize| options.join_interval * (spare as u32 + 1);
         Self {
-            is_possible: placement.has_spares(),
-            after: placement.spare_number(cx.id()).map(after),
+            has_spares: placement.has_spares(),
+            delay: placement.spare_number(cx.id()).map(delay),
         }
     }
 }
@@ -64,18 +64,18 @@ impl Registration {
 impl ShopNode<Groups> {
     /// Registers this node if it is a spare, and distributes the list of joined nodes.
     pub(crate) async fn run_registration(&self, cx: &Context, registration: Registration) {
-        if !registration.is_possible {
+        if !registration.has_spares {
             return;
         }
-        let joined = self.repeat(cx, || Ask::Joined).await;
+        let joined = self.retry_until_ok(cx, || Ask::Joined).await;
         if let Answer::Joined(joined) = joined {
             self.receive_joined(JoinedMessage { joined });
         }
-        if let Some(after) = registration.after {
-            sleep(after).await;
+        if let Some(delay) = registration.delay {
+            sleep(delay).await;
             let node = cx.id().to_owned();
             let join = || Ask::Execute(Command::Join { node: node.clone() });
-            self.repeat(cx, join).await;
+            self.retry_until_ok(cx, join).await;
         }
         let acknowledged = Acknowledged::default();
         loop {
@@ -85,7 +85,7 @@ impl ShopNode<Groups> {
     }
 
     /// Retries a request to the leader of the configuration shard until it succeeds.
-    async fn repeat(&self, cx: &Context, ask: impl Fn() -> Ask) -> Answer {
+    async fn retry_until_ok(&self, cx: &Context, ask: impl Fn() -> Ask) -> Answer {
         loop {
             let answer = self.ask(cx, CONFIGURATION_SHARD, ask(), self.deadline());
             // The request may fail immediately, so pause before retrying.
@@ -99,7 +99,7 @@ impl ShopNode<Groups> {
     /// Records the list of joined nodes.
     pub(crate) fn receive_joined(&self, message: JoinedMessage) {
         let joined = message.joined.into_iter().map(NodeId::from);
-        self.replicas().learn_joined(joined.collect());
+        self.replicas().update_joined(joined.collect());
     }
 
     /// Sends the list to all nodes that have not acknowledged it, if this node leads the configuration shard.
@@ -122,7 +122,7 @@ impl ShopNode<Groups> {
             if acknowledged
                 .borrow()
                 .get(peer)
-                .is_some_and(|known| *known >= count)
+                .is_some_and(|acknowledged_count| *acknowledged_count >= count)
             {
                 continue;
             }

@@ -53,7 +53,7 @@ pub(crate) trait Replicas: 'static {
 }
 
 /// Returns a receiver that already holds `outcome`.
-pub(crate) fn known<T>(outcome: T) -> oneshot::Receiver<T> {
+pub(crate) fn ready_receiver<T>(outcome: T) -> oneshot::Receiver<T> {
     let (sender, receiver) = oneshot::channel();
     let _ = sender.send(outcome);
     receiver

@@ -48,7 +48,7 @@ struct SalesOk {}
 /// The sales that this node has received from other nodes, and the sales that they have acknowledged.
 #[derive(Debug, Default)]
 pub(crate) struct Statistics {
-    known: RefCell<SalesByProduct>,
+    received: RefCell<SalesByProduct>,
     /// The sales that each other node has acknowledged, for each shard that this node leads.
     acknowledged: RefCell<BTreeMap<(ShardId, NodeId), SalesByProduct>>,
 }
@@ -56,41 +56,46 @@ pub(crate) struct Statistics {
 impl Statistics {
     /// Returns the latest sales received for a product that has no replica on this node.
     pub(crate) fn sales(&self, product: &str) -> Option<Sales> {
-        self.known.borrow().get(product).copied()
+        self.received.borrow().get(product).copied()
     }
 
-    pub(crate) fn learn(&self, product: &str, sales: Sales) {
-        let mut known = self.known.borrow_mut();
-        let latest = known.entry(product.to_owned()).or_default();
+    pub(crate) fn merge_sales(&self, product: &str, sales: Sales) {
+        let mut received = self.received.borrow_mut();
+        let latest = received.entry(product.to_owned()).or_default();
         *latest = sales.max(*latest);
     }
 
     pub(crate) fn receive(&self, message: SalesMessage) {
         for (product, sales) in message.sales {
-            self.learn(&product, sales);
+            self.merge_sales(&product, sales);
         }
     }
 
     /// Returns the entries of `sales` that `node` has not acknowledged.
-    fn unknown_to(&self, node: &NodeId, shard: ShardId, sales: SalesByProduct) -> SalesByProduct {
+    fn unacknowledged_by(
+        &self,
+        node: &NodeId,
+        shard: ShardId,
+        sales: SalesByProduct,
+    ) -> SalesByProduct {
         let mut sales = sales;
-        if let Some(known) = self.acknowledged.borrow().get(&(shard, node.clone())) {
-            sales.retain(|product, it| known.get(product) != Some(it));
+        if let Some(peer_sales) = self.acknowledged.borrow().get(&(shard, node.clone())) {
+            sales.retain(|product, it| peer_sales.get(product) != Some(it));
         }
         sales
     }
 
     fn acknowledge(&self, node: &NodeId, shard: ShardId, sales: SalesByProduct) {
         let mut acknowledged = self.acknowledged.borrow_mut();
-        let known = acknowledged.entry((shard, node.clone())).or_default();
-        known.extend(sales);
+        let peer_sales = acknowledged.entry((shard, node.clone())).or_default();
+        peer_sales.extend(sales);
     }
 
     /// Clears the acknowledgements for a shard that this node does not lead. If this node becomes the leader again,
     /// it resends all sales.
     fn forget(&self, shard: ShardId) {
         let mut acknowledged = self.acknowledged.borrow_mut();
-        acknowledged.retain(|(of, _), _| *of != shard);
+        acknowledged.retain(|(shard_id, _), _| *shard_id != shard);
     }
 }
 
@@ -108,30 +113,30 @@ impl<R: Replicas> ShopNode<R> {
     pub(crate) async fn run_statistics(&self, cx: &Context) {
         loop {
             sleep(ROUND_INTERVAL).await;
-            let led = self.led_shards(cx);
+            let led_shards = self.led_shards(cx);
             for peer in cx.peers() {
-                self.send_sales(cx, peer, &led);
+                self.send_sales(cx, peer, &led_shards);
             }
         }
     }
 
     fn led_shards(&self, cx: &Context) -> Vec<ShardId> {
-        let mut led = Vec::new();
+        let mut led_shards = Vec::new();
         for shard in self.contacts().keys() {
             let leader = self.replicas().leader(cx, *shard);
             match leader.is_some_and(|leader| *leader == *cx.id()) {
-                true => led.push(*shard),
+                true => led_shards.push(*shard),
                 false => self.statistics().forget(*shard),
             }
         }
-        led
+        led_shards
     }
 
     /// Sends `peer` any sales that it has not acknowledged, from the shards that this node leads.
-    fn send_sales(&self, cx: &Context, peer: &NodeId, led: &[ShardId]) {
+    fn send_sales(&self, cx: &Context, peer: &NodeId, led_shards: &[ShardId]) {
         let mut by_shard = Vec::new();
         let has_replica = |shard: ShardId| self.replicas().members(shard).contains(peer);
-        for shard in led.iter().filter(|shard| !has_replica(**shard)) {
+        for shard in led_shards.iter().filter(|shard| !has_replica(**shard)) {
             let sales = |shard: &Shard| {
                 let products = shard.products();
                 products
@@ -139,9 +144,9 @@ impl<R: Replicas> ShopNode<R> {
                     .collect()
             };
             let sales: SalesByProduct = self.replicas().view(*shard, sales).unwrap_or_default();
-            let unknown = self.statistics().unknown_to(peer, *shard, sales);
-            if !unknown.is_empty() {
-                by_shard.push((*shard, unknown));
+            let unacknowledged = self.statistics().unacknowledged_by(peer, *shard, sales);
+            if !unacknowledged.is_empty() {
+                by_shard.push((*shard, unacknowledged));
             }
         }
         if by_shard.is_empty() {

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use glomers::prelude::*;
 use tokio::sync::oneshot;
 
-use crate::hardened::replicas::{Replicas, known};
+use crate::hardened::replicas::{Replicas, ready_receiver};
 use crate::hardened::shop::{Command, OrderForm, Output, Shard, ShardId};
 
 /// The only shard, which has all products and orders.
@@ -33,7 +33,7 @@ impl OneNode {
     }
 
     /// Returns the nodes that hold each shard.
-    pub(crate) fn places(&self) -> BTreeMap<ShardId, Vec<NodeId>> {
+    pub(crate) fn contacts(&self) -> BTreeMap<ShardId, Vec<NodeId>> {
         BTreeMap::from([(SHARD, self.members(SHARD))])
     }
 }
@@ -48,11 +48,11 @@ impl Replicas for OneNode {
         let shard = self.shard.as_ref()?;
         let output = shard.borrow_mut().apply(&command);
         cx.show(|| json!({ "role": "leader", "stock": shard.borrow().stock_line() }));
-        Some(known(output))
+        Some(ready_receiver(output))
     }
 
     fn read(&self, _: &Context, _: ShardId) -> Option<oneshot::Receiver<()>> {
-        self.shard.as_ref().map(|_| known(()))
+        self.shard.as_ref().map(|_| ready_receiver(()))
     }
 
     fn view<T>(&self, _: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T> {

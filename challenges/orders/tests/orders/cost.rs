@@ -92,7 +92,7 @@ fn latencies(seed: Seed, sync: Duration, load: Load) -> Latencies {
 /// A single-shard order takes two nested round trips: from the coordinator to the leaders, and from each leader to
 /// its followers. A cross-shard order does this twice, to reserve and to settle.
 #[test]
-fn order_takes_four_messages_in_sequence_within_a_shard_and_eight_across_shards() {
+fn order_takes_four_message_delays_within_a_shard_and_eight_across_shards() {
     for_seeds(2, |seed| {
         let light = load().rate(5.0).time_limit(secs(20));
         let latencies = latencies(seed, Duration::ZERO, light);
@@ -106,7 +106,7 @@ fn order_takes_four_messages_in_sequence_within_a_shard_and_eight_across_shards(
 /// for the previous one. A client request may also queue behind a message in flight to the same node, because the
 /// harness delivers one message at a time.
 #[test]
-fn load_and_syncs_delay_orders_by_less_than_a_message() {
+fn load_and_syncs_add_less_than_one_message_delay_to_orders() {
     for_seeds(2, |seed| {
         let latencies = latencies(seed, SYNC, load());
         let [within, across] = latencies.medians();

@@ -29,16 +29,16 @@ fn reads() -> [Value; 2] {
 
 #[test]
 fn damage_to_a_directory_of_an_earlier_release_loses_no_order() {
-    let replies = DataDir::of_earlier_release(node).assert_damage_loses_nothing(&reads());
+    let replies = DataDir::from_earlier_release(node).assert_damage_loses_nothing(&reads());
     assert_eq!(replies[0]["status"], "accepted");
     assert_eq!(replies[1]["stock"], 9);
 }
 
 #[test]
 fn damage_loses_nothing_that_was_written_after_the_snapshot() {
-    let dir = DataDir::of_earlier_release(node);
+    let dir = DataDir::from_earlier_release(node);
     let restock = json!({"type": "restock", "restock": "r2", "product": "p", "quantity": 5});
-    dir.ask(&[restock]).expect("the node starts");
+    dir.run_requests(&[restock]).expect("the node starts");
     let replies = dir.assert_damage_loses_nothing(&reads());
     assert_eq!(replies[0]["status"], "accepted");
     assert_eq!(replies[1]["stock"], 14);
@@ -46,7 +46,7 @@ fn damage_loses_nothing_that_was_written_after_the_snapshot() {
 
 #[test]
 fn crash_leftovers_are_removed_only_if_the_node_starts() {
-    let dir = DataDir::of_earlier_release(node);
+    let dir = DataDir::from_earlier_release(node);
     let mut crashed = dir.files();
     crashed.insert("archive-99".to_owned(), b"half".to_vec());
     crashed.get_mut("raft.log").expect("a log").extend(b"RAF");
@@ -54,12 +54,12 @@ fn crash_leftovers_are_removed_only_if_the_node_starts() {
     let mut damaged = crashed.clone();
     damaged.get_mut("archive-1").expect("an archive")[0] ^= 1;
     dir.set_files(&damaged);
-    let error = dir.ask(&[]).expect_err("the archive is damaged");
+    let error = dir.run_requests(&[]).expect_err("the archive is damaged");
     assert!(error.contains("archive file 1"), "{error}");
     assert_eq!(dir.files(), damaged);
 
     dir.set_files(&crashed);
-    let replies = dir.ask(&reads()).expect("a crash is not damage");
+    let replies = dir.run_requests(&reads()).expect("a crash is not damage");
     assert_eq!(replies[0]["status"], "accepted");
     assert!(!dir.files().contains_key("archive-99"));
 }
@@ -86,19 +86,21 @@ fn restock(id: &str, quantity: u64) -> Value {
 #[test]
 fn changed_number_of_shards_is_refused() {
     let written = DataDir::empty(node);
-    written.ask(&[]).expect("the node starts");
+    written.run_requests(&[]).expect("the node starts");
     let changed = DataDir::empty(with_eight_shards);
     changed.set_files(&written.files());
-    let error = changed.ask(&[]).expect_err("the log has one shard");
+    let error = changed
+        .run_requests(&[])
+        .expect_err("the log has one shard");
     assert!(error.contains("written with --shards 1, not 8"), "{error}");
     assert_eq!(changed.files(), written.files());
 }
 
 #[test]
 fn changed_number_of_shards_is_refused_for_a_directory_of_an_earlier_release() {
-    let dir = DataDir::of_earlier_release(with_eight_shards);
+    let dir = DataDir::from_earlier_release(with_eight_shards);
     let files = dir.files();
-    let error = dir.ask(&[]).expect_err("the log has one shard");
+    let error = dir.run_requests(&[]).expect_err("the log has one shard");
     assert!(error.contains("it has product p in shard 0"), "{error}");
     assert_eq!(dir.files(), files);
 }
@@ -117,7 +119,7 @@ fn counts_beyond_64_bits_are_refused_and_change_nothing() {
         json!({"type": "stock", "product": "p"}),
     ];
     let replies = DataDir::empty(node)
-        .ask(&requests)
+        .run_requests(&requests)
         .expect("the node starts");
     let codes: Vec<_> = replies.iter().map(|reply| reply["code"].as_u64()).collect();
     assert_eq!(

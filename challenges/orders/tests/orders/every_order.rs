@@ -9,7 +9,7 @@ use raft::Disks;
 use crate::cluster::{Strategy, nodes};
 
 /// The time that two nodes need to elect a leader for each shard.
-const ELECTIONS: std::time::Duration = ms(1500);
+const ELECTION_TIME: std::time::Duration = ms(1500);
 
 const RESTOCK: [&str; 2] = [
     r#"restock {:restock "r0" :product "p0" :quantity 1}"#,
@@ -27,7 +27,7 @@ fn run(order: &Order, shards: u32, load: Load) {
 
 #[test]
 fn last_item_is_sold_once_in_every_schedule() {
-    let scope = Scope::new().warm_up(ELECTIONS);
+    let scope = Scope::new().warm_up(ELECTION_TIME);
     let scope = scope.or_in_sim(|scope| scope.crashes(1));
     let explored = explore(&scope, |order| {
         let load = Load::of(workload::Orders)
@@ -42,7 +42,7 @@ fn last_item_is_sold_once_in_every_schedule() {
 /// phases.
 #[test]
 fn order_is_atomic_in_every_schedule() {
-    let scope = Scope::new().warm_up(ELECTIONS).crashes(1);
+    let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(1));
     let explored = explore(&scope, |order| {
         let both = r#"order {:order "o0" :lines [["p0" 1] ["p1" 1]]}"#;

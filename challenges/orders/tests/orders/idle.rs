@@ -8,7 +8,7 @@ use orders::archive::MemoryFiles;
 use raft::Disks;
 
 use crate::cluster::{LATENCY, SYNC, Strategy, load, nodes_with_files};
-use crate::on_disk::{OnDisk, read};
+use crate::on_disk::{ShardSummary, read};
 
 /// The disks of a cluster with short logs, whose orders go idle after half a second.
 struct Storage {
@@ -31,15 +31,15 @@ impl Storage {
             ..Options::default()
         };
         let (disks, files) = (self.disks.clone(), self.files.clone());
-        let make = nodes_with_files(Strategy::Sharded, options, disks, files);
-        let simulation = Simulation::new(seed).nodes(nodes, make);
+        let make_node = nodes_with_files(Strategy::Sharded, options, disks, files);
+        let simulation = Simulation::new(seed).nodes(nodes, make_node);
         simulation.latency(Latency::constant(LATENCY))
     }
 
     /// Returns the number of records in the snapshots of a node.
     fn records_in_snapshots(&self, node: &str) -> usize {
         let shards = read(&self.disks, node);
-        shards.values().map(|it: &OnDisk| it.records).sum()
+        shards.values().map(|it: &ShardSummary| it.records).sum()
     }
 }
 

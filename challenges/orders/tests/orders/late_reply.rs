@@ -22,9 +22,9 @@ fn reply(request: &Value, answer: Value) -> Value {
 /// The test acts as n0, which is the primary while n1 restarts. There is no partition, so the step's known flaw of
 /// split brain does not apply.
 #[test]
-fn late_state_of_the_old_primary_does_not_undo_what_the_new_one_acknowledged() {
-    let make = |cx: &_| Orders::bully(cx, &Options::default());
-    let mut n1 = Driven::start("n1", &["n0", "n1"], make).expect("the node starts");
+fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
+    let make_node = |cx: &_| Orders::bully(cx, &Options::default());
+    let mut n1 = Driven::start("n1", &["n0", "n1"], make_node).expect("the node starts");
     let version = json!({"epoch": 7, "commands": 1});
     let state = json!({"state": [version, Shard::new(0)]});
 

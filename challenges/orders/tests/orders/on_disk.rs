@@ -9,13 +9,13 @@ use serde::Deserialize;
 
 /// A summary of one shard's records in the log.
 #[derive(Debug, Default)]
-pub struct OnDisk {
+pub struct ShardSummary {
     /// Index of the last entry of the snapshot.
     pub snapshot: u64,
     /// Number of entries after the snapshot.
-    pub after: u64,
+    pub entries_after_snapshot: u64,
     /// Number of entries that remain in the log although the snapshot covers them.
-    pub before: u64,
+    pub entries_before_snapshot: u64,
     /// Number of orders and restocks in the snapshot.
     pub records: usize,
 }
@@ -29,8 +29,8 @@ enum NodeRecord {
 }
 
 /// Reads the log of a node, by shard.
-pub fn read(disks: &Disks, node: &str) -> BTreeMap<ShardId, OnDisk> {
-    let mut shards: BTreeMap<ShardId, OnDisk> = BTreeMap::new();
+pub fn read(disks: &Disks, node: &str) -> BTreeMap<ShardId, ShardSummary> {
+    let mut shards: BTreeMap<ShardId, ShardSummary> = BTreeMap::new();
     let disk = disks.open(node, &mut Seed(0).stream("disk"));
     let replay = |record: NodeRecord| {
         let (shard, record) = match record {
@@ -43,8 +43,10 @@ pub fn read(disks: &Disks, node: &str) -> BTreeMap<ShardId, OnDisk> {
                 shard.snapshot = snapshot.last_included_index;
                 shard.records = state.record_count();
             }
-            Record::Entry(entry) if entry.index <= shard.snapshot => shard.before += 1,
-            Record::Entry(_) => shard.after += 1,
+            Record::Entry(entry) if entry.index <= shard.snapshot => {
+                shard.entries_before_snapshot += 1
+            }
+            Record::Entry(_) => shard.entries_after_snapshot += 1,
             Record::Term { .. } => {}
         }
     };

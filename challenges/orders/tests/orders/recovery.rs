@@ -39,6 +39,6 @@ fn each_node_can_lose_its_disk_in_turn() {
 }
 
 #[test]
-fn lost_disk_in_the_only_quorum_breaks_no_promise() {
+fn cluster_stays_safe_when_a_member_of_the_only_quorum_loses_its_disk() {
     assert_survives_loss_in_the_only_quorum(node, load);
 }

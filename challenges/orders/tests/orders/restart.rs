@@ -5,7 +5,7 @@ use orders::Options;
 use raft::Disks;
 
 use crate::cluster::{SYNC, Strategy, load, nodes};
-use crate::on_disk::{OnDisk, read};
+use crate::on_disk::{ShardSummary, read};
 
 /// The log begins with the snapshots of all shards, so a restarted node applies only entries that came
 /// after them.
@@ -24,11 +24,11 @@ fn restarted_node_replays_only_what_came_after_the_last_snapshot() {
         let shards = read(&disks, node);
         eprintln!("{node}: {shards:?}");
         assert_eq!(shards.len(), 8);
-        let sum = |count: fn(&OnDisk) -> u64| shards.values().map(count).sum::<u64>();
+        let sum = |count: fn(&ShardSummary) -> u64| shards.values().map(count).sum::<u64>();
         let (snapshot, before, after) = (
             sum(|it| it.snapshot),
-            sum(|it| it.before),
-            sum(|it| it.after),
+            sum(|it| it.entries_before_snapshot),
+            sum(|it| it.entries_after_snapshot),
         );
         assert_eq!(before, 0, "{node} replays what its snapshots include");
         assert!(

@@ -58,14 +58,14 @@ fn quiet_cluster_serves_every_request() {
 }
 
 #[test]
-fn one_node_closes_the_shop_when_it_dies_and_forgets_everything() {
+fn one_node_is_unavailable_while_down_and_loses_orders_on_restart() {
     let run = cluster(1, Strategy::OneNode, Options::default())
         .nemesis(Kill::of(Target::Node(0)).between(secs(3), secs(7)))
         .run(load());
     let orders = run.history().pairs().filter(|(it, _)| it.f == "order");
-    let during = orders.filter(|(it, _)| secs(3) < it.time && it.time < secs(6));
+    let during_outage = orders.filter(|(it, _)| secs(3) < it.time && it.time < secs(6));
     let answered = |done: &Operation| done.kind == Kind::Ok && done.time < secs(7);
-    let mut answers = during.map(|(_, done)| done.is_some_and(answered));
+    let mut answers = during_outage.map(|(_, done)| done.is_some_and(answered));
     assert_eq!(answers.next(), Some(false));
     assert!(answers.all(|is_answered| !is_answered));
     assert_contains(&anomalies(&run), &["lost-order"]);

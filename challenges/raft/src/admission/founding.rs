@@ -28,14 +28,14 @@ const SIGHTING_INTERVALS: u32 = 25;
 /// An empty server's view of the other empty servers.
 pub(super) struct Founding<P> {
     /// The number of servers in the cluster.
-    count: usize,
+    cluster_size: usize,
     interval: Duration,
     disks: Founders,
     sightings: BTreeMap<NodeId, Sighting>,
     /// The time at which this server first saw an empty quorum whose servers started together.
     quorum_since: Option<Duration>,
     /// The latest pre-vote reply of each server.
-    held: BTreeMap<NodeId, P>,
+    buffered_replies: BTreeMap<NodeId, P>,
 }
 
 /// A server's latest proof that it is empty.
@@ -45,26 +45,26 @@ struct Sighting {
 }
 
 impl<P> Founding<P> {
-    pub(super) fn new(count: usize, interval: Duration) -> Self {
+    pub(super) fn new(cluster_size: usize, interval: Duration) -> Self {
         Self {
-            count,
+            cluster_size,
             interval,
             disks: Founders::new(),
             sightings: BTreeMap::new(),
             quorum_since: None,
-            held: BTreeMap::new(),
+            buffered_replies: BTreeMap::new(),
         }
     }
 
     /// Records the disk of an empty server.
-    pub(super) fn meet(&mut self, server: &NodeId, disk: DiskId) {
+    pub(super) fn record_disk(&mut self, server: &NodeId, disk: DiskId) {
         if self.disks.insert(server.clone(), disk) != Some(disk) {
             self.sightings.remove(server);
         }
     }
 
     /// Records that a server was empty at some time after this server got its current disk.
-    pub(super) fn sight(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
+    pub(super) fn record_sighting(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
         let sighting = Sighting {
             at: now,
             started_together: now.abs_diff(uptime) < self.start_window(),
@@ -76,19 +76,19 @@ impl<P> Founding<P> {
         self.disks.get(server).copied()
     }
 
-    pub(super) fn hold(&mut self, server: &NodeId, reply: P) {
-        self.held.insert(server.clone(), reply);
+    pub(super) fn buffer_reply(&mut self, server: &NodeId, reply: P) {
+        self.buffered_replies.insert(server.clone(), reply);
     }
 
-    pub(super) fn take_held(&mut self) -> BTreeMap<NodeId, P> {
-        std::mem::take(&mut self.held)
+    pub(super) fn take_buffered_replies(&mut self) -> BTreeMap<NodeId, P> {
+        std::mem::take(&mut self.buffered_replies)
     }
 
     /// Returns the other founders, once the cluster may start.
     pub(super) fn conclude(&mut self, now: Duration) -> Option<Founders> {
         let lifetime = self.interval * SIGHTING_INTERVALS;
         self.sightings.retain(|_, it| now < it.at + lifetime);
-        if self.sightings.len() + 1 == self.count {
+        if self.sightings.len() + 1 == self.cluster_size {
             return Some(self.disks.clone());
         }
         let mut founders = self.disks.clone();
@@ -108,12 +108,12 @@ impl<P> Founding<P> {
     }
 
     /// Returns whether a quorum is empty, but has to wait for all servers because it did not start together.
-    pub(super) fn needs_all(&self) -> bool {
+    pub(super) fn needs_all_servers(&self) -> bool {
         self.quorum_since.is_none() && self.is_quorum(self.sightings.len())
     }
 
-    fn is_quorum(&self, others: usize) -> bool {
-        others >= self.count / 2
+    fn is_quorum(&self, other_count: usize) -> bool {
+        other_count >= self.cluster_size / 2
     }
 
     fn start_window(&self) -> Duration {

@@ -159,7 +159,7 @@ impl<S: Participant> Admission<S> {
     /// Returns the reason why the server cannot participate, unless it is only waiting for an ordinary election.
     pub fn obstacle(&self) -> Option<&'static str> {
         match self.standing.status {
-            Status::New => self.founding.needs_all().then_some(NEEDS_ALL),
+            Status::New => self.founding.needs_all_servers().then_some(NEEDS_ALL),
             Status::Recovering => Some(NEEDS_REPORTS),
             Status::Member { .. } => None,
         }
@@ -194,8 +194,8 @@ impl<S: Participant> Admission<S> {
                 server.step(now, from, packet);
             }
             (Status::New, Purpose::PreVote(_)) => server.step(now, from, packet),
-            (Status::New, Purpose::PreVoteReply) => self.founding.hold(from, packet),
-            (Status::Recovering, _) => self.roll_call.hear_of(from),
+            (Status::New, Purpose::PreVoteReply) => self.founding.buffer_reply(from, packet),
+            (Status::Recovering, _) => self.roll_call.record_sender(from),
             _ => {}
         }
         self.tick(server, now);
@@ -229,8 +229,10 @@ impl<S: Participant> Admission<S> {
         let mut notes = Vec::from_iter(std::mem::take(&mut self.responses));
         if self.standing.status == Status::Recovering {
             let disk = self.standing.disk;
-            let called = self.roll_call.call(self.now, &self.first_voters);
-            let others = called.into_iter().filter(|server| *server != self.id);
+            let recipients = self
+                .roll_call
+                .take_due_recipients(self.now, &self.first_voters);
+            let others = recipients.into_iter().filter(|server| *server != self.id);
             notes.extend(others.map(|server| (server, Note::RollCall { disk })));
         }
         let mut outbound = self.filter(messages);
@@ -245,7 +247,7 @@ impl<S: Participant> Admission<S> {
     /// Returns the messages that may be sent, with their notes. Unlike [`output`](Self::output), this adds no
     /// messages that must wait for the disk.
     pub fn filter(&self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
-        let pass = |(to, packet): (NodeId, S::Packet)| {
+        let to_outbound = |(to, packet): (NodeId, S::Packet)| {
             let note = match &self.standing.status {
                 Status::New => Some(Note::New {
                     disk: self.standing.disk,
@@ -266,7 +268,7 @@ impl<S: Participant> Admission<S> {
             };
             Some(Outbound { to, packet, note })
         };
-        messages.into_iter().filter_map(pass).collect()
+        messages.into_iter().filter_map(to_outbound).collect()
     }
 
     fn read_note(&mut self, server: &S, now: Duration, from: &NodeId, note: Option<Note>) {
@@ -278,10 +280,10 @@ impl<S: Participant> Admission<S> {
                 uptime_ms,
             }) => {
                 if self.standing.status == Status::New && self.first_voters.contains(from) {
-                    self.founding.meet(from, disk);
+                    self.founding.record_disk(from, disk);
                     if seen == Some(own_disk) {
                         self.founding
-                            .sight(now, from, Duration::from_millis(uptime_ms));
+                            .record_sighting(now, from, Duration::from_millis(uptime_ms));
                     }
                 }
             }
@@ -342,7 +344,7 @@ impl<S: Participant> Admission<S> {
         };
         founders.insert(self.id.clone(), self.standing.disk);
         self.set_status(Status::founder(founders));
-        for (from, packet) in self.founding.take_held() {
+        for (from, packet) in self.founding.take_buffered_replies() {
             server.step(self.now, &from, packet);
         }
     }

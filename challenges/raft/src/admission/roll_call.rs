@@ -51,17 +51,21 @@ impl RollCall {
     }
 
     /// Returns the servers to query now. If a roll call is due, these are all known current or former voters.
-    pub(super) fn call(&mut self, now: Duration, first_voters: &[NodeId]) -> BTreeSet<NodeId> {
+    pub(super) fn take_due_recipients(
+        &mut self,
+        now: Duration,
+        first_voters: &[NodeId],
+    ) -> BTreeSet<NodeId> {
         if now < self.due_at {
             return BTreeSet::new();
         }
         self.due_at = now + self.interval;
-        let reported = self.reports().flat_map(|report| report.voters.iter());
-        let known = reported.chain(first_voters).chain(&self.senders);
-        known.cloned().collect()
+        let reported_voters = self.reports().flat_map(|report| report.voters.iter());
+        let known_servers = reported_voters.chain(first_voters).chain(&self.senders);
+        known_servers.cloned().collect()
     }
 
-    pub(super) fn hear_of(&mut self, server: &NodeId) {
+    pub(super) fn record_sender(&mut self, server: &NodeId) {
         self.senders.insert(server.clone());
     }
 
@@ -85,19 +89,19 @@ impl RollCall {
         let has_data = |voter: &&NodeId| matches!(self.responses.get(*voter), Some(Some(_)));
         let has_quorum = voters.iter().filter(has_data).count() > voters.len() / 2;
         let has_responded = |voter: &NodeId| voter == id || self.responses.contains_key(voter);
-        let is_complete = voters.iter().all(has_responded);
-        let is_led = has_quorum && leader.is_some();
+        let all_responded = voters.iter().all(has_responded);
+        let has_quorum_and_leader = has_quorum && leader.is_some();
         // A quorum without a leader is not enough. If this server was the leader, its last entries may still
         // be in flight, and a follower in a three-node cluster would commit them.
-        if !(is_led || is_complete && !has_quorum) {
+        if !(has_quorum_and_leader || all_responded && !has_quorum) {
             return None;
         }
 
-        let (term, first_vote) = if is_led && !voters.contains(id) {
+        let (term, first_vote) = if has_quorum_and_leader && !voters.contains(id) {
             // This server is not a voter in the leader's committed configuration, so no candidate that depends on
             // its vote can win.
             (term, term + 1)
-        } else if is_complete && voters == first_voters {
+        } else if all_responded && voters == first_voters {
             (term, term + 2)
         } else if now >= self.due_at {
             (term + 1, term + 2)

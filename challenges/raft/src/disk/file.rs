@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use glomers::Context;
 
-use super::node_dir::{NodeDir, about};
+use super::node_dir::{NodeDir, with_path};
 use super::{Disk, REPLACEMENT, Written};
 
 /// The environment variable in which Eddy names a directory that survives restarts of a node.
@@ -26,8 +26,8 @@ pub struct FileDisk {
 }
 
 impl FileDisk {
-    /// Opens or creates the log of a node: `<data_dir>/<node>/raft.log`. On Unix, the node's directory stays locked until
-    /// the disk is dropped.
+    /// Opens or creates the log of a node: `<data_dir>/<node>/raft.log`. On Unix, the node's directory stays locked
+    /// until the disk is dropped.
     ///
     /// # Errors
     ///
@@ -38,7 +38,7 @@ impl FileDisk {
         let dir = NodeDir::lock(data_dir.join(file_name(node)))?;
         let path = dir.path().join("raft.log");
         // A node creates its log first, so other files without a log mean that the log was lost.
-        if !path.try_exists().map_err(|e| about(&path, &e))?
+        if !path.try_exists().map_err(|e| with_path(&path, &e))?
             && let Some(other) = dir.any_file()?
         {
             let text = format!(
@@ -58,14 +58,14 @@ impl FileDisk {
         })
     }
 
-    /// Opens the log of this node in the directory that [`data_dir`] returns for `given`. If another process has locked the
-    /// directory, the node [fails](Context::fail), so that its process exits.
+    /// Opens the log of this node in the directory that [`data_dir`] returns for `explicit_dir`. If another process
+    /// has locked the directory, the node [fails](Context::fail), so that its process exits.
     ///
     /// # Errors
     ///
     /// Returns the errors of [`data_dir`] and [`open`](Self::open).
-    pub fn for_node(cx: &Context, given: Option<PathBuf>) -> glomers::Result<Self> {
-        Self::open(&data_dir(given)?, cx.id()).map_err(|e| {
+    pub fn for_node(cx: &Context, explicit_dir: Option<PathBuf>) -> glomers::Result<Self> {
+        Self::open(&data_dir(explicit_dir)?, cx.id()).map_err(|e| {
             let error = glomers::Error::crash(e.to_string());
             if e.kind() == ErrorKind::ResourceBusy {
                 cx.fail(error.clone());
@@ -113,7 +113,7 @@ impl Disk for FileDisk {
 
     fn sync(&mut self) -> Written<'_> {
         let (dir, file) = (Arc::clone(&self.dir), Arc::clone(&self.file));
-        Box::pin(on_a_thread(move || {
+        Box::pin(run_blocking(move || {
             let length = file.metadata()?.len();
             file.sync_data()?;
             dir.raise_synced_length(length)
@@ -123,20 +123,20 @@ impl Disk for FileDisk {
     fn replace(&mut self, contents: Vec<u8>) -> Written<'_> {
         Box::pin(async move {
             let (dir, path) = (Arc::clone(&self.dir), self.path.clone());
-            let replaced = on_a_thread(move || {
+            let reopened = run_blocking(move || {
                 let new = path.with_extension("new");
-                let mut file = File::create(&new).map_err(|e| about(&new, &e))?;
+                let mut file = File::create(&new).map_err(|e| with_path(&new, &e))?;
                 file.write_all(&contents)?;
                 file.sync_all()?;
                 // A crash leaves either the old log or the new one, so the synced length must be valid for both.
                 let length = contents.len() as u64;
                 dir.reset_synced_length(length.min(dir.synced_length()?.unwrap_or(0)))?;
-                fs::rename(&new, &path).map_err(|e| about(&path, &e))?;
+                fs::rename(&new, &path).map_err(|e| with_path(&path, &e))?;
                 dir.sync()?;
                 dir.raise_synced_length(length)?;
                 open(&path)
             });
-            self.file = Arc::new(replaced.await?);
+            self.file = Arc::new(reopened.await?);
             Ok(())
         })
     }
@@ -148,7 +148,7 @@ fn open(path: &Path) -> io::Result<File> {
         .append(true)
         .create(true)
         .clone();
-    options.open(path).map_err(|e| about(path, &e))
+    options.open(path).map_err(|e| with_path(path, &e))
 }
 
 /// Returns the file name for a node ID. All bytes except letters, digits, `-` and `_` are escaped, so that an
@@ -162,7 +162,7 @@ fn file_name(node: &str) -> String {
     escaped.collect()
 }
 
-async fn on_a_thread<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
     match tokio::task::spawn_blocking(work).await {
@@ -171,7 +171,7 @@ async fn on_a_thread<T: Send + 'static>(
     }
 }
 
-/// Returns the directory in which this process keeps its logs: `given`, or the value of
+/// Returns the directory in which this process keeps its logs: `explicit_dir`, or the value of
 /// `EDDY_DATA_DIR`, or a new temporary directory.
 ///
 /// Only the first two can be found again after a restart, so a node that will be restarted needs one of them. Eddy sets
@@ -182,9 +182,9 @@ async fn on_a_thread<T: Send + 'static>(
 /// # Errors
 ///
 /// Returns an error if the temporary directory cannot be created.
-pub fn data_dir(given: Option<PathBuf>) -> io::Result<PathBuf> {
-    let named = given.or_else(|| std::env::var_os(DATA_DIR).map(PathBuf::from));
-    match named {
+pub fn data_dir(explicit_dir: Option<PathBuf>) -> io::Result<PathBuf> {
+    let configured_dir = explicit_dir.or_else(|| std::env::var_os(DATA_DIR).map(PathBuf::from));
+    match configured_dir {
         Some(dir) => Ok(dir),
         None => {
             let temp = std::env::temp_dir();
@@ -197,14 +197,14 @@ pub fn data_dir(given: Option<PathBuf>) -> io::Result<PathBuf> {
 /// Creates a directory that did not exist before, named after this process.
 fn create_temporary(temp: &Path) -> io::Result<PathBuf> {
     let pid = process::id();
-    let started = start_time(pid).unwrap_or(0);
+    let start_ticks = start_time(pid).unwrap_or(0);
     let mut count = 0;
     loop {
-        let dir = temp.join(format!("{TEMPORARY_PREFIX}{pid}-{started}-{count}"));
+        let dir = temp.join(format!("{TEMPORARY_PREFIX}{pid}-{start_ticks}-{count}"));
         match fs::create_dir(&dir) {
             Ok(()) => return Ok(dir),
             Err(e) if e.kind() == ErrorKind::AlreadyExists => count += 1,
-            Err(e) => return Err(about(&dir, &e)),
+            Err(e) => return Err(with_path(&dir, &e)),
         }
     }
 }
@@ -217,7 +217,7 @@ fn remove_abandoned(temp: &Path) {
     }
     for entry in fs::read_dir(temp).into_iter().flatten().flatten() {
         let owner = owner(&entry.file_name());
-        if owner.is_some_and(|(pid, started)| start_time(pid) != Some(started)) {
+        if owner.is_some_and(|(pid, start_ticks)| start_time(pid) != Some(start_ticks)) {
             // Ignore errors, because a leftover directory does no harm.
             let _ = fs::remove_dir_all(entry.path());
         }
@@ -255,21 +255,21 @@ mod tests {
         let temp = tempfile::tempdir().expect("a temporary directory");
         let own = create_temporary(temp.path()).expect("it can be created");
         let pid = process::id();
-        let Some(started) = start_time(pid) else {
+        let Some(start_ticks) = start_time(pid) else {
             return;
         };
-        let ended = [
-            format!("{TEMPORARY_PREFIX}{pid}-{}-0", started - 1),
-            format!("{TEMPORARY_PREFIX}{}-{started}-0", u32::MAX),
+        let abandoned = [
+            format!("{TEMPORARY_PREFIX}{pid}-{}-0", start_ticks - 1),
+            format!("{TEMPORARY_PREFIX}{}-{start_ticks}-0", u32::MAX),
         ];
-        let ended = ended.map(|name| temp.path().join(name));
-        let foreign = temp.path().join("glomers-raft-notes");
-        for dir in ended.iter().chain([&foreign]) {
+        let abandoned = abandoned.map(|name| temp.path().join(name));
+        let unrelated = temp.path().join("glomers-raft-notes");
+        for dir in abandoned.iter().chain([&unrelated]) {
             fs::create_dir(dir).expect("it can be created");
         }
         remove_abandoned(temp.path());
-        assert!(own.exists() && foreign.exists());
-        assert!(ended.iter().all(|dir| !dir.exists()));
+        assert!(own.exists() && unrelated.exists());
+        assert!(abandoned.iter().all(|dir| !dir.exists()));
     }
 
     #[test]

@@ -35,10 +35,10 @@ pub struct Losses {
 struct DiskContents {
     durable: Vec<u8>,
     /// Number of bytes that the last replacement wrote.
-    replaced: usize,
+    replaced_bytes: usize,
     /// The bytes that have been appended but not yet synced.
-    cached: Vec<u8>,
-    opened: bool,
+    unsynced_bytes: Vec<u8>,
+    was_opened: bool,
 }
 
 impl Disks {
@@ -60,14 +60,16 @@ impl Disks {
         let contents = Rc::clone(disks.entry(node.to_owned()).or_default());
         {
             let mut contents = contents.borrow_mut();
-            let cached = std::mem::take(&mut contents.cached);
-            let kept = rng.random_range(0..=cached.len());
-            contents.durable.extend_from_slice(&cached[..kept]);
+            let unsynced_bytes = std::mem::take(&mut contents.unsynced_bytes);
+            let kept_bytes = rng.random_range(0..=unsynced_bytes.len());
+            contents
+                .durable
+                .extend_from_slice(&unsynced_bytes[..kept_bytes]);
             let mut losses = self.losses.borrow_mut();
-            losses.crashes += u64::from(contents.opened);
-            losses.unsynced += u64::from(kept < cached.len());
-            losses.torn += u64::from(0 < kept && kept < cached.len());
-            contents.opened = true;
+            losses.crashes += u64::from(contents.was_opened);
+            losses.unsynced += u64::from(kept_bytes < unsynced_bytes.len());
+            losses.torn += u64::from(0 < kept_bytes && kept_bytes < unsynced_bytes.len());
+            contents.was_opened = true;
         }
         MemoryDisk {
             node: node.to_owned(),
@@ -119,19 +121,22 @@ impl Disk for MemoryDisk {
     /// test can therefore still simulate a torn write by truncating the disk, and a lost disk by clearing it.
     fn synced_length(&self) -> io::Result<u64> {
         let contents = self.contents.borrow();
-        Ok(contents.replaced.min(contents.durable.len()) as u64)
+        Ok(contents.replaced_bytes.min(contents.durable.len()) as u64)
     }
 
     fn truncate(&mut self, length: u64) -> io::Result<()> {
         let length = usize::try_from(length).map_err(io::Error::other)?;
         let mut contents = self.contents.borrow_mut();
         contents.durable.truncate(length);
-        contents.replaced = contents.replaced.min(length);
+        contents.replaced_bytes = contents.replaced_bytes.min(length);
         Ok(())
     }
 
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.contents.borrow_mut().cached.extend_from_slice(bytes);
+        self.contents
+            .borrow_mut()
+            .unsynced_bytes
+            .extend_from_slice(bytes);
         Ok(())
     }
 
@@ -139,8 +144,8 @@ impl Disk for MemoryDisk {
         Box::pin(async move {
             self.fsync_delay().await;
             let mut contents = self.contents.borrow_mut();
-            let cached = std::mem::take(&mut contents.cached);
-            contents.durable.extend_from_slice(&cached);
+            let unsynced_bytes = std::mem::take(&mut contents.unsynced_bytes);
+            contents.durable.extend_from_slice(&unsynced_bytes);
             Ok(())
         })
     }
@@ -149,9 +154,9 @@ impl Disk for MemoryDisk {
         Box::pin(async move {
             self.fsync_delay().await;
             let mut contents = self.contents.borrow_mut();
-            contents.replaced = new.len();
+            contents.replaced_bytes = new.len();
             contents.durable = new;
-            contents.cached.clear();
+            contents.unsynced_bytes.clear();
             Ok(())
         })
     }

@@ -27,9 +27,9 @@ impl NodeDir {
     /// Returns [`ErrorKind::ResourceBusy`] if the directory is already locked.
     pub(super) fn lock(path: PathBuf) -> io::Result<Self> {
         create_dir_durably(&path)?;
-        let handle = File::open(&path).map_err(|e| about(&path, &e))?;
+        let handle = File::open(&path).map_err(|e| with_path(&path, &e))?;
         #[cfg(unix)]
-        lock(&handle).map_err(|e| about(&path, &e))?;
+        lock(&handle).map_err(|e| with_path(&path, &e))?;
         Ok(Self { path, handle })
     }
 
@@ -39,12 +39,14 @@ impl NodeDir {
 
     /// Makes the names of the directory's files durable.
     pub(super) fn sync(&self) -> io::Result<()> {
-        self.handle.sync_all().map_err(|e| about(&self.path, &e))
+        self.handle
+            .sync_all()
+            .map_err(|e| with_path(&self.path, &e))
     }
 
     /// Returns the path of one of the directory's files, if it has any.
     pub(super) fn any_file(&self) -> io::Result<Option<PathBuf>> {
-        for entry in fs::read_dir(&self.path).map_err(|e| about(&self.path, &e))? {
+        for entry in fs::read_dir(&self.path).map_err(|e| with_path(&self.path, &e))? {
             let path = entry?.path();
             if path.is_file() {
                 return Ok(Some(path));
@@ -60,7 +62,7 @@ impl NodeDir {
         match fs::read(&path) {
             Ok(bytes) => Ok(decode(&bytes)),
             Err(e) if e.kind() == ErrorKind::NotFound => Ok(None),
-            Err(e) => Err(about(&path, &e)),
+            Err(e) => Err(with_path(&path, &e)),
         }
     }
 
@@ -88,7 +90,7 @@ impl NodeDir {
             file.write_all(&encode(length))?;
             Ok(file)
         };
-        write().map_err(|e| about(&path, &e))
+        write().map_err(|e| with_path(&path, &e))
     }
 }
 
@@ -141,11 +143,11 @@ fn create_dir_durably(dir: &Path) -> io::Result<()> {
         create_dir_durably(parent)?;
     }
     match fs::create_dir(dir) {
-        Err(e) if e.kind() != ErrorKind::AlreadyExists => return Err(about(dir, &e)),
+        Err(e) if e.kind() != ErrorKind::AlreadyExists => return Err(with_path(dir, &e)),
         _ => {}
     }
     let synced = File::open(parent).and_then(|parent| parent.sync_all());
-    synced.map_err(|e| about(parent, &e))
+    synced.map_err(|e| with_path(parent, &e))
 }
 
 /// Returns the parent of a path, or `.` for a bare file name.
@@ -155,6 +157,6 @@ fn parent(path: &Path) -> &Path {
 }
 
 /// Adds the path to an error.
-pub(super) fn about(path: &Path, error: &io::Error) -> io::Error {
+pub(super) fn with_path(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }

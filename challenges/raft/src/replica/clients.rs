@@ -23,20 +23,20 @@ const READS_PER_BOOT: u64 = 1 << 32;
 
 /// The leader to which a request was sent, and the send time.
 #[derive(Clone)]
-pub(super) struct Asked {
+pub(super) struct Attempt {
     pub(super) term: Term,
     pub(super) leader: NodeId,
     pub(super) at: Duration,
 }
 
-impl Asked {
-    /// Returns whether a request must be sent. `asked` is the last attempt, and `now` holds the current term,
+impl Attempt {
+    /// Returns whether a request must be sent. `previous` is the last attempt, and `current` holds the current term,
     /// leader and time.
-    fn is_due(asked: Option<&Self>, now: &Self, retry_interval: Duration) -> bool {
-        asked.is_none_or(|asked| {
-            asked.term != now.term
-                || asked.leader != now.leader
-                || asked.at + retry_interval <= now.at
+    fn is_due(previous: Option<&Self>, current: &Self, retry_interval: Duration) -> bool {
+        previous.is_none_or(|previous| {
+            previous.term != current.term
+                || previous.leader != current.leader
+                || previous.at + retry_interval <= current.at
         })
     }
 }
@@ -53,7 +53,7 @@ pub(super) struct Commands<M: StateMachine> {
 
 struct WaitingCommand<M: StateMachine> {
     stamped: LogCommand<M>,
-    asked: Option<Asked>,
+    attempt: Option<Attempt>,
     client: oneshot::Sender<M::Output>,
 }
 
@@ -74,7 +74,7 @@ impl<M: StateMachine> Commands<M> {
     }
 
     /// Accepts a command. Returns its sequence number and the receiver of its outcome.
-    pub(super) fn take(&mut self, command: M::Command) -> (u64, oneshot::Receiver<M::Output>) {
+    pub(super) fn accept(&mut self, command: M::Command) -> (u64, oneshot::Receiver<M::Output>) {
         let sequence = self.last_sequence + 1;
         self.last_sequence = sequence;
         let oldest = self.waiting.keys().next().map_or(sequence, |first| *first);
@@ -82,7 +82,7 @@ impl<M: StateMachine> Commands<M> {
         let (client, outcome) = oneshot::channel();
         let waiting = WaitingCommand {
             stamped: Rc::new(stamped),
-            asked: None,
+            attempt: None,
             client,
         };
         self.waiting.insert(sequence, waiting);
@@ -93,7 +93,7 @@ impl<M: StateMachine> Commands<M> {
     /// submitted to a leader.
     pub(super) fn give_up(&mut self, sequence: u64) -> Error {
         match self.waiting.remove(&sequence) {
-            Some(WaitingCommand { asked: None, .. }) => {
+            Some(WaitingCommand { attempt: None, .. }) => {
                 Error::temporarily_unavailable("no leader is known; nothing was done")
             }
             _ => Error::timeout("the command is not known to be committed yet"),
@@ -101,49 +101,54 @@ impl<M: StateMachine> Commands<M> {
     }
 
     /// Submits new commands to the leader. Resubmits pending commands if the leader changed or did not reply in time.
-    pub(super) fn ask(&mut self, raft: &mut Raft<LogCommand<M>>, asked: &Asked, options: &Options) {
+    pub(super) fn submit(
+        &mut self,
+        raft: &mut Raft<LogCommand<M>>,
+        attempt: &Attempt,
+        options: &Options,
+    ) {
         // A command in the leader's own log needs no second attempt in the same term.
-        let lead = raft.is_leader();
-        let retry_interval = if lead {
+        let is_leader = raft.is_leader();
+        let retry_interval = if is_leader {
             Duration::MAX / 2
         } else {
             options.retry_interval
         };
-        let mut forwards = Vec::new();
+        let mut batch = Vec::new();
         let mut bytes = 0;
         for waiting in self.waiting.values_mut() {
-            if !Asked::is_due(waiting.asked.as_ref(), asked, retry_interval) {
+            if !Attempt::is_due(waiting.attempt.as_ref(), attempt, retry_interval) {
                 continue;
             }
-            waiting.asked = Some(asked.clone());
+            waiting.attempt = Some(attempt.clone());
             let stamped = Rc::clone(&waiting.stamped);
-            if lead {
+            if is_leader {
                 // Ignore the result: `propose` fails only on a server that is not the leader.
                 let _ = raft.propose(stamped);
                 continue;
             }
             bytes += stamped.size_bytes();
-            if bytes > options.raft.message_bytes_max && !forwards.is_empty() {
-                raft.forward(std::mem::take(&mut forwards));
+            if bytes > options.raft.message_bytes_max && !batch.is_empty() {
+                raft.forward(std::mem::take(&mut batch));
                 bytes = stamped.size_bytes();
             }
-            forwards.push(stamped);
+            batch.push(stamped);
         }
-        if !forwards.is_empty() {
-            raft.forward(forwards);
+        if !batch.is_empty() {
+            raft.forward(batch);
         }
     }
 
     /// Returns the time at which a follower next retries a command.
     pub(super) fn retry_at(&self, retry_interval: Duration) -> Option<Duration> {
-        let asked = self.waiting.values().filter_map(|it| it.asked.as_ref());
-        asked.map(|asked| asked.at + retry_interval).min()
+        let attempts = self.waiting.values().filter_map(|it| it.attempt.as_ref());
+        attempts.map(|attempt| attempt.at + retry_interval).min()
     }
 
     /// Replies to the client of a command, if this node accepted the command during the current boot.
-    pub(super) fn answer(&mut self, stamped: &Stamped<M::Command>, output: &M::Output) {
-        let ours = *stamped.node == *self.node && stamped.boot == self.boot;
-        let waiting = ours.then(|| self.waiting.remove(&stamped.sequence));
+    pub(super) fn complete(&mut self, stamped: &Stamped<M::Command>, output: &M::Output) {
+        let is_own_command = *stamped.node == *self.node && stamped.boot == self.boot;
+        let waiting = is_own_command.then(|| self.waiting.remove(&stamped.sequence));
         if let Some(waiting) = waiting.flatten() {
             // The client may have given up.
             let _ = waiting.client.send(output.clone());
@@ -151,14 +156,14 @@ impl<M: StateMachine> Commands<M> {
     }
 
     /// Answers the clients of commands that a snapshot includes.
-    pub(super) fn answer_from(&mut self, sessions: &Sessions<M::Output>) {
+    pub(super) fn complete_from_sessions(&mut self, sessions: &Sessions<M::Output>) {
         let outcome = |sequence: u64| sessions.outcome(&self.node, self.boot, sequence);
-        let settled: Vec<_> = self
+        let completed: Vec<_> = self
             .waiting
             .keys()
             .filter_map(|&sequence| Some((sequence, outcome(sequence)?)))
             .collect();
-        for (sequence, output) in settled {
+        for (sequence, output) in completed {
             if let Some(waiting) = self.waiting.remove(&sequence) {
                 let _ = waiting.client.send(output.clone());
             }
@@ -181,7 +186,7 @@ pub(super) struct Reads {
 
 /// Reads that arrived together and are confirmed together.
 struct WaitingReads {
-    asked: Option<Asked>,
+    attempt: Option<Attempt>,
     /// Index up to which the log must be applied; `None` before the leader has answered.
     index: Option<Index>,
     clients: Vec<oneshot::Sender<()>>,
@@ -201,33 +206,33 @@ impl Reads {
     }
 
     /// Accepts a read. Returns the receiver that is notified when it may be served.
-    pub(super) fn take(&mut self) -> oneshot::Receiver<()> {
+    pub(super) fn accept(&mut self) -> oneshot::Receiver<()> {
         let (client, confirmed) = oneshot::channel();
         self.new.push(client);
         confirmed
     }
 
     /// Requests a read index from the leader for new reads, and retries overdue requests.
-    pub(super) fn ask<C: Command>(
+    pub(super) fn submit<C: Command>(
         &mut self,
         raft: &mut Raft<C>,
-        asked: &Asked,
+        attempt: &Attempt,
         retry_interval: Duration,
     ) {
         let clients = std::mem::take(&mut self.new);
         if !clients.is_empty() {
             self.last_id += 1;
             let waiting = WaitingReads {
-                asked: None,
+                attempt: None,
                 index: None,
                 clients,
             };
             self.waiting.insert(self.last_id, waiting);
         }
         for (id, reads) in &mut self.waiting {
-            let due = Asked::is_due(reads.asked.as_ref(), asked, retry_interval);
+            let due = Attempt::is_due(reads.attempt.as_ref(), attempt, retry_interval);
             if reads.index.is_none() && due && raft.read(*id).is_ok() {
-                reads.asked = Some(asked.clone());
+                reads.attempt = Some(attempt.clone());
             }
         }
     }
@@ -235,8 +240,8 @@ impl Reads {
     /// Returns the time at which a follower next retries a request for a read index.
     pub(super) fn retry_at(&self, retry_interval: Duration) -> Option<Duration> {
         let unanswered = self.waiting.values().filter(|it| it.index.is_none());
-        let asked = unanswered.filter_map(|it| it.asked.as_ref());
-        asked.map(|asked| asked.at + retry_interval).min()
+        let attempts = unanswered.filter_map(|it| it.attempt.as_ref());
+        attempts.map(|attempt| attempt.at + retry_interval).min()
     }
 
     /// Records the read indexes that the leader returned.

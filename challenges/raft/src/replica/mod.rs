@@ -23,7 +23,7 @@ use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use self::clients::{Asked, Commands, Reads};
+use self::clients::{Attempt, Commands, Reads};
 use self::replicated::Replicated;
 use crate::admission::{Admission, Outbound};
 use crate::disk::Disk;
@@ -95,7 +95,7 @@ pub struct Replica<M: StateMachine> {
     state: RefCell<State<M>>,
     wal: Cell<Option<Wal>>,
     /// Notified when a request or a message has arrived.
-    arrived: Notify,
+    input_arrived: Notify,
     start: Instant,
     options: Options,
 }
@@ -148,7 +148,7 @@ impl<M: StateMachine> Replica<M> {
         Ok(Self {
             state: RefCell::new(state),
             wal: Cell::new(Some(wal)),
-            arrived: Notify::new(),
+            input_arrived: Notify::new(),
             start: Instant::now(),
             options,
         })
@@ -163,8 +163,13 @@ impl<M: StateMachine> Replica<M> {
     /// or may be applied later.
     pub async fn execute(&self, command: M::Command) -> Result<M::Output> {
         let deadline = Instant::now() + self.options.request_timeout;
-        let (sequence, outcome) = self.state.borrow_mut().accepting()?.commands.take(command);
-        self.arrived.notify_one();
+        let (sequence, outcome) = self
+            .state
+            .borrow_mut()
+            .ensure_accepting()?
+            .commands
+            .accept(command);
+        self.input_arrived.notify_one();
         match timeout_at(deadline, outcome).await {
             Ok(Ok(output)) => Ok(output),
             Ok(Err(_)) => Err(Error::crash("the outcome of the command is not known here")),
@@ -183,8 +188,8 @@ impl<M: StateMachine> Replica<M> {
     /// Returns "temporarily unavailable" if no majority confirms the read before the request timeout.
     pub async fn read<T>(&self, view: impl FnOnce(&M) -> T) -> Result<T> {
         let deadline = Instant::now() + self.options.request_timeout;
-        let confirmed = self.state.borrow_mut().accepting()?.reads.take();
-        self.arrived.notify_one();
+        let confirmed = self.state.borrow_mut().ensure_accepting()?.reads.accept();
+        self.input_arrived.notify_one();
         match timeout_at(deadline, confirmed).await {
             Ok(Ok(())) => Ok(view(self.state.borrow().replicated.machine())),
             _ => {
@@ -203,7 +208,7 @@ impl<M: StateMachine> Replica<M> {
             state
                 .admission
                 .receive(&mut state.raft, self.now(), &from, packet, note);
-            self.arrived.notify_one();
+            self.input_arrived.notify_one();
         }
     }
 
@@ -211,7 +216,7 @@ impl<M: StateMachine> Replica<M> {
     /// unknown and the replica must stop participating, so it terminates the node.
     pub async fn run(&self, cx: &Context) {
         let wal = self.wal.take().expect("a replica is run once");
-        if let Err(e) = self.turns(cx, wal).await {
+        if let Err(e) = self.run_turns(cx, wal).await {
             let text = format!("the disk failed: {e}");
             let mut state = self.state.borrow_mut();
             state.failure = Some(text.clone());
@@ -221,7 +226,7 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
-    async fn turns(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
+    async fn run_turns(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
         loop {
             if self.state.borrow().raft.deadline() <= self.now() {
                 // The node may have been suspended. Yield, so that messages that arrived in the meantime are
@@ -230,8 +235,8 @@ impl<M: StateMachine> Replica<M> {
             }
             let mut output = self.state.borrow_mut().turn(self.now(), &self.options);
             let records = std::mem::take(&mut output.records);
-            let messages = self.admit(cx, &mut wal, std::mem::take(&mut output.messages));
-            self.during_write(cx, wal.write(records)).await?;
+            let messages = self.filter_messages(cx, &mut wal, std::mem::take(&mut output.messages));
+            self.await_write(cx, wal.write(records)).await?;
             send(cx, messages);
             self.state.borrow_mut().apply(&output)?;
             cx.show(|| {
@@ -240,19 +245,19 @@ impl<M: StateMachine> Replica<M> {
             });
             if wal.is_long() && (wal.is_overlong() || !self.has_lagging_follower()) {
                 let records = self.state.borrow_mut().compact()?;
-                self.during_write(cx, wal.rewrite(records)).await?;
+                self.await_write(cx, wal.rewrite(records)).await?;
             }
             let deadline = self.state.borrow().deadline(self.options.retry_interval);
             tokio::select! {
                 biased;
-                () = self.arrived.notified() => {}
+                () = self.input_arrived.notified() => {}
                 () = self.sleep_until(deadline) => {}
             }
         }
     }
 
     /// Passes an output's messages through the admission filter, and adds the admission state to the next write.
-    fn admit(
+    fn filter_messages(
         &self,
         cx: &Context,
         wal: &mut Wal,
@@ -272,7 +277,7 @@ impl<M: StateMachine> Replica<M> {
 
     /// Waits for a write. Meanwhile, sends heartbeats and heartbeat replies, so that a slow disk does not
     /// depose a leader.
-    async fn during_write(
+    async fn await_write(
         &self,
         cx: &Context,
         write: impl Future<Output = io::Result<()>>,
@@ -284,7 +289,7 @@ impl<M: StateMachine> Replica<M> {
             tokio::select! {
                 biased;
                 outcome = &mut write => break outcome,
-                () = self.arrived.notified() => has_input = true,
+                () = self.input_arrived.notified() => has_input = true,
                 () = self.sleep_until(due.unwrap_or(MAX_SLEEP)) => {}
             }
             let messages = self.state.borrow_mut().raft.prompt_messages(self.now());
@@ -292,7 +297,7 @@ impl<M: StateMachine> Replica<M> {
         };
         if has_input {
             // Restore the notification that this loop consumed, because the next turn needs it too.
-            self.arrived.notify_one();
+            self.input_arrived.notify_one();
         }
         outcome
     }
@@ -323,7 +328,7 @@ enum Outgoing<C> {
 
 impl<M: StateMachine> State<M> {
     /// Returns `self` if the replica can accept another client request, and an error otherwise.
-    fn accepting(&mut self) -> Result<&mut Self> {
+    fn ensure_accepting(&mut self) -> Result<&mut Self> {
         if let Some(failure) = &self.failure {
             return Err(Error::temporarily_unavailable(failure.clone()));
         }
@@ -347,24 +352,24 @@ impl<M: StateMachine> State<M> {
         self.raft.tick(now);
         self.reads.prune();
         if let Some(leader) = self.raft.leader_id().cloned() {
-            let asked = Asked {
+            let attempt = Attempt {
                 term: self.raft.current_term(),
                 leader,
                 at: now,
             };
-            self.commands.ask(&mut self.raft, &asked, options);
+            self.commands.submit(&mut self.raft, &attempt, options);
             self.reads
-                .ask(&mut self.raft, &asked, options.retry_interval);
+                .submit(&mut self.raft, &attempt, options.retry_interval);
         }
         self.raft.output()
     }
 
     /// Returns the time at which the next turn is due if no input arrives first.
     fn deadline(&self, retry_interval: Duration) -> Duration {
-        let follows = self.raft.leader_id().is_some() && !self.raft.is_leader();
+        let is_following = self.raft.leader_id().is_some() && !self.raft.is_leader();
         let commands = self.commands.retry_at(retry_interval);
         let retries = [commands, self.reads.retry_at(retry_interval)];
-        let retries = retries.into_iter().flatten().filter(|_| follows);
+        let retries = retries.into_iter().flatten().filter(|_| is_following);
         let deadlines = retries.chain(self.admission.deadline());
         deadlines.fold(self.raft.deadline(), Duration::min)
     }
@@ -378,12 +383,13 @@ impl<M: StateMachine> State<M> {
         }) = &output.snapshot
         {
             self.replicated = Replicated::restored(*last_included_index, data)?;
-            self.commands.answer_from(self.replicated.sessions());
+            self.commands
+                .complete_from_sessions(self.replicated.sessions());
         }
         for entry in &output.committed {
             let outcome = self.replicated.apply(entry.index, entry.command.as_ref());
             if let (Some(stamped), Some(outcome)) = (&entry.command, outcome) {
-                self.commands.answer(stamped, outcome);
+                self.commands.complete(stamped, outcome);
             }
         }
         self.reads.confirm(&output.reads);

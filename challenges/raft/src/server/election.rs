@@ -22,7 +22,7 @@ use crate::message::{Command, Index, Rpc, Term, Voters};
 #[derive(Clone, Debug, Default)]
 pub(super) struct Candidate {
     /// Servers that were asked for a pre-vote since the last election timeout.
-    asked: BTreeSet<NodeId>,
+    asked_servers: BTreeSet<NodeId>,
     /// Servers that would vote for the candidate in the next term.
     pre_votes: BTreeSet<NodeId>,
     /// Servers that voted for the candidate in the current term. Empty if it has not requested votes in this
@@ -44,7 +44,7 @@ impl<C: Command> Raft<C> {
             _ => Candidate::default(),
         };
         candidate.pre_votes.insert(self.id.clone());
-        candidate.asked = BTreeSet::from([self.id.clone()]);
+        candidate.asked_servers = BTreeSet::from([self.id.clone()]);
         self.role = Role::Candidate(candidate);
         let peers = self.peers.clone();
         self.ask_for_pre_votes(&peers);
@@ -60,7 +60,7 @@ impl<C: Command> Raft<C> {
                 last_log_term,
             };
             if let Role::Candidate(candidate) = &mut self.role
-                && candidate.asked.insert(server.clone())
+                && candidate.asked_servers.insert(server.clone())
             {
                 self.send(server, request);
             }
@@ -69,8 +69,9 @@ impl<C: Command> Raft<C> {
 
     /// Grants a pre-vote to a candidate that could be elected, unless there is a working leader.
     pub(super) fn pre_vote(&mut self, from: &NodeId, last_log_index: Index, last_log_term: Term) {
-        let has_leader = self.leader_heard_at.is_some_and(|heard_at| {
-            self.leader_id.is_some() && self.now < heard_at + self.config.election_timeout.start
+        let has_leader = self.leader_heard_at.is_some_and(|last_heard_at| {
+            self.leader_id.is_some()
+                && self.now < last_heard_at + self.config.election_timeout.start
         });
         let granted =
             !has_leader && !self.is_leader() && self.is_up_to_date(last_log_index, last_log_term);
@@ -101,7 +102,7 @@ impl<C: Command> Raft<C> {
         self.matched = 0;
         self.incoming = None;
         self.role = Role::Candidate(Candidate {
-            asked: BTreeSet::new(),
+            asked_servers: BTreeSet::new(),
             pre_votes: BTreeSet::new(),
             votes: BTreeSet::from([id]),
         });
@@ -172,9 +173,9 @@ impl<C: Command> Raft<C> {
     /// committing an entry of its own term (§8).
     fn become_leader(&mut self) {
         // Allow extra time for each follower's first reply, which may be late on a slow network.
-        let heard_at = self.now + self.config.election_timeout.end * 3;
+        let last_heard_at = self.now + self.config.election_timeout.end * 3;
         let next_index = self.log().last_index() + 1;
-        self.role = Role::Leader(Leader::new(&self.peers, next_index, heard_at));
+        self.role = Role::Leader(Leader::new(&self.peers, next_index, last_heard_at));
         self.leader_id = Some(self.id.clone());
         self.append(None);
     }
@@ -215,10 +216,11 @@ impl<C: Command> Raft<C> {
             return;
         };
         let timeout = self.config.election_timeout.end;
-        let is_answering = |(_, follower): &(_, &Progress)| self.now < follower.heard_at + timeout;
-        let answering = leader.followers.iter().filter(is_answering);
-        let answering = answering.map(|(id, _)| id).chain([&self.id]);
-        if self.count_voters(answering) < self.majority() {
+        let is_responsive =
+            |(_, follower): &(_, &Progress)| self.now < follower.last_heard_at + timeout;
+        let responsive = leader.followers.iter().filter(is_responsive);
+        let responsive = responsive.map(|(id, _)| id).chain([&self.id]);
+        if self.count_voters(responsive) < self.majority() {
             self.become_follower(self.current_term());
         }
     }

@@ -18,7 +18,7 @@ use crate::message::{Appended, Command, Index, Packet, Rpc, Term};
 
 /// The durable state on which a heartbeat reply may depend.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Stable {
+pub(super) struct DurableState {
     term: Term,
     /// The index up to which the durable log matches the log of the leader of `term`. This holds for the
     /// whole term, because a leader only appends to its log.
@@ -35,7 +35,7 @@ impl<C: Command> Raft<C> {
             self.push_heartbeats();
         }
         self.push_delayed_reply();
-        std::mem::take(&mut self.prompt)
+        std::mem::take(&mut self.prompt_outbox)
     }
 
     /// Returns the time at which a heartbeat is due during a write; `None` if there is none to send.
@@ -45,31 +45,31 @@ impl<C: Command> Raft<C> {
         };
         let last = leader.heartbeat_at.max(self.output_at);
         let due = last + self.config.heartbeat_interval;
-        (self.is_term_stable() && due < self.write_limit()).then_some(due)
+        (self.is_term_durable() && due < self.write_deadline()).then_some(due)
     }
 
     /// Records that the previous output is durable, and that the current state is about to be written.
     pub(super) fn begin_write(&mut self) {
         self.output_at = self.now;
-        self.delayed = None;
-        let next = Stable {
+        self.delayed_reply = None;
+        let next = DurableState {
             term: self.current_term(),
             matched: self.matched,
         };
-        self.stable = std::mem::replace(&mut self.being_written, next);
+        self.durable = std::mem::replace(&mut self.being_written, next);
     }
 
     /// Replies to an AppendEntries request. The reply is sent immediately if it depends only on durable state.
     pub(super) fn reply_to_append_entries(&mut self, to: &NodeId, outcome: Appended, round: u64) {
-        let is_stable = match outcome {
-            Appended::Matched(index) => self.is_term_stable() && index <= self.stable.matched,
+        let is_durable = match outcome {
+            Appended::Matched(index) => self.is_term_durable() && index <= self.durable.matched,
             Appended::Conflict { .. } => false,
         };
         let rpc = Rpc::AppendEntriesReply { outcome, round };
-        if is_stable && self.now < self.write_limit() {
+        if is_durable && self.now < self.write_deadline() {
             self.send_promptly(to, rpc);
         } else {
-            self.delayed = Some((to.clone(), round));
+            self.delayed_reply = Some((to.clone(), round));
             self.send(to, rpc);
         }
     }
@@ -79,11 +79,11 @@ impl<C: Command> Raft<C> {
     /// alive.
     fn push_delayed_reply(&mut self) {
         let is_slow = self.now >= self.output_at + self.config.heartbeat_interval;
-        if !(is_slow && self.is_term_stable() && self.now < self.write_limit()) {
+        if !(is_slow && self.is_term_durable() && self.now < self.write_deadline()) {
             return;
         }
-        if let Some((leader, round)) = self.delayed.take() {
-            let outcome = Appended::Matched(self.stable.matched);
+        if let Some((leader, round)) = self.delayed_reply.take() {
+            let outcome = Appended::Matched(self.durable.matched);
             self.send_promptly(&leader, Rpc::AppendEntriesReply { outcome, round });
         }
     }
@@ -114,14 +114,14 @@ impl<C: Command> Raft<C> {
 
     fn send_promptly(&mut self, to: &NodeId, rpc: Rpc<C>) {
         let term = self.current_term();
-        self.prompt.push((to.clone(), Packet { term, rpc }));
+        self.prompt_outbox.push((to.clone(), Packet { term, rpc }));
     }
 
-    fn is_term_stable(&self) -> bool {
-        self.stable.term == self.current_term()
+    fn is_term_durable(&self) -> bool {
+        self.durable.term == self.current_term()
     }
 
-    fn write_limit(&self) -> Duration {
+    fn write_deadline(&self) -> Duration {
         self.output_at + self.config.slow_write_limit
     }
 }

@@ -96,8 +96,8 @@ impl<C: Command> Raft<C> {
         let Some(learner) = &leader.learner else {
             return false;
         };
-        let heard_at = leader.followers[&learner.id].heard_at;
-        learner.is_caught_up && self.now < heard_at + self.config.election_timeout.start
+        let last_heard_at = leader.followers[&learner.id].last_heard_at;
+        learner.is_caught_up && self.now < last_heard_at + self.config.election_timeout.start
     }
 
     /// Makes the learner a voter. Returns the index of the new configuration.
@@ -152,8 +152,8 @@ impl<C: Command> Raft<C> {
     pub fn silence_of(&self, id: &NodeId) -> Option<Duration> {
         match &self.role {
             Role::Leader(leader) => {
-                let heard_at = leader.followers.get(id)?.heard_at;
-                Some(self.now.saturating_sub(heard_at))
+                let last_heard_at = leader.followers.get(id)?.last_heard_at;
+                Some(self.now.saturating_sub(last_heard_at))
             }
             _ => None,
         }
@@ -233,7 +233,7 @@ impl<C: Command> Raft<C> {
 /// Servers that receive the log and do not vote.
 impl<C: Command> Raft<C> {
     /// Starts another catch-up round once the learner has all entries that existed at the start of the previous round.
-    pub(super) fn note_learner_progress(&mut self, from: &NodeId) {
+    pub(super) fn record_learner_progress(&mut self, from: &NodeId) {
         let (now, last_index) = (self.now, self.log().last_index());
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -260,7 +260,7 @@ impl<C: Command> Raft<C> {
             // The removed server's log may also hold a configuration that was never committed. The leader's
             // entry of the current term overwrites it.
             let progress = || Progress {
-                informed_at: last_index,
+                removal_index: last_index,
                 ..Progress::new(last_index + 1, now)
             };
             leader.followers.entry(id.clone()).or_insert_with(progress);
@@ -280,15 +280,15 @@ impl<C: Command> Raft<C> {
 
     /// Stops replicating to removed servers that are unresponsive or have stored the log up to their removal.
     /// A server that has stored its removal receives a final message with the commit index.
-    pub(super) fn dismiss_removed(&mut self) {
+    pub(super) fn drop_removed_followers(&mut self) {
         for id in self.nonvoters() {
             let Role::Leader(leader) = &self.role else {
                 return;
             };
             let (follower, round) = (&leader.followers[&id], leader.round);
-            let is_silent = self.now >= follower.heard_at + self.config.election_timeout.end;
+            let is_silent = self.now >= follower.last_heard_at + self.config.election_timeout.end;
             let match_index = follower.match_index;
-            let is_informed = match_index >= self.configuration_index.max(follower.informed_at)
+            let is_informed = match_index >= self.configuration_index.max(follower.removal_index)
                 && self.is_configuration_committed();
             if self.learner() == Some(&id) || !(is_silent || is_informed) {
                 continue;

@@ -44,7 +44,7 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
 use self::election::Candidate;
-use self::heartbeat::Stable;
+use self::heartbeat::DurableState;
 pub use self::membership::ChangeRefused;
 use self::progress::Leader;
 use self::snapshot::IncomingSnapshot;
@@ -154,19 +154,19 @@ pub struct Raft<C> {
     /// A snapshot of which some chunks have arrived.
     incoming: Option<IncomingSnapshot>,
     /// The index of a snapshot, and the data that the driver has provided for sending it.
-    provided: Option<(Index, Rc<str>)>,
+    provided_snapshot: Option<(Index, Rc<str>)>,
 
     output: Output<C>,
     /// Messages that may be sent while the last output is being written.
-    prompt: Vec<(NodeId, Packet<C>)>,
+    prompt_outbox: Vec<(NodeId, Packet<C>)>,
     /// Sender and round of the last AppendEntries request whose reply waits for the next output.
-    delayed: Option<(NodeId, u64)>,
+    delayed_reply: Option<(NodeId, u64)>,
     /// Time of the last call of [`output`](Self::output).
     output_at: Duration,
     /// State that was durable before the last output was taken.
-    stable: Stable,
+    durable: DurableState,
     /// State that is durable once the last output is written.
-    being_written: Stable,
+    being_written: DurableState,
 }
 
 enum Role {
@@ -203,13 +203,13 @@ impl<C: Command> Raft<C> {
             leader_heard_at: None,
             election_deadline: Duration::ZERO,
             incoming: None,
-            provided: None,
+            provided_snapshot: None,
             output: Output::default(),
-            prompt: Vec::new(),
-            delayed: None,
+            prompt_outbox: Vec::new(),
+            delayed_reply: None,
             output_at: Duration::ZERO,
-            stable: Stable::default(),
-            being_written: Stable::default(),
+            durable: DurableState::default(),
+            being_written: DurableState::default(),
             id,
             config,
             persistent,
@@ -258,7 +258,7 @@ impl<C: Command> Raft<C> {
         self.output.committed = committed.collect();
         self.last_applied = self.commit_index;
         let mut output = std::mem::take(&mut self.output);
-        output.messages.splice(..0, self.prompt.drain(..));
+        output.messages.splice(..0, self.prompt_outbox.drain(..));
         output
     }
 

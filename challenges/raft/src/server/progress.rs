@@ -50,23 +50,23 @@ pub(super) struct Progress {
     /// The send time of the last request. `None` makes the next request due immediately.
     pub(super) sent_at: Option<Duration>,
     /// The time of the last reply.
-    pub(super) heard_at: Duration,
+    pub(super) last_heard_at: Duration,
     /// The latest round that the follower has acknowledged.
     pub(super) answered_round: u64,
     /// The latest round that was sent to the follower.
     pub(super) sent_round: u64,
     /// True if the follower must be sent the new commit index, for example because an entry that it forwarded
     /// has been committed.
-    pub(super) owed_commit: bool,
+    pub(super) needs_commit_index: bool,
     /// The index up to which a removed server must store the log to learn of its removal.
-    pub(super) informed_at: Index,
+    pub(super) removal_index: Index,
 }
 
 impl Leader {
     /// Creates the state of a new leader. `next_index` is the index after its last entry. Each follower is treated
-    /// as if it had last replied at `heard_at`.
-    pub(super) fn new(peers: &[NodeId], next_index: Index, heard_at: Duration) -> Self {
-        let follower = |peer: &NodeId| (peer.clone(), Progress::new(next_index, heard_at));
+    /// as if it had last replied at `last_heard_at`.
+    pub(super) fn new(peers: &[NodeId], next_index: Index, last_heard_at: Duration) -> Self {
+        let follower = |peer: &NodeId| (peer.clone(), Progress::new(next_index, last_heard_at));
         Self {
             followers: peers.iter().map(follower).collect(),
             ..Self::default()
@@ -85,19 +85,20 @@ impl Leader {
 }
 
 impl Progress {
-    /// Creates the state of a follower that has not replied yet. It is treated as if it had last replied at `heard_at`.
-    pub(super) fn new(next_index: Index, heard_at: Duration) -> Self {
+    /// Creates the state of a follower that has not replied yet. It is treated as if it had last replied at
+    /// `last_heard_at`.
+    pub(super) fn new(next_index: Index, last_heard_at: Duration) -> Self {
         Self {
             next_index,
             match_index: 0,
             probing: false,
             transfer: (0, 0),
             sent_at: None,
-            heard_at,
+            last_heard_at,
             answered_round: 0,
             sent_round: 0,
-            owed_commit: false,
-            informed_at: 0,
+            needs_commit_index: false,
+            removal_index: 0,
         }
     }
 }

@@ -36,7 +36,7 @@ impl<C: Command> Raft<C> {
         }
         if let Role::Leader(leader) = &mut self.role {
             for follower in leader.followers.values_mut() {
-                follower.heard_at = follower.heard_at.max(self.now);
+                follower.last_heard_at = follower.last_heard_at.max(self.now);
             }
         }
     }

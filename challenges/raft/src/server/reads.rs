@@ -85,13 +85,13 @@ impl<C: Command> Raft<C> {
             return;
         };
         let next_round = leader.round + 1;
-        let mut needed = false;
+        let mut needs_round = false;
         for read in leader.reads.iter_mut().filter(|read| read.round.is_none()) {
             read.round = Some(next_round);
-            let asker_votes = read.from.as_ref().is_some_and(|it| voters.contains(it));
-            needed |= leader_votes + usize::from(asker_votes) < majority;
+            let requester_votes = read.from.as_ref().is_some_and(|it| voters.contains(it));
+            needs_round |= leader_votes + usize::from(requester_votes) < majority;
         }
-        if needed {
+        if needs_round {
             leader.round = next_round;
         }
     }
@@ -108,9 +108,9 @@ impl<C: Command> Raft<C> {
         let (ready, waiting): (VecDeque<_>, _) =
             reads.into_iter().partition(|read: &PendingRead| {
                 let confirms = |id: &NodeId, answered: u64| {
-                    let is_asker = read.from.as_ref() == Some(id);
+                    let is_requester = read.from.as_ref() == Some(id);
                     let has_answered = read.round.is_some_and(|round| answered >= round);
-                    (is_asker || has_answered) && voters.contains(id)
+                    (is_requester || has_answered) && voters.contains(id)
                 };
                 let confirming = leader.followers.iter();
                 let confirming = confirming.filter(|(id, it)| confirms(id, it.answered_round));

@@ -38,15 +38,15 @@ impl<C: Command> Raft<C> {
 
     /// Appends commands that a follower forwarded. A server that is not the leader drops them; the
     /// follower forwards them again once it knows the leader.
-    pub(super) fn forwarded_proposals(&mut self, from: &NodeId, commands: Vec<C>) {
+    pub(super) fn append_forwarded(&mut self, from: &NodeId, commands: Vec<C>) {
         for command in commands {
             if !self.is_leader() {
                 return;
             }
             let index = self.append(Some(command));
             // In a small cluster, followers commit entries on their own. See `commit_with_leader`.
-            let learns = self.are_majority(&self.id, from);
-            if let (Role::Leader(leader), false) = (&mut self.role, learns) {
+            let follower_commits_itself = self.are_majority(&self.id, from);
+            if let (Role::Leader(leader), false) = (&mut self.role, follower_commits_itself) {
                 leader.forwarded.insert(index, from.clone());
             }
         }
@@ -78,7 +78,7 @@ impl<C: Command> Raft<C> {
         for peer in self.peers.clone() {
             self.replicate_to(&peer);
         }
-        self.dismiss_removed();
+        self.drop_removed_followers();
         for nonvoter in self.nonvoters() {
             self.replicate_to(&nonvoter);
         }
@@ -87,7 +87,7 @@ impl<C: Command> Raft<C> {
 
     fn replicate_to(&mut self, peer: &NodeId) {
         let (now, last_index) = (self.now, self.log().last_index());
-        let included = self.log().last_included_index();
+        let snapshot_index = self.log().last_included_index();
         let Role::Leader(leader) = &self.role else {
             return;
         };
@@ -95,14 +95,14 @@ impl<C: Command> Raft<C> {
         let resend_due = follower
             .sent_at
             .is_none_or(|sent_at| now >= sent_at + self.config.heartbeat_interval);
-        if follower.next_index <= included {
+        if follower.next_index <= snapshot_index {
             if resend_due {
                 self.send_snapshot(peer);
             }
             return;
         }
         let (round, probing) = (leader.round, follower.probing);
-        let is_due = resend_due || follower.owed_commit || follower.sent_round < round;
+        let is_due = resend_due || follower.needs_commit_index || follower.sent_round < round;
         let pipeline_end = follower.match_index + self.config.pipeline_max;
         let first_index = follower.next_index;
         let mut next_index = first_index;
@@ -117,12 +117,12 @@ impl<C: Command> Raft<C> {
             if !(has_more || is_first && is_due) {
                 break;
             }
-            let sent = self.send_entries(peer, next_index, may_send, round);
+            let sent_count = self.send_entries(peer, next_index, may_send, round);
             if probing {
                 // The match point is not known yet, so `next_index` must not advance.
                 break;
             }
-            next_index += sent;
+            next_index += sent_count;
             is_first = false;
         }
         let Role::Leader(leader) = &mut self.role else {
@@ -135,7 +135,7 @@ impl<C: Command> Raft<C> {
                 follower.sent_at = Some(now);
             }
             follower.sent_round = round;
-            follower.owed_commit = false;
+            follower.needs_commit_index = false;
             follower.next_index = next_index;
         }
     }
@@ -220,8 +220,8 @@ impl<C: Command> Raft<C> {
     /// As a consequence, the leader's own `commit_index` may lag behind what a follower's client has seen.
     /// [`reads`](super::reads) takes this into account.
     fn commit_with_leader(&mut self) {
-        let with_leader = self.leader_id.as_ref();
-        if with_leader.is_some_and(|leader| self.are_majority(leader, &self.id))
+        let leader_id = self.leader_id.as_ref();
+        if leader_id.is_some_and(|leader| self.are_majority(leader, &self.id))
             && self.log().term_at(self.matched) == Some(self.current_term())
         {
             self.commit_to(self.matched);
@@ -232,7 +232,7 @@ impl<C: Command> Raft<C> {
 /// Counting acknowledgements on the leader.
 impl<C: Command> Raft<C> {
     pub(super) fn append_entries_reply(&mut self, from: &NodeId, outcome: Appended, round: u64) {
-        let Some(follower) = self.heard_from(from) else {
+        let Some(follower) = self.record_reply(from) else {
             return;
         };
         follower.answered_round = follower.answered_round.max(round);
@@ -241,7 +241,7 @@ impl<C: Command> Raft<C> {
                 follower.match_index = follower.match_index.max(match_index);
                 follower.next_index = follower.next_index.max(match_index + 1);
                 follower.probing = false;
-                self.note_learner_progress(from);
+                self.record_learner_progress(from);
                 self.advance_commit_index();
             }
             Appended::Conflict {
@@ -253,21 +253,21 @@ impl<C: Command> Raft<C> {
     }
 
     /// Records the time of a reply. Returns the follower's progress, or `None` if this server is not the leader.
-    pub(super) fn heard_from(&mut self, from: &NodeId) -> Option<&mut Progress> {
+    pub(super) fn record_reply(&mut self, from: &NodeId) -> Option<&mut Progress> {
         let now = self.now;
         let Role::Leader(leader) = &mut self.role else {
             return None;
         };
         let follower = leader.followers.get_mut(from)?;
         // The grace period at the start of a term ends with the first reply.
-        follower.heard_at = now;
+        follower.last_heard_at = now;
         Some(follower)
     }
 
     /// Moves `next_index` back after a conflict (§5.3), past all entries of the conflicting term at
     /// once.
-    fn back_up(&mut self, from: &NodeId, prev: Index, term: Option<Term>, index: Index) {
-        let same_term = term.and_then(|term| self.log().last_of_term(term));
+    fn back_up(&mut self, from: &NodeId, prev_log_index: Index, term: Option<Term>, index: Index) {
+        let last_of_conflicting_term = term.and_then(|term| self.log().last_of_term(term));
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
@@ -276,18 +276,18 @@ impl<C: Command> Raft<C> {
         };
         // A follower that rejects the last entry it acknowledged may have lost its disk, so reset its
         // `match_index`. This is also safe if the rejection is merely late.
-        if prev == follower.match_index && prev + 1 == follower.next_index {
+        if prev_log_index == follower.match_index && prev_log_index + 1 == follower.next_index {
             follower.match_index = 0;
         }
         // Ignore a late reply to an earlier message.
-        let is_late = prev <= follower.match_index
-            || prev >= follower.next_index
-            || (follower.probing && prev != follower.next_index - 1);
+        let is_late = prev_log_index <= follower.match_index
+            || prev_log_index >= follower.next_index
+            || (follower.probing && prev_log_index != follower.next_index - 1);
         if is_late {
             return;
         }
-        let next_index = same_term.map_or(index, |last| last + 1);
-        follower.next_index = next_index.clamp(follower.match_index + 1, prev);
+        let next_index = last_of_conflicting_term.map_or(index, |last| last + 1);
+        follower.next_index = next_index.clamp(follower.match_index + 1, prev_log_index);
         follower.probing = true;
         follower.sent_at = None;
     }
@@ -319,13 +319,13 @@ impl<C: Command> Raft<C> {
         if changes_configuration {
             // A removed leader steps down before its next heartbeat, so announce the commit now.
             for follower in leader.followers.values_mut() {
-                follower.owed_commit = true;
+                follower.needs_commit_index = true;
             }
         }
         let uncommitted = leader.forwarded.split_off(&(index + 1));
-        for owner in std::mem::replace(&mut leader.forwarded, uncommitted).into_values() {
-            if let Some(follower) = leader.followers.get_mut(&owner) {
-                follower.owed_commit = true;
+        for forwarder in std::mem::replace(&mut leader.forwarded, uncommitted).into_values() {
+            if let Some(follower) = leader.followers.get_mut(&forwarder) {
+                follower.needs_commit_index = true;
             }
         }
     }

@@ -18,7 +18,7 @@ const MAX_KEPT_ENTRIES: usize = 250_000;
 /// A snapshot of which some chunks have arrived.
 #[derive(Debug)]
 pub(super) struct IncomingSnapshot {
-    place: (Index, Term),
+    last_included: (Index, Term),
     data: String,
 }
 
@@ -64,11 +64,11 @@ impl<C: Command> Raft<C> {
     /// Provides the current snapshot's data in a form that other servers can read. All servers must provide
     /// the same text for the same index, because a new leader may resume a transfer.
     pub fn provide_snapshot(&mut self, data: Rc<str>) {
-        let included = self.log().last_included_index();
-        self.provided = Some((included, data));
+        let snapshot_index = self.log().last_included_index();
+        self.provided_snapshot = Some((snapshot_index, data));
         if let Role::Leader(leader) = &mut self.role {
             let followers = leader.followers.values_mut();
-            let waiting = followers.filter(|follower| follower.next_index <= included);
+            let waiting = followers.filter(|follower| follower.next_index <= snapshot_index);
             waiting.for_each(|follower| follower.sent_at = None);
         }
     }
@@ -79,10 +79,12 @@ impl<C: Command> Raft<C> {
         let Role::Leader(leader) = &self.role else {
             return false;
         };
-        let included = self.log().last_included_index();
-        let silent_after = self.config.election_timeout.end;
+        let snapshot_index = self.log().last_included_index();
+        let silence_limit = self.config.election_timeout.end;
         let mut followers = leader.followers.values();
-        followers.any(|it| it.next_index <= included && self.now < it.heard_at + silent_after)
+        followers.any(|it| {
+            it.next_index <= snapshot_index && self.now < it.last_heard_at + silence_limit
+        })
     }
 
     /// Returns whether a responsive follower has not been sent all applied entries yet. If so, the driver
@@ -92,17 +94,18 @@ impl<C: Command> Raft<C> {
         let Role::Leader(leader) = &self.role else {
             return false;
         };
-        let silent_after = self.config.election_timeout.end;
+        let silence_limit = self.config.election_timeout.end;
         let is_lagging = |follower: &Progress| {
-            follower.next_index <= self.last_applied && self.now < follower.heard_at + silent_after
+            follower.next_index <= self.last_applied
+                && self.now < follower.last_heard_at + silence_limit
         };
         self.log().entries().len() < MAX_KEPT_ENTRIES && leader.followers.values().any(is_lagging)
     }
 
     /// Drops the data that the driver has provided once no follower waits for it.
     pub(super) fn drop_unused_data(&mut self) {
-        if self.provided.is_some() && !self.is_sending_snapshot() {
-            self.provided = None;
+        if self.provided_snapshot.is_some() && !self.is_sending_snapshot() {
+            self.provided_snapshot = None;
         }
     }
 
@@ -111,9 +114,10 @@ impl<C: Command> Raft<C> {
         if !self.config.local_snapshots {
             return Some(Rc::clone(&snapshot.data));
         }
-        let provided = self.provided.as_ref();
-        let provided = provided.filter(|(index, _)| *index == snapshot.last_included_index);
-        provided.map(|(_, data)| Rc::clone(data))
+        let provided_snapshot = self.provided_snapshot.as_ref();
+        let provided_snapshot =
+            provided_snapshot.filter(|(index, _)| *index == snapshot.last_included_index);
+        provided_snapshot.map(|(_, data)| Rc::clone(data))
     }
 
     /// Sends the next chunk of the snapshot, or resends an unacknowledged chunk. If the data is not
@@ -128,11 +132,13 @@ impl<C: Command> Raft<C> {
         };
         let follower = leader.followers.get_mut(peer).expect("peers are followers");
         follower.sent_at = Some(now);
-        let (index, arrived) = follower.transfer;
-        let is_boundary = data.as_ref().is_none_or(|it| it.is_char_boundary(arrived));
+        let (index, received_bytes) = follower.transfer;
+        let is_boundary = data
+            .as_ref()
+            .is_none_or(|it| it.is_char_boundary(received_bytes));
         // Chunks of an older snapshot do not count toward this one.
         let offset = match index == snapshot.last_included_index {
-            true if is_boundary => arrived,
+            true if is_boundary => received_bytes,
             _ => 0,
         };
         follower.transfer = (snapshot.last_included_index, offset);
@@ -158,22 +164,22 @@ impl<C: Command> Raft<C> {
     /// arrived, and whether this server's state now includes the snapshot.
     pub(super) fn install_snapshot(
         &mut self,
-        place: (Index, Term),
+        last_included: (Index, Term),
         voters: Option<Voters>,
         offset: usize,
         data: &str,
         done: bool,
     ) -> (usize, bool) {
-        let (last_included_index, last_included_term) = place;
+        let (last_included_index, last_included_term) = last_included;
         // This server has already committed the snapshot's entries, so report the snapshot as installed.
         if last_included_index <= self.commit_index {
             self.matched = self.matched.max(last_included_index);
             return (0, true);
         }
         let mut incoming = match self.incoming.take() {
-            Some(incoming) if incoming.place == place => incoming,
+            Some(incoming) if incoming.last_included == last_included => incoming,
             _ => IncomingSnapshot {
-                place,
+                last_included,
                 data: String::new(),
             },
         };
@@ -212,7 +218,7 @@ impl<C: Command> Raft<C> {
         received: usize,
         installed: bool,
     ) {
-        let Some(follower) = self.heard_from(from) else {
+        let Some(follower) = self.record_reply(from) else {
             return;
         };
         if installed {

@@ -29,16 +29,16 @@ struct ShownEntry {
 }
 
 impl<C: Command> Raft<C> {
-    /// Returns this server's state for visualization. `word` returns a short label for a command.
-    pub fn shown(&self, word: impl Fn(&C) -> String) -> ShownState {
+    /// Returns this server's state for visualization. `label_of` returns a short label for a command.
+    pub fn shown(&self, label_of: impl Fn(&C) -> String) -> ShownState {
         let entries = self.log().entries();
-        let shown = &entries[entries.len().saturating_sub(ENTRIES_MAX)..];
+        let tail = &entries[entries.len().saturating_sub(ENTRIES_MAX)..];
         let text = |entry: &Entry<C>| match (&entry.command, &entry.voters) {
-            (Some(command), _) => word(command),
+            (Some(command), _) => label_of(command),
             (None, Some(voters)) => format!("voters {}", voters.join(" ")),
             (None, None) => String::new(),
         };
-        let log = shown.iter().map(|entry| ShownEntry {
+        let log = tail.iter().map(|entry| ShownEntry {
             term: entry.term,
             entry: text(entry),
         });
@@ -47,7 +47,7 @@ impl<C: Command> Raft<C> {
             term: self.current_term(),
             voted_for: self.persistent.voted_for.clone(),
             log: log.collect(),
-            before: self.log().last_index() - shown.len() as Index,
+            before: self.log().last_index() - tail.len() as Index,
             committed: self.commit_index,
         }
     }

@@ -21,7 +21,7 @@ impl<C: Command> Raft<C> {
             self.become_follower(packet.term);
         }
         if packet.term < self.current_term() {
-            return self.refuse_old_term(from, packet.rpc);
+            return self.reject_stale_term(from, packet.rpc);
         }
         match packet.rpc {
             Rpc::PreVote {
@@ -58,9 +58,9 @@ impl<C: Command> Raft<C> {
                 done,
             } => {
                 self.follow(from);
-                let place = (last_included_index, last_included_term);
+                let last_included = (last_included_index, last_included_term);
                 let (received, installed) =
-                    self.install_snapshot(place, voters, offset, &data, done);
+                    self.install_snapshot(last_included, voters, offset, &data, done);
                 let reply = Rpc::InstallSnapshotReply {
                     last_included_index,
                     received,
@@ -73,7 +73,7 @@ impl<C: Command> Raft<C> {
                 received,
                 installed,
             } => self.install_snapshot_reply(from, last_included_index, received, installed),
-            Rpc::Propose { commands } => self.forwarded_proposals(from, commands),
+            Rpc::Propose { commands } => self.append_forwarded(from, commands),
             Rpc::ReadIndex { id } => self.read_index(from, id),
             Rpc::ReadIndexReply { id, index } => self.read_index_reply(id, index),
         }
@@ -85,7 +85,7 @@ impl<C: Command> Raft<C> {
     ///
     /// The sender may have been reelected in the meantime, and would then mistake the rejection for a reply
     /// in its new term. A rejection must therefore not confirm anything.
-    fn refuse_old_term(&mut self, from: &NodeId, rpc: Rpc<C>) {
+    fn reject_stale_term(&mut self, from: &NodeId, rpc: Rpc<C>) {
         match rpc {
             Rpc::PreVote { .. } => {
                 let (granted, voters) = (false, None);
@@ -116,7 +116,7 @@ impl<C: Command> Raft<C> {
                 };
                 self.send(from, reply);
             }
-            Rpc::Propose { commands } => self.forwarded_proposals(from, commands),
+            Rpc::Propose { commands } => self.append_forwarded(from, commands),
             Rpc::PreVoteReply { .. }
             | Rpc::RequestVoteReply { .. }
             | Rpc::AppendEntriesReply { .. }

@@ -80,14 +80,14 @@ fn written_records_are_recovered_with_the_next_boot_number() {
 }
 
 #[test]
-fn torn_last_frame_is_cut_off_with_a_remark() {
-    let whole = Disks::default();
-    write_log(&whole);
+fn torn_last_frame_is_truncated_and_reported() {
+    let intact_disks = Disks::default();
+    write_log(&intact_disks);
     let mut lengths = Vec::new();
-    whole.damage("n1", |bytes| lengths.extend(frame_starts(bytes)));
+    intact_disks.damage("n1", |bytes| lengths.extend(frame_starts(bytes)));
     let last = *lengths.last().expect("there are frames");
     let mut length = 0;
-    whole.damage("n1", |bytes| length = bytes.len());
+    intact_disks.damage("n1", |bytes| length = bytes.len());
     for torn_at in last + 1..length {
         let disks = Disks::default();
         write_log(&disks);
@@ -112,9 +112,9 @@ fn torn_last_frame_is_cut_off_with_a_remark() {
 #[test]
 fn damage_before_the_last_frame_is_refused() {
     let mut starts = Vec::new();
-    let whole = Disks::default();
-    write_log(&whole);
-    whole.damage("n1", |bytes| starts.extend(frame_starts(bytes)));
+    let intact_disks = Disks::default();
+    write_log(&intact_disks);
+    intact_disks.damage("n1", |bytes| starts.extend(frame_starts(bytes)));
     let last = *starts.last().expect("there are frames");
     for byte in 0..last {
         let disks = Disks::default();
@@ -211,9 +211,9 @@ fn log_accepts_appends_after_rewrite_from_snapshot() {
     let records = recovered.persistent.records();
     block_on(recovered.wal.rewrite(records.clone())).expect("memory can be written");
     block_on(recovered.wal.write(vec![entry(4, 2)])).expect("memory can be written");
-    let again = reopen(&disks).expect("an undamaged disk").persistent;
-    assert_eq!(again.records(), [records, vec![entry(4, 2)]].concat());
-    assert_eq!(again.log.last_included_index(), 2);
+    let reloaded = reopen(&disks).expect("an undamaged disk").persistent;
+    assert_eq!(reloaded.records(), [records, vec![entry(4, 2)]].concat());
+    assert_eq!(reloaded.log.last_included_index(), 2);
 }
 
 #[test]

@@ -50,13 +50,13 @@ impl Dir {
     /// `shortest` bytes.
     fn assert_damage_is_refused(&self, shortest: usize) {
         let log = self.read("raft.log");
-        let cuts = (shortest..log.len()).map(|length| log[..length].to_vec());
-        let flips = (0..log.len()).map(|at| {
+        let truncations = (shortest..log.len()).map(|length| log[..length].to_vec());
+        let flips = (0..log.len()).map(|offset| {
             let mut flipped = log.clone();
-            flipped[at] ^= 1;
+            flipped[offset] ^= 1;
             flipped
         });
-        for damaged in cuts.chain(flips) {
+        for damaged in truncations.chain(flips) {
             self.write("raft.log", &damaged);
             let error = self.recover().err().expect("damage is refused");
             assert!(error.text.contains("refusing to start"), "{error}");
@@ -66,7 +66,7 @@ impl Dir {
 }
 
 #[test]
-fn damaged_snapshot_is_not_taken_for_a_torn_write() {
+fn damaged_snapshot_is_not_mistaken_for_a_torn_write() {
     Dir::with_snapshot().assert_damage_is_refused(0);
 }
 
@@ -79,7 +79,8 @@ fn damaged_snapshot_is_refused_without_a_synced_length() {
     assert!(!dir.path("raft.synced").exists());
 }
 
-/// A power loss before a sync returns leaves the earlier synced length, and any prefix of the frame, possibly followed by zeros.
+/// A power loss before a sync returns leaves the earlier synced length, and any prefix of the frame, possibly
+/// followed by zeros.
 #[test]
 fn frame_that_was_never_synced_is_dropped() {
     for (dir, synced_records) in [(Dir::new(), vec![]), (Dir::with_snapshot(), vec![2])] {
@@ -88,9 +89,9 @@ fn frame_that_was_never_synced_is_dropped() {
         block_on(wal.write(vec![3])).expect("it is writable");
         drop(wal);
         let after = dir.read("raft.log");
-        for kept in before.len()..after.len() {
-            for length in [kept, after.len()] {
-                let mut torn = after[..kept].to_vec();
+        for kept_bytes in before.len()..after.len() {
+            for length in [kept_bytes, after.len()] {
+                let mut torn = after[..kept_bytes].to_vec();
                 torn.resize(length, 0);
                 dir.write("raft.log", &torn);
                 dir.write("raft.synced", &synced);

@@ -22,7 +22,7 @@ fn cluster() -> Cluster {
 fn run(cluster: &mut Cluster, time: Duration) {
     for _ in 0..time.as_millis() / TICK.as_millis() {
         for i in 0..3 {
-            cluster.pass(i, TICK);
+            cluster.advance_clock(i, TICK);
             cluster.process_output(i);
         }
         while !cluster.network.is_empty() {
@@ -36,11 +36,11 @@ fn run(cluster: &mut Cluster, time: Duration) {
 }
 
 fn leader(cluster: &Cluster) -> usize {
-    let leads = |i: &usize| {
+    let is_leading = |i: &usize| {
         let raft = cluster.servers[*i].raft.as_ref();
         raft.is_some_and(raft::Raft::is_leader)
     };
-    (0..3).find(leads).expect("there is a leader")
+    (0..3).find(is_leading).expect("there is a leader")
 }
 
 /// Returns a cluster in which a server is down and lacks entries that the leader has replaced by a

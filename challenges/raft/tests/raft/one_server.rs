@@ -44,7 +44,7 @@ impl Server {
     /// Creates a server that has just been elected in term 2. It has sent its first entry and received no reply.
     fn leader(earlier_entries: Index) -> Self {
         let mut server = Self::follower(earlier_entries);
-        server.pass(server.raft.deadline());
+        server.advance_clock(server.raft.deadline());
         for voter in ["n1", "n2"] {
             let (granted, voters) = (true, None);
             server.receive(voter, 1, Rpc::PreVoteReply { granted, voters });
@@ -57,7 +57,7 @@ impl Server {
         server
     }
 
-    fn pass(&mut self, time: Duration) {
+    fn advance_clock(&mut self, time: Duration) {
         self.now += time;
         self.raft.tick(self.now);
     }
@@ -101,9 +101,9 @@ fn reply(outcome: Appended) -> Rpc<Op> {
 fn new_leader_waits_four_election_timeouts_for_its_first_replies() {
     let mut leader = Server::leader(0);
     let tick = Duration::from_millis(1);
-    leader.pass(4 * Config::default().election_timeout.end - tick);
+    leader.advance_clock(4 * Config::default().election_timeout.end - tick);
     assert!(leader.raft.is_leader());
-    leader.pass(tick);
+    leader.advance_clock(tick);
     assert!(!leader.raft.is_leader());
 }
 
@@ -141,12 +141,12 @@ fn new_leader_gets_no_answer_before_its_term_is_durable() {
 fn late_conflict_resends_no_acknowledged_entry() {
     let mut leader = Server::leader(3);
     leader.receive("n1", 2, reply(Appended::Matched(1)));
-    let from_an_empty_log = Appended::Conflict {
+    let empty_log_conflict = Appended::Conflict {
         prev_log_index: 3,
         term: None,
         index: 1,
     };
-    leader.receive("n1", 2, reply(from_an_empty_log));
+    leader.receive("n1", 2, reply(empty_log_conflict));
     let sent = leader.raft.output().messages;
     let [(_, Packet { rpc, .. })] = &sent[..] else {
         panic!("expected one probe: {sent:?}");

@@ -17,7 +17,7 @@ impl Command for Op {
 const TICK: Duration = Duration::from_millis(50);
 
 /// A duration that exceeds every election timeout.
-const LONG: Duration = Duration::from_secs(60);
+const LONG_PAUSE: Duration = Duration::from_secs(60);
 
 /// Three servers on a network without latency.
 struct Cluster {
@@ -104,7 +104,7 @@ fn settled_cluster_is_quiet_until_a_command_arrives() {
 fn resumed_cluster_keeps_its_leader_and_term() {
     let mut cluster = Cluster::settled();
     let (leader, term) = (cluster.leader(), cluster.servers[0].1.current_term());
-    cluster.now += LONG;
+    cluster.now += LONG_PAUSE;
     for (_, raft) in &mut cluster.servers {
         raft.resume(cluster.now);
     }
@@ -117,8 +117,8 @@ fn resumed_cluster_keeps_its_leader_and_term() {
 fn resumed_followers_replace_a_leader_that_is_gone() {
     let mut cluster = Cluster::settled();
     let leader = cluster.leader();
-    let gone = cluster.servers.remove(leader).0;
-    cluster.now += LONG;
+    let removed_leader = cluster.servers.remove(leader).0;
+    cluster.now += LONG_PAUSE;
     for (_, raft) in &mut cluster.servers {
         raft.resume(cluster.now);
     }
@@ -129,7 +129,7 @@ fn resumed_followers_replace_a_leader_that_is_gone() {
             raft.tick(cluster.now);
         }
         for (from, to, packet) in cluster.output() {
-            if to == gone {
+            if to == removed_leader {
                 continue;
             }
             let receiver = cluster.servers.iter_mut().find(|(id, _)| *id == to);

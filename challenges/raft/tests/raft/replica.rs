@@ -109,7 +109,7 @@ fn node_whose_disk_fails_ends_with_an_error() {
         let (link, to_node, mut from_node) = Link::in_memory();
         let syncs_left = Rc::new(Cell::new(10));
         let disk_syncs = Rc::clone(&syncs_left);
-        let make = move |cx: &Context| {
+        let make_node = move |cx: &Context| {
             let disk = FailingDisk {
                 disk: Disks::default().open(cx.id(), &mut cx.rng()),
                 syncs_left: disk_syncs,
@@ -117,7 +117,7 @@ fn node_whose_disk_fails_ends_with_an_error() {
             let options = Options::with_request_timeout(Duration::from_millis(900));
             Replica::new(cx, disk, options).map(Counter)
         };
-        let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make));
+        let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));
         let send = |body: &str| {
             let line = format!(r#"{{"src":"c1","dest":"n1","body":{body}}}"#);
             to_node.send(line.into_bytes()).expect("the node listens");
@@ -131,9 +131,11 @@ fn node_whose_disk_fails_ends_with_an_error() {
 
         syncs_left.set(0);
         send(r#"{"type":"add","msg_id":3,"delta":5}"#);
-        let ended = timeout(Duration::from_secs(1), node).await;
-        let ended = ended.expect("the node ends").expect("and does not panic");
-        let error = ended.expect_err("it reports the failure").to_string();
+        let exit_result = timeout(Duration::from_secs(1), node).await;
+        let exit_result = exit_result
+            .expect("the node ends")
+            .expect("and does not panic");
+        let error = exit_result.expect_err("it reports the failure").to_string();
         assert!(
             error.contains("the disk failed: input/output error"),
             "{error}"

@@ -22,15 +22,15 @@ struct Schedule {
     weights: Weights,
     /// The side of the partition that each server is on.
     sides: Vec<bool>,
-    disks: Disks,
+    disks: DiskFaults,
 }
 
 /// What a crash may do to a disk.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Disks {
+enum DiskFaults {
     Survive,
     /// One disk at a time may be lost, and servers use the admission protocol.
-    GetLost,
+    MayBeLost,
 }
 
 /// The probabilities of events. They are sampled for each schedule, because a fixed mix would miss bugs that
@@ -53,8 +53,8 @@ struct Weights {
 }
 
 impl Weights {
-    fn draw(rng: &mut ChaCha8Rng, changes_voters: bool) -> Self {
-        let mut weight = |most: u32| rng.random_range(1..=most);
+    fn sample(rng: &mut ChaCha8Rng, changes_voters: bool) -> Self {
+        let mut weight = |max_weight: u32| rng.random_range(1..=max_weight);
         let steps = [
             100,
             weight(60),
@@ -95,7 +95,7 @@ struct Counts {
 
 impl Schedule {
     /// Creates a schedule for `size` servers. If `first_voters` is less than `size`, it includes membership changes.
-    fn new(size: usize, first_voters: usize, disks: Disks, seed: u64) -> Self {
+    fn new(size: usize, first_voters: usize, disks: DiskFaults, seed: u64) -> Self {
         let config = Config {
             message_bytes_max: 12,
             pipeline_max: 8,
@@ -106,12 +106,12 @@ impl Schedule {
         let cluster = Cluster::new(size, first_voters, config, seed);
         Self {
             cluster: match disks {
-                Disks::Survive => cluster,
-                Disks::GetLost => cluster.with_admission(),
+                DiskFaults::Survive => cluster,
+                DiskFaults::MayBeLost => cluster.with_admission(),
             },
             disks,
             invariants: Invariants::default(),
-            weights: Weights::draw(&mut rng, first_voters < size),
+            weights: Weights::sample(&mut rng, first_voters < size),
             rng,
             proposed: 0,
             reads: 0,
@@ -132,25 +132,25 @@ impl Schedule {
         }
         let weights = self.weights.steps;
         let mut roll = self.rng.random_range(0..weights.iter().sum());
-        let mut is = |kind: usize| {
+        let mut is_step_kind = |kind: usize| {
             let hit = roll < weights[kind];
             roll = roll.wrapping_sub(weights[kind]);
             hit
         };
-        let i = if is(0) {
+        let i = if is_step_kind(0) {
             self.deliver()
-        } else if is(1) {
+        } else if is_step_kind(1) {
             let i = self.random_server();
             let time = self.rng.random_range(1..self.weights.tick_max_ms);
-            self.cluster.pass(i, Duration::from_millis(time));
+            self.cluster.advance_clock(i, Duration::from_millis(time));
             i
-        } else if is(2) {
+        } else if is_step_kind(2) {
             self.propose()
-        } else if is(3) {
+        } else if is_step_kind(3) {
             self.read()
-        } else if is(4) {
+        } else if is_step_kind(4) {
             self.crash()
-        } else if is(5) {
+        } else if is_step_kind(5) {
             self.restart_or_compact()
         } else {
             self.change_voters()
@@ -178,7 +178,7 @@ impl Schedule {
         let is_written = self.rng.random_bool(0.5);
         self.cluster.crash(i, is_written);
         let mut servers = self.cluster.servers.iter().enumerate();
-        if self.disks == Disks::GetLost
+        if self.disks == DiskFaults::MayBeLost
             && servers.all(|(other, server)| other == i || server.is_repaired())
         {
             self.counts.lost_disks += usize::from(self.cluster.servers[i].is_admitted());
@@ -252,7 +252,7 @@ impl Schedule {
     fn read(&mut self) -> usize {
         let i = self.random_server();
         self.reads += 1;
-        self.invariants.ask(self.reads);
+        self.invariants.record_read(self.reads);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
             // A read fails if no leader is known; that is not an error here.
             let _ = raft.read(self.reads);
@@ -265,16 +265,16 @@ impl Schedule {
     fn change_voters(&mut self) -> usize {
         let (first, other) = (self.random_server(), self.random_server());
         let count = self.cluster.servers.len();
-        let leads = |i: &usize| {
+        let is_leading = |i: &usize| {
             let raft = self.cluster.servers[*i].raft.as_ref();
             raft.is_some_and(Raft::is_leader)
         };
-        let mut from_first = (0..count).map(|i| (first + i) % count);
-        let i = from_first.find(leads).unwrap_or(first);
+        let mut rotation = (0..count).map(|i| (first + i) % count);
+        let i = rotation.find(is_leading).unwrap_or(first);
         let id = self.cluster.names[other].clone();
         let is_removal = self.rng.random_bool(0.5);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
-            if is_removal && self.disks == Disks::GetLost && raft.voters().len() <= 3 {
+            if is_removal && self.disks == DiskFaults::MayBeLost && raft.voters().len() <= 3 {
                 // Keep at least three voters. If one of only two voters lost its disk, they could not elect a
                 // leader. The empty server would then wait for the most up-to-date log, which might be on a removed
                 // server.
@@ -298,7 +298,7 @@ impl Schedule {
     fn voters(&self) -> Vec<usize> {
         let latest = self.invariants.configurations.values().next_back();
         match latest {
-            Some(voters) => voters.iter().map(|it| self.cluster.number(it)).collect(),
+            Some(voters) => voters.iter().map(|it| self.cluster.index_of(it)).collect(),
             None => (0..self.cluster.first_voters).collect(),
         }
     }
@@ -317,7 +317,7 @@ impl Schedule {
         let mut proposed = false;
         for _ in 0..2_000 {
             for i in 0..self.cluster.servers.len() {
-                self.cluster.pass(i, Duration::from_millis(10));
+                self.cluster.advance_clock(i, Duration::from_millis(10));
                 if !proposed && self.cluster.raft(i).propose(Op(last.clone())).is_ok() {
                     proposed = true;
                 }
@@ -330,12 +330,12 @@ impl Schedule {
             }
             let voters = self.voters();
             let has_last = |i: &usize| self.cluster.servers[*i].state.contains(&last);
-            let knows_place = |i: usize| {
+            let knows_membership = |i: usize| {
                 let raft = self.cluster.servers[i].raft.as_ref();
                 raft.is_some_and(|raft| raft.is_member() == voters.contains(&i))
             };
             let is_recovered = voters.iter().all(has_last);
-            if proposed && is_recovered && (0..self.cluster.servers.len()).all(knows_place) {
+            if proposed && is_recovered && (0..self.cluster.servers.len()).all(knows_membership) {
                 return;
             }
             // The leader may have been replaced before it replicated the command.
@@ -355,7 +355,7 @@ impl Schedule {
 }
 
 /// Runs schedules for each pair of cluster size and initial number of voters.
-fn run_schedules(sizes: &[(usize, usize)], disks: Disks, seeds: u64) -> Counts {
+fn run_schedules(sizes: &[(usize, usize)], disks: DiskFaults, seeds: u64) -> Counts {
     let mut total = Counts::default();
     for &(size, first_voters) in sizes {
         for seed in 0..seeds {
@@ -386,7 +386,7 @@ fn seeds() -> u64 {
 
 #[test]
 fn random_schedules_preserve_safety_in_clusters_of_three_and_five() {
-    let total = run_schedules(&[(3, 3), (5, 5)], Disks::Survive, seeds());
+    let total = run_schedules(&[(3, 3), (5, 5)], DiskFaults::Survive, seeds());
     eprintln!("{total:?}");
     assert!(
         total.committed > 1_000 && total.reads_served > 100,
@@ -401,7 +401,7 @@ fn random_schedules_preserve_safety_in_clusters_of_three_and_five() {
 
 #[test]
 fn random_schedules_preserve_safety_in_clusters_of_one_two_and_four() {
-    let total = run_schedules(&[(1, 1), (2, 2), (4, 4)], Disks::Survive, seeds());
+    let total = run_schedules(&[(1, 1), (2, 2), (4, 4)], DiskFaults::Survive, seeds());
     eprintln!("{total:?}");
     assert!(
         total.committed > 1_000 && total.reads_served > 100,
@@ -411,7 +411,11 @@ fn random_schedules_preserve_safety_in_clusters_of_one_two_and_four() {
 
 #[test]
 fn random_schedules_preserve_safety_while_the_configuration_changes() {
-    let total = run_schedules(&[(3, 1), (4, 2), (5, 3), (6, 4)], Disks::Survive, seeds());
+    let total = run_schedules(
+        &[(3, 1), (4, 2), (5, 3), (6, 4)],
+        DiskFaults::Survive,
+        seeds(),
+    );
     eprintln!("{total:?}");
     assert!(
         total.committed > 1_000 && total.reads_served > 100,
@@ -426,7 +430,7 @@ fn random_schedules_preserve_safety_while_the_configuration_changes() {
 #[test]
 fn random_schedules_preserve_safety_while_disks_are_lost() {
     let sizes = [(2, 2), (3, 3), (4, 4), (5, 5), (5, 3)];
-    let total = run_schedules(&sizes, Disks::GetLost, seeds());
+    let total = run_schedules(&sizes, DiskFaults::MayBeLost, seeds());
     eprintln!("{total:?}");
     assert!(
         total.committed > 1_000 && total.lost_disks > 100,

@@ -93,19 +93,19 @@ impl Scenario {
             }
             let to = message.to;
             self.cluster.deliver(message);
-            self.react(to);
+            self.process_input(to);
         }
         panic!("the cluster does not settle");
     }
 
     /// Delivers or drops the messages in transit, restricted to a receiver and a sender if they are
     /// given. With `deliver` and `keep`, copies stay in transit.
-    fn take(&mut self, args: &[(String, Vec<String>)], deliver: bool) {
-        let named = |end: &str| {
+    fn deliver_or_drop(&mut self, args: &[(String, Vec<String>)], deliver: bool) {
+        let server_argument = |end: &str| {
             let arg = args.iter().find(|(name, _)| name == end);
-            arg.map(|(_, names)| self.cluster.number(&names[0]))
+            arg.map(|(_, names)| self.cluster.index_of(&names[0]))
         };
-        let (to, from) = (named("to"), named("from"));
+        let (to, from) = (server_argument("to"), server_argument("from"));
         let network = std::mem::take(&mut self.cluster.network);
         let chosen = |message: &InFlight| {
             to.is_none_or(|to| to == message.to) && from.is_none_or(|from| from == message.from)
@@ -119,21 +119,21 @@ impl Scenario {
             if deliver && !self.is_cut(&message) {
                 let to = message.to;
                 self.cluster.deliver(message);
-                self.react(to);
+                self.process_input(to);
             }
         }
     }
 
     /// Processes a server's output after a delivery. During a write, sends only the messages that need not
     /// wait for the disk.
-    fn react(&mut self, i: usize) {
+    fn process_input(&mut self, i: usize) {
         if self.cluster.servers[i].writing.is_none() {
             return self.process_output(i);
         }
         let before = self.cluster.network.len();
         self.cluster.send_promptly(i);
-        let prompt = self.cluster.network[before..].to_vec();
-        for message in &prompt {
+        let prompt_messages = self.cluster.network[before..].to_vec();
+        for message in &prompt_messages {
             self.note_message(message);
         }
     }
@@ -177,11 +177,14 @@ impl Scenario {
         };
         let log = &raft.persistent().log;
         let terms: Vec<String> = log.entries().iter().map(|e| e.term.to_string()).collect();
-        let included = match log.last_included_index() {
+        let snapshot_label = match log.last_included_index() {
             0 => String::new(),
             index => format!("[snapshot up to {index}] "),
         };
-        let text = format!("{raft:?}; log {included}{}; state {state}", terms.join(" "));
+        let text = format!(
+            "{raft:?}; log {snapshot_label}{}; state {state}",
+            terms.join(" ")
+        );
         self.note(&text);
     }
 
@@ -202,15 +205,15 @@ impl Scenario {
             // A driver does not call `tick` during a write.
             self.cluster.servers[i].now += time;
         } else {
-            self.cluster.pass(i, time);
+            self.cluster.advance_clock(i, time);
         }
-        self.react(i);
+        self.process_input(i);
     }
 
     fn read(&mut self, i: usize, ids: Vec<String>) {
         for id in ids {
             let id = id.parse().expect("a number");
-            self.invariants.ask(id);
+            self.invariants.record_read(id);
             if let Err(e) = self.cluster.raft(i).read(id) {
                 let name = self.cluster.names[i].clone();
                 self.note(&format!("{name} returns {e:?}"));
@@ -240,9 +243,9 @@ impl Scenario {
     fn compact(&mut self, i: usize) {
         self.cluster.compact(i);
         let name = self.cluster.names[i].clone();
-        let included = self.cluster.raft(i).persistent().log.last_included_index();
+        let snapshot_index = self.cluster.raft(i).persistent().log.last_included_index();
         self.note(&format!(
-            "{name} replaces its log up to {included} by a snapshot"
+            "{name} replaces its log up to {snapshot_index} by a snapshot"
         ));
         self.process_output(i);
     }
@@ -266,19 +269,19 @@ impl Scenario {
         args.sort();
         match case.directive.as_str() {
             "settle" => self.settle(),
-            "deliver" => self.take(&args, true),
-            "lose" => self.take(&args, false),
+            "deliver" => self.deliver_or_drop(&args, true),
+            "lose" => self.deliver_or_drop(&args, false),
             "deliver-slowly" => {
                 let to = args
                     .first()
-                    .map(|(_, names)| self.cluster.number(&names[0]));
+                    .map(|(_, names)| self.cluster.index_of(&names[0]));
                 self.deliver_slowly(to.expect("the receiver is given"));
             }
             "heal" => self.cut.clear(),
             "show" => (0..self.cluster.names.len()).for_each(|i| self.show(i)),
             directive => {
                 for (name, values) in args {
-                    let i = self.cluster.number(&name);
+                    let i = self.cluster.index_of(&name);
                     self.run_on(i, directive, values);
                 }
             }
@@ -299,7 +302,7 @@ impl Scenario {
                 self.write_log(i, current, &terms);
             }
             "timeout" => {
-                self.cluster.pass_to_deadline(i);
+                self.cluster.advance_to_deadline(i);
                 self.process_output(i);
             }
             "wait" => {
@@ -327,7 +330,7 @@ impl Scenario {
             }
             "isolate" => self.isolate(i),
             "cut" => {
-                let others = values.iter().map(|name| self.cluster.number(name));
+                let others = values.iter().map(|name| self.cluster.index_of(name));
                 let others: Vec<usize> = others.collect();
                 self.cut(i, others);
             }
@@ -369,6 +372,7 @@ fn message_survives_serialization() {
         rpc: Rpc::<Op>::AppendEntriesReply { outcome, round: 0 },
     };
     let json = serde_json::to_string(&packet).expect("messages can be serialised");
-    let back: raft::Packet<Op> = serde_json::from_str(&json).expect("messages can be deserialised");
-    assert_eq!(back, packet);
+    let decoded: raft::Packet<Op> =
+        serde_json::from_str(&json).expect("messages can be deserialised");
+    assert_eq!(decoded, packet);
 }

@@ -16,10 +16,10 @@ use tempfile::TempDir;
 use super::driven::Driven;
 
 /// Virtual time in which a single node elects itself, or answers a request.
-const SETTLE: Duration = Duration::from_secs(2);
+const SETTLE_TIME: Duration = Duration::from_secs(2);
 
 /// Creates a program's node from its disk.
-pub type Make = fn(&Context, FileDisk) -> Result<AnyNode>;
+pub type NodeFactory = fn(&Context, FileDisk) -> Result<AnyNode>;
 
 /// The contents of a node's directory, by file name.
 pub type Files = BTreeMap<String, Vec<u8>>;
@@ -27,20 +27,20 @@ pub type Files = BTreeMap<String, Vec<u8>>;
 /// The data directory of a cluster that consists of `n0`.
 pub struct DataDir {
     temp: TempDir,
-    make: Make,
+    make_node: NodeFactory,
 }
 
 impl DataDir {
     /// Creates a data directory without files.
-    pub fn empty(make: Make) -> Self {
+    pub fn empty(make_node: NodeFactory) -> Self {
         let temp = tempfile::tempdir().expect("a temporary directory");
         fs::create_dir(temp.path().join("n0")).expect("it is writable");
-        Self { temp, make }
+        Self { temp, make_node }
     }
 
     /// Copies the package's `tests/data-0.1.0`, which was written by a release that had no `raft.synced` file.
-    pub fn of_earlier_release(make: Make) -> Self {
-        let dir = Self::empty(make);
+    pub fn from_earlier_release(make_node: NodeFactory) -> Self {
+        let dir = Self::empty(make_node);
         let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data-0.1.0/n0");
         dir.set_files(&files_in(&stored));
         dir
@@ -65,20 +65,20 @@ impl DataDir {
     /// # Errors
     ///
     /// Returns the error text if the node refuses to start.
-    pub fn ask(&self, requests: &[Value]) -> Result<Vec<Value>, String> {
-        let (path, make) = (self.temp.path().to_owned(), self.make);
+    pub fn run_requests(&self, requests: &[Value]) -> Result<Vec<Value>, String> {
+        let (path, make_node) = (self.temp.path().to_owned(), self.make_node);
         let mut node = Driven::start("n0", &["n0"], move |cx| {
-            make(cx, FileDisk::for_node(cx, Some(path))?)
+            make_node(cx, FileDisk::for_node(cx, Some(path))?)
         })?;
-        node.run_for(SETTLE);
-        let ask = |request: &Value| {
+        node.run_for(SETTLE_TIME);
+        let run_request = |request: &Value| {
             let mut body = request.clone();
             body["msg_id"] = json!(1);
             node.send("c1", body);
-            node.run_for(SETTLE);
+            node.run_for(SETTLE_TIME);
             node.next_body().expect("the node answers")
         };
-        Ok(requests.iter().map(ask).collect())
+        Ok(requests.iter().map(run_request).collect())
     }
 
     /// Applies each possible single corruption to the directory in turn. Asserts that the node either replies
@@ -86,10 +86,10 @@ impl DataDir {
     /// leave all files unchanged. Returns the replies.
     pub fn assert_damage_loses_nothing(&self, reads: &[Value]) -> Vec<Value> {
         let intact = self.files();
-        let expected = self.ask(reads).expect("the directory is intact");
-        for (damage, files) in damaged(&intact) {
+        let expected = self.run_requests(reads).expect("the directory is intact");
+        for (damage, files) in damaged_copies(&intact) {
             self.set_files(&files);
-            match self.ask(reads) {
+            match self.run_requests(reads) {
                 Ok(replies) => assert_eq!(replies, expected, "{damage}"),
                 Err(error) => {
                     let path = self.temp.path().display().to_string();
@@ -114,9 +114,9 @@ fn files_in(dir: &Path) -> Files {
         .collect()
 }
 
-/// Returns copies of the files in which one file is missing, is cut at any length, or has a bit flipped in any byte. Each comes
-/// with a description.
-fn damaged(intact: &Files) -> Vec<(String, Files)> {
+/// Returns copies of the files in which one file is missing, is cut at any length, or has a bit flipped in any
+/// byte. Each comes with a description.
+fn damaged_copies(intact: &Files) -> Vec<(String, Files)> {
     let mut copies = Vec::new();
     for (name, bytes) in intact {
         let mut add = |damage: String, contents: Option<Vec<u8>>| {
@@ -126,18 +126,21 @@ fn damaged(intact: &Files) -> Vec<(String, Files)> {
             copies.push((format!("{name} {damage}"), files));
         };
         add("is missing".to_owned(), None);
-        for at in 0..bytes.len() {
-            add(format!("is cut at {at}"), Some(bytes[..at].to_vec()));
+        for offset in 0..bytes.len() {
+            add(
+                format!("is cut at {offset}"),
+                Some(bytes[..offset].to_vec()),
+            );
             let mut flipped = bytes.clone();
-            flipped[at] ^= 1 << (at % 8);
-            add(format!("is flipped at {at}"), Some(flipped));
+            flipped[offset] ^= 1 << (offset % 8);
+            add(format!("is flipped at {offset}"), Some(flipped));
         }
     }
     copies
 }
 
-/// Asserts that a second process of the program exits with a message if it has the same directory and node id as the first.
-/// Another node may share the directory, and killing the first process releases the lock.
+/// Asserts that a second process of the program exits with a message if it has the same directory and node id as
+/// the first. Another node may share the directory, and killing the first process releases the lock.
 pub fn assert_second_process_exits(program: &str) {
     let temp = tempfile::tempdir().expect("a temporary directory");
     let start = |id| Process::start(program, temp.path(), id);

@@ -14,14 +14,17 @@ use tokio::time::sleep;
 const TIME_LIMIT: Duration = secs(16);
 
 /// The time from which every request must be served again. All faults end 4 s earlier.
-const RECOVERED: Duration = secs(14);
+const RECOVERED_AT: Duration = secs(14);
 
 /// Creates a program's node from its disk.
-type Make<N> = fn(&Context, MemoryDisk) -> N;
+type NodeFactory<N> = fn(&Context, MemoryDisk) -> N;
 
 /// Asserts that a cluster of three stays correct and recovers when each node, including the leader, loses its disk
 /// in turn.
-pub fn assert_survives_loss_of_each_disk<N: IntoNode + 'static>(make: Make<N>, load: fn() -> Load) {
+pub fn assert_survives_loss_of_each_disk<N: IntoNode + 'static>(
+    make_node: NodeFactory<N>,
+    load: fn() -> Load,
+) {
     for_seeds(2, |seed| {
         let kill = |node: u64| {
             let at = secs(1 + 4 * node);
@@ -29,7 +32,7 @@ pub fn assert_survives_loss_of_each_disk<N: IntoNode + 'static>(make: Make<N>, l
         };
         let simulation = (0..3)
             .map(kill)
-            .fold(cluster(seed, make), Simulation::nemesis);
+            .fold(cluster(seed, make_node), Simulation::nemesis);
         let run = simulation.run(load().rate(30.0).time_limit(TIME_LIMIT));
         assert_eq!(run.kills(), 3);
         assert_recovered(&run);
@@ -39,11 +42,11 @@ pub fn assert_survives_loss_of_each_disk<N: IntoNode + 'static>(make: Make<N>, l
 /// Asserts that a cluster stays correct and recovers if n0 and n1 make progress without n2, and n1 then loses
 /// its disk and can reach only n2.
 pub fn assert_survives_loss_in_the_only_quorum<N: IntoNode + 'static>(
-    make: Make<N>,
+    make_node: NodeFactory<N>,
     load: fn() -> Load,
 ) {
     for_seeds(2, |seed| {
-        let run = cluster(seed, make)
+        let run = cluster(seed, make_node)
             .script(async |network| {
                 sleep(secs(2)).await;
                 let cut = network.cut(&[2], &[0, 1]);
@@ -59,8 +62,8 @@ pub fn assert_survives_loss_in_the_only_quorum<N: IntoNode + 'static>(
     });
 }
 
-fn cluster<N: IntoNode + 'static>(seed: Seed, make: Make<N>) -> Simulation {
-    let node = move |cx: &Context| make(cx, Disks::new(ms(1)).open(cx.id(), &mut cx.rng()));
+fn cluster<N: IntoNode + 'static>(seed: Seed, make_node: NodeFactory<N>) -> Simulation {
+    let node = move |cx: &Context| make_node(cx, Disks::new(ms(1)).open(cx.id(), &mut cx.rng()));
     Simulation::new(seed)
         .nodes(3, node)
         .latency(Latency::constant(ms(10)))
@@ -70,7 +73,7 @@ fn assert_recovered(run: &Run) {
     run.assert_valid();
     let pairs = run.history().pairs();
     let late =
-        pairs.filter(|(invocation, _)| invocation.is_client() && invocation.time >= RECOVERED);
+        pairs.filter(|(invocation, _)| invocation.is_client() && invocation.time >= RECOVERED_AT);
     let completions: Vec<&Operation> = late.filter_map(|(_, completion)| completion).collect();
     assert!(
         completions.len() > 20,

@@ -31,7 +31,7 @@ impl Driven {
     pub fn start<M: IntoNode + 'static>(
         id: &str,
         nodes: &[&str],
-        make: impl FnOnce(&Context) -> M + 'static,
+        make_node: impl FnOnce(&Context) -> M + 'static,
     ) -> Result<Self, String> {
         let runtime = Builder::new_current_thread()
             .enable_time()
@@ -39,10 +39,10 @@ impl Driven {
             .build()
             .expect("a runtime");
         let state = Rc::new(RefCell::new(None));
-        let shown = Rc::clone(&state);
+        let latest_state = Rc::clone(&state);
         let log = Rc::new(move |line: &str| {
             if let Some(state) = line.strip_prefix("state ") {
-                shown.replace(Some(state.to_owned()));
+                latest_state.replace(Some(state.to_owned()));
             }
         });
         let (link, input, output) = Link::in_memory();
@@ -52,7 +52,7 @@ impl Driven {
                 log,
                 ..Seams::simulated(0)
             };
-            serve(link, seams, make).await
+            serve(link, seams, make_node).await
         });
         let mut node = Self {
             id: id.to_owned(),

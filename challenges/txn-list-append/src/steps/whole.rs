@@ -13,13 +13,13 @@ pub struct Whole;
 
 impl Step for Whole {
     async fn execute(&self, txn: Transaction, cx: &Context) -> Result<Transaction> {
-        let mut done = Vec::new();
+        let mut completed = Vec::new();
         let execute = |lists: Option<Lists>| {
             let mut lists = lists.unwrap_or_default();
-            done = lists.apply(&txn);
+            completed = lists.apply(&txn);
             lists
         };
         cx.lin_kv().update("lists", execute).await?;
-        Ok(done)
+        Ok(completed)
     }
 }

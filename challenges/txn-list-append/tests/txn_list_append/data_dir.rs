@@ -15,9 +15,9 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
 /// The log in the fixture directory appends 10 to list 1.
 #[test]
 fn damage_loses_no_append_of_this_or_an_earlier_release() {
-    let dir = DataDir::of_earlier_release(node);
+    let dir = DataDir::from_earlier_release(node);
     let append = json!({"type": "txn", "txn": [["append", 1, 20]]});
-    dir.ask(&[append]).expect("the node starts");
+    dir.run_requests(&[append]).expect("the node starts");
     let read = json!({"type": "txn", "txn": [["r", 1, null]]});
     let replies = dir.assert_damage_loses_nothing(&[read]);
     assert_eq!(replies[0]["txn"], json!([["r", 1, [10, 20]]]));

@@ -4,7 +4,7 @@ use eddy_bench::simulation::Load;
 use eddy_bench::simulation::explore::{Scope, explore};
 use eddy_bench::workload;
 
-use crate::on_root;
+use crate::root_pointer_node;
 
 /// Clients send transactions to a cluster of three nodes, which compete to swap one root in lin-kv.
 #[test]
@@ -14,7 +14,11 @@ fn transactions_are_strictly_serializable_in_every_schedule() {
         let load = Load::of(workload::TxnListAppend)
             .client(0, ["txn [[:append 0 1] [:r 1 nil]]", "txn [[:append 1 3]]"])
             .client(1, ["txn [[:append 1 2] [:r 0 nil]]"]);
-        order.simulation().nodes(3, on_root).run(load).assert_safe();
+        order
+            .simulation()
+            .nodes(3, root_pointer_node)
+            .run(load)
+            .assert_safe();
     });
     explored.assert_exhausted();
 }

@@ -39,7 +39,7 @@ const RECOVERY: Duration = secs(2);
 /// Duration of a run.
 const TIME_LIMIT: Duration = secs(20);
 
-fn on_log(disks: &Disks) -> impl Fn(&Context) -> glomers::Result<OnLog> + Clone + use<> {
+fn raft_nodes(disks: &Disks) -> impl Fn(&Context) -> glomers::Result<OnLog> + Clone + use<> {
     let disks = disks.clone();
     move |cx: &Context| {
         let disk = disks.open(cx.id(), &mut cx.rng());
@@ -47,7 +47,7 @@ fn on_log(disks: &Disks) -> impl Fn(&Context) -> glomers::Result<OnLog> + Clone 
     }
 }
 
-fn on_root(_: &Context) -> OnRoot {
+fn root_pointer_node(_: &Context) -> OnRoot {
     OnRoot::default()
 }
 
@@ -59,7 +59,7 @@ fn load() -> Load {
 }
 
 /// Prints a run's metrics on one line, for the README.
-fn print_figures(scenario: &str, run: &Run) {
+fn print_metrics(scenario: &str, run: &Run) {
     eprintln!(
         "{scenario}: {:?} median, {:?} p99, {:.2} msgs/op, ok {:.3}",
         run.latency_of("txn", 0.5),
@@ -79,7 +79,7 @@ fn outcomes(run: &Run, from: Duration) -> impl Iterator<Item = &Operation> {
 /// Runs five nodes under faults and asserts that the run is valid and the cluster recovers.
 fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
     let simulation = Simulation::new(seed)
-        .nodes(5, on_log(&Disks::new(ms(2))))
+        .nodes(5, raft_nodes(&Disks::new(ms(2))))
         .latency(Latency::exponential(ms(10)));
     let simulation = faults.into_iter().fold(simulation, Simulation::nemesis);
     let run = simulation.run(load().concurrency(10).fault_free_tail(FAULT_FREE_TAIL));
@@ -94,11 +94,11 @@ fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
 
 /// Uses the official options: two nodes and no latency.
 #[test]
-fn transaction_on_log_of_two_nodes_takes_at_most_three_messages() {
+fn raft_transaction_on_two_nodes_takes_at_most_three_messages() {
     for_each_seed(|seed| {
-        let nodes = on_log(&Disks::default());
+        let nodes = raft_nodes(&Disks::default());
         let run = Simulation::new(seed).nodes(2, nodes).run(load());
-        print_figures("log, 2 nodes", &run);
+        print_metrics("log, 2 nodes", &run);
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 3.0);
@@ -107,11 +107,11 @@ fn transaction_on_log_of_two_nodes_takes_at_most_three_messages() {
 }
 
 #[test]
-fn transaction_on_log_of_five_nodes_takes_at_most_ten_messages() {
+fn raft_transaction_on_five_nodes_takes_at_most_ten_messages() {
     for_each_seed(|seed| {
-        let nodes = on_log(&Disks::default());
+        let nodes = raft_nodes(&Disks::default());
         let run = Simulation::new(seed).nodes(5, nodes).run(load());
-        print_figures("log, 5 nodes", &run);
+        print_metrics("log, 5 nodes", &run);
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 10.0);
@@ -120,10 +120,12 @@ fn transaction_on_log_of_five_nodes_takes_at_most_ten_messages() {
 
 /// The nodes exchange messages only with lin-kv.
 #[test]
-fn transaction_on_root_of_two_nodes_takes_at_most_ten_messages() {
+fn root_pointer_transaction_on_two_nodes_takes_at_most_ten_messages() {
     for_each_seed(|seed| {
-        let run = Simulation::new(seed).nodes(2, on_root).run(load());
-        print_figures("root, 2 nodes", &run);
+        let run = Simulation::new(seed)
+            .nodes(2, root_pointer_node)
+            .run(load());
+        print_metrics("root, 2 nodes", &run);
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 10.0);
@@ -132,13 +134,13 @@ fn transaction_on_root_of_two_nodes_takes_at_most_ten_messages() {
 
 /// Transactions that arrive during a swap of the root pointer are committed together by the next swap.
 #[test]
-fn concurrent_transactions_on_root_share_a_swap() {
+fn concurrent_transactions_share_one_swap_of_the_root_pointer() {
     for_seeds(3, |seed| {
         let run = Simulation::new(seed)
-            .nodes(2, on_root)
+            .nodes(2, root_pointer_node)
             .latency(Latency::constant(ms(10)))
             .run(load().concurrency(20));
-        print_figures("root, 2 nodes, 20 clients, 10 ms", &run);
+        print_metrics("root, 2 nodes, 20 clients, 10 ms", &run);
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 4.0);
@@ -147,14 +149,14 @@ fn concurrent_transactions_on_root_share_a_swap() {
 
 /// These nodes communicate only with lin-kv, which a partition between nodes does not cut off.
 #[test]
-fn partition_between_nodes_has_no_effect_on_root() {
+fn partition_between_nodes_does_not_affect_the_root_pointer_strategy() {
     for_seeds(3, |seed| {
         let run = Simulation::new(seed)
-            .nodes(5, on_root)
+            .nodes(5, root_pointer_node)
             .latency(Latency::constant(ms(2)))
             .nemesis(Partition::halves().every(secs(3)))
             .run(load().rate(30.0));
-        print_figures("root, 5 nodes, partitions", &run);
+        print_metrics("root, 5 nodes, partitions", &run);
         run.assert_valid();
         let cuts = run.history().iter().filter(|op| op.f == "start-partition");
         assert!(cuts.count() > 0, "nothing was cut");
@@ -163,7 +165,7 @@ fn partition_between_nodes_has_no_effect_on_root() {
 }
 
 #[test]
-fn majority_on_log_stays_available_under_partitions() {
+fn raft_majority_stays_available_under_partitions() {
     for_each_seed(|seed| {
         let kinds = [
             PartitionKind::One,
@@ -171,17 +173,17 @@ fn majority_on_log_stays_available_under_partitions() {
             PartitionKind::MajoritiesRing,
         ];
         let run = run_with_faults(seed, vec![Partition::of(kinds).every(secs(5))]);
-        print_figures("log, 5 nodes, partitions", &run);
+        print_metrics("log, 5 nodes, partitions", &run);
         assert!(run.net().dropped > 0, "the partition never cut anything");
         assert!(run.ok_fraction() > 0.9);
     });
 }
 
 #[test]
-fn acknowledged_transactions_on_log_survive_kills_of_a_minority() {
+fn acknowledged_raft_transactions_survive_kills_of_a_minority() {
     for_each_seed(|seed| {
         let run = run_with_faults(seed, vec![Kill::of(Target::Minority).every(secs(2))]);
-        print_figures("log, kills", &run);
+        print_metrics("log, kills", &run);
         assert!(run.kills() > 0, "no node was killed");
     });
 }
@@ -200,7 +202,7 @@ fn all_faults_at_once_preserve_strict_serializability() {
             Delays::of(0.05, ms(500)).always(),
         ];
         let run = run_with_faults(seed, faults);
-        print_figures("log, everything", &run);
+        print_metrics("log, everything", &run);
         let net = run.net();
         for count in [net.dropped, net.lost, net.duplicated, net.delayed] {
             assert!(count > 0, "{net:?}");
@@ -216,7 +218,7 @@ fn all_faults_at_once_preserve_strict_serializability() {
 fn same_seed_gives_same_messages() {
     let run = |seed: u64| {
         Simulation::new(seed)
-            .nodes(3, on_log(&Disks::new(ms(2))))
+            .nodes(3, raft_nodes(&Disks::new(ms(2))))
             .latency(Latency::exponential(ms(5)))
             .nemesis(Kill::one().every(secs(2)))
             .record_all_messages()

@@ -36,7 +36,7 @@ fn keys_step_exposes_partial_transactions() {
 }
 
 #[test]
-fn whole_database_under_one_key_is_correct_but_costs_more_messages_than_a_root() {
+fn whole_database_under_one_key_is_correct_but_costs_more_messages_than_a_root_pointer() {
     for_seeds(1, |seed| {
         let [whole, root] = [Strategy::Whole, Strategy::Simple].map(|step| {
             let run = run(step, seed);
@@ -48,7 +48,7 @@ fn whole_database_under_one_key_is_correct_but_costs_more_messages_than_a_root()
 }
 
 #[test]
-fn log_answers_sooner_than_nodes_that_compete_for_a_root() {
+fn raft_has_lower_latency_than_cas_on_a_root_pointer() {
     for_seeds(1, |seed| {
         let [root, log] = [Strategy::Simple, Strategy::Raft].map(|step| {
             let run = run(step, seed);

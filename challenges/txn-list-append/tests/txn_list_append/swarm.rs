@@ -16,13 +16,13 @@ pub fn swarm() -> Swarm {
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     let sync_time = ms(config.rng().random_range(0..5));
     let disks = Disks::new(sync_time);
-    let make = move |cx: &Context| {
+    let make_node = move |cx: &Context| {
         let disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
         strategy.node(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
     };
     config
         .simulation()
-        .nodes(config.nodes, make)
+        .nodes(config.nodes, make_node)
         .note(format_args!("syncs of {sync_time:?}"))
         .run(config.load())
 }

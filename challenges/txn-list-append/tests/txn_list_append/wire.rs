@@ -13,12 +13,12 @@ fn exchange(txns: &[&str]) -> Vec<String> {
     let runtime = runtime.enable_time().start_paused(true).build();
     let scenario = async {
         let (link, to_node, mut from_node) = Link::in_memory();
-        let make = |cx: &Context| {
+        let make_node = |cx: &Context| {
             let disk = Disks::default().open(cx.id(), &mut cx.rng());
             let options = Options::with_request_timeout(Duration::from_secs(4));
             OnLog::new(cx, disk, options)
         };
-        let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make));
+        let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));
         let init = r#""type":"init","node_id":"n1","node_ids":["n1"]"#.to_owned();
         let txns = txns
             .iter()

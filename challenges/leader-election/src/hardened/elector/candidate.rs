@@ -31,7 +31,7 @@ enum Stage {
 
 impl Candidate {
     /// Returns whether the candidate is still in the pre-vote stage, and so has not yet voted for itself.
-    pub(super) fn is_asking(&self) -> bool {
+    pub(super) fn is_in_pre_vote(&self) -> bool {
         self.stage == Stage::PreVote
     }
 }
@@ -39,11 +39,12 @@ impl Candidate {
 impl Elector {
     /// Starts a pre-vote, after a leader timeout or a failed election.
     pub(super) fn ask_for_pre_votes(&mut self, now: Duration) {
-        let was_ignored = matches!(&self.role, Role::Candidate(candidate) if candidate.is_asking());
+        let last_pre_vote_failed =
+            matches!(&self.role, Role::Candidate(candidate) if candidate.is_in_pre_vote());
         self.leader = None;
-        self.deferred = false;
-        self.stand(now, Stage::PreVote, self.term + 1);
-        if was_ignored {
+        self.has_deferred = false;
+        self.start_stage(now, Stage::PreVote, self.term + 1);
+        if last_pre_vote_failed {
             // The node is probably partitioned from a quorum. Once it reconnects, it will hear from any
             // existing leader, so it can retry less often.
             self.election_at += self.timing.election_timeout * 2;
@@ -51,25 +52,25 @@ impl Elector {
     }
 
     pub(super) fn pre_vote_granted(&mut self, now: Duration, from: &NodeId, term: Term) {
-        if self.is_supported_by(from, Stage::PreVote, term) {
+        if self.record_support(from, Stage::PreVote, term) {
             self.ask_for_votes(now, term);
         }
     }
 
     fn ask_for_votes(&mut self, now: Duration, term: Term) {
         self.persist(term, Some(self.id.clone()));
-        self.stand(now, Stage::Vote, term);
+        self.start_stage(now, Stage::Vote, term);
     }
 
     pub(super) fn vote_granted(&mut self, now: Duration, from: &NodeId, term: Term) {
-        if self.is_supported_by(from, Stage::Vote, term) {
-            self.lead(now);
+        if self.record_support(from, Stage::Vote, term) {
+            self.become_leader(now);
         }
     }
 
     /// Starts the pre-vote or the vote by sending a request to all other nodes.
-    fn stand(&mut self, now: Duration, stage: Stage, term: Term) {
-        self.election_at = self.candidacy_later(now);
+    fn start_stage(&mut self, now: Duration, stage: Stage, term: Term) {
+        self.election_at = self.delayed_election_deadline(now);
         self.role = Role::Candidate(Candidate {
             term,
             stage,
@@ -86,13 +87,13 @@ impl Elector {
         if self.quorum() == 1 {
             match stage {
                 Stage::PreVote => self.ask_for_votes(now, term),
-                Stage::Vote => self.lead(now),
+                Stage::Vote => self.become_leader(now),
             }
         }
     }
 
     /// Counts a supporter in this stage and term. Returns whether a quorum supports this node.
-    fn is_supported_by(&mut self, from: &NodeId, stage: Stage, term: Term) -> bool {
+    fn record_support(&mut self, from: &NodeId, stage: Stage, term: Term) -> bool {
         let majority = self.quorum();
         match &mut self.role {
             Role::Candidate(candidate) if (candidate.stage, candidate.term) == (stage, term) => {
@@ -105,7 +106,7 @@ impl Elector {
 
     /// Begins to lead the current term. The lease begins with the first renewal that a quorum
     /// acknowledges.
-    fn lead(&mut self, now: Duration) {
+    fn become_leader(&mut self, now: Duration) {
         self.leader = Some(self.id.clone());
         self.last_leader = self.leader.clone();
         self.role = Role::Leader(Leader::new(now));

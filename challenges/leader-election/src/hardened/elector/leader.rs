@@ -60,8 +60,8 @@ impl Elector {
 
     /// Returns the time at which the leader resigns if it gets no further replies.
     pub(super) fn resign_at(&self, leader: &Leader) -> Duration {
-        let first = leader.elected_at + self.timing.lease;
-        self.lease_until(leader).max(first)
+        let initial_deadline = leader.elected_at + self.timing.lease;
+        self.lease_until(leader).max(initial_deadline)
     }
 
     /// Starts a new round of renewals. If the current round has no quorum yet, retries its unacknowledged
@@ -76,13 +76,13 @@ impl Elector {
         let now = Duration::from_micros(sent_at_micros);
         let retry_at = now + self.timing.retry_interval;
         let peers = self.peers();
-        let needed = self.quorum() - 1;
+        let required_acks = self.quorum() - 1;
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let unacknowledged = leader
-            .round_at
-            .filter(|&round_at| needed > 0 && leader.acknowledged_since(needed) < Some(round_at));
+        let unacknowledged = leader.round_at.filter(|&round_at| {
+            required_acks > 0 && leader.acknowledged_since(required_acks) < Some(round_at)
+        });
         leader.renew_at = retry_at;
         let renewals: Vec<(NodeId, bool)> = match unacknowledged {
             Some(round_at) => {
@@ -97,7 +97,7 @@ impl Elector {
                 peers.sort_by_key(|peer| std::cmp::Reverse(leader.acknowledged.get(peer).copied()));
                 let ranked = peers.into_iter().zip(1..);
                 ranked
-                    .map(|(peer, rank)| (peer, is_first || rank <= needed))
+                    .map(|(peer, rank)| (peer, is_first || rank <= required_acks))
                     .collect()
             }
         };
@@ -111,7 +111,7 @@ impl Elector {
     }
 
     pub(super) fn renewed(&mut self, now: Duration, from: &NodeId, term: Term, sent_at: u64) {
-        let needed = self.quorum() - 1;
+        let required_acks = self.quorum() - 1;
         let sent_at = Duration::from_micros(sent_at).min(now);
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -122,7 +122,7 @@ impl Elector {
         let latest = leader.acknowledged.entry(from.clone()).or_default();
         *latest = sent_at.max(*latest);
         // Once a quorum has acknowledged the round, cancel the retry and schedule the next round.
-        if leader.acknowledged_since(needed) >= leader.round_at
+        if leader.acknowledged_since(required_acks) >= leader.round_at
             && let Some(round_at) = leader.round_at
         {
             leader.renew_at = round_at + self.timing.renew_interval;
@@ -134,6 +134,6 @@ impl Elector {
     pub(super) fn resign(&mut self, now: Duration) {
         self.role = Role::Follower;
         self.leader = None;
-        self.election_at = self.candidacy_later(now);
+        self.election_at = self.delayed_election_deadline(now);
     }
 }

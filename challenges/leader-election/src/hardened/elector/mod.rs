@@ -57,7 +57,7 @@ pub struct Elector {
     /// The time at which the node starts an election, unless it leads.
     election_at: Duration,
     /// Whether the node has postponed its own candidacy in favor of another candidate.
-    deferred: bool,
+    has_deferred: bool,
     output: Output,
 }
 
@@ -108,22 +108,22 @@ impl Elector {
             last_leader: None,
             promise_until,
             election_at: now,
-            deferred: false,
+            has_deferred: false,
             output: Output::default(),
         };
-        elector.election_at = elector.candidacy_after(promise_until);
+        elector.election_at = elector.election_deadline_after(promise_until);
         elector
     }
 
     /// Returns the current leader and its term, as far as the node knows. A leader reports itself only while
     /// its lease is valid. A follower reports its leader until it starts an election or enters a new term.
     pub fn leader(&self, now: Duration) -> Option<(NodeId, Term)> {
-        let knows = match &self.role {
+        let is_current = match &self.role {
             Role::Leader(leader) => now < self.lease_until(leader),
             Role::Follower => now < self.election_at,
             Role::Candidate(_) => false,
         };
-        let leader = self.leader.clone().filter(|_| knows)?;
+        let leader = self.leader.clone().filter(|_| is_current)?;
         Some((leader, self.term))
     }
 
@@ -179,7 +179,7 @@ impl Elector {
                 }
             }
             Message::Renewed { sent_at_micros } => self.renewed(now, from, term, sent_at_micros),
-            Message::Refused if term > self.term => self.enter(now, term),
+            Message::Refused if term > self.term => self.enter_term(now, term),
             Message::Refused => {}
         }
     }
@@ -214,32 +214,32 @@ impl Elector {
     }
 
     /// Enters a later term as a follower. A leader stops leading.
-    fn enter(&mut self, now: Duration, term: Term) {
+    fn enter_term(&mut self, now: Duration, term: Term) {
         self.persist(term, None);
         if !matches!(self.role, Role::Follower) {
             self.role = Role::Follower;
-            self.election_at = self.candidacy_later(now);
+            self.election_at = self.delayed_election_deadline(now);
         }
     }
 
     /// Returns the time at which the node starts an election if the leader's lease ends at `end`.
     /// Nodes become candidates one after another, in the order of the list, beginning after the last leader.
-    fn candidacy_after(&self, end: Duration) -> Duration {
+    fn election_deadline_after(&self, end: Duration) -> Duration {
         end + self.timing.stagger * (self.rank(&self.id) + 1)
     }
 
     /// Returns the time at which the node starts an election after deferring to another candidate or losing
     /// an election.
-    fn candidacy_later(&mut self, now: Duration) -> Duration {
-        let least = self.timing.election_timeout;
-        now.max(self.promise_until) + self.rng.random_range(least..least * 2)
+    fn delayed_election_deadline(&mut self, now: Duration) -> Duration {
+        let min_timeout = self.timing.election_timeout;
+        now.max(self.promise_until) + self.rng.random_range(min_timeout..min_timeout * 2)
     }
 
     /// Returns a node's distance in the list from the last leader.
     fn rank(&self, node: &NodeId) -> u32 {
         let position = |node: &NodeId| self.nodes.iter().position(|other| other == node);
-        let after = self.last_leader.as_ref().and_then(position);
-        let first = after.map_or(0, |after| after + 1);
+        let leader_position = self.last_leader.as_ref().and_then(position);
+        let first = leader_position.map_or(0, |leader_position| leader_position + 1);
         let count = self.nodes.len();
         let position = position(node).unwrap_or(0);
         ((position + count - first % count) % count) as u32

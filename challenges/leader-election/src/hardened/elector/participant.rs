@@ -38,7 +38,7 @@ impl Participant for Elector {
         self.persist(term, None);
         self.role = Role::Follower;
         self.promise_until = now + self.timing.promise;
-        self.election_at = self.candidacy_after(self.promise_until);
+        self.election_at = self.election_deadline_after(self.promise_until);
     }
 
     fn purpose(packet: &Packet) -> Purpose {

@@ -51,7 +51,7 @@ fn packet(term: Term, message: Message) -> Packet {
 }
 
 /// Returns whether the elector's output grants its vote.
-fn grants(elector: &mut Elector) -> bool {
+fn grants_vote(elector: &mut Elector) -> bool {
     let messages = elector.output().messages.into_iter();
     messages
         .filter(|(_, packet)| packet.message == Message::VoteGranted)
@@ -86,18 +86,16 @@ fn lease_counts_from_the_sending_of_the_renewal() {
 /// Checks both sides of the clock drift limit. The leader's clock is slow and the voter's clock is accurate.
 /// In the worst case, a vote request arrives just as the promise expires.
 #[test]
-fn vote_follows_the_lease_if_and_only_if_clock_rates_differ_by_at_most_one_percent() {
+fn lease_expires_before_any_vote_only_if_clock_rates_differ_by_at_most_one_percent() {
     let overlaps = |ratio: f64| {
         let mut electors = cluster();
         let voter = &mut electors[1];
-        let real = (0..2_000).map(ms).find(|&elapsed| {
+        let real_elapsed = (0..2_000).map(ms).find(|&elapsed| {
             voter.step(ms(1000) + elapsed, &node(2), packet(2, Message::Vote));
-            grants(voter)
+            grants_vote(voter)
         });
-        let by_the_leaders_clock = real.expect("promises end").div_f64(ratio);
-        electors[0]
-            .leader(ms(1000) + by_the_leaders_clock)
-            .is_some()
+        let leader_elapsed = real_elapsed.expect("promises end").div_f64(ratio);
+        electors[0].leader(ms(1000) + leader_elapsed).is_some()
     };
     assert!(!overlaps(1.0));
     assert!(!overlaps(1.0 + CLOCK_RATE_ERROR));
@@ -109,7 +107,7 @@ fn voter_votes_once_in_a_term_and_repeats_a_lost_reply() {
     let mut voter = elector(0, (0, None), ms(0));
     for (candidate, is_granted) in [(1, true), (2, false), (1, true)] {
         voter.step(ms(5), &node(candidate), packet(4, Message::Vote));
-        assert_eq!(grants(&mut voter), is_granted, "n{candidate}");
+        assert_eq!(grants_vote(&mut voter), is_granted, "n{candidate}");
     }
 }
 
@@ -131,9 +129,9 @@ fn restarted_voter_keeps_the_longest_promise_it_may_have_made() {
         &node(2),
         packet(4, Message::Vote),
     );
-    assert!(!grants(&mut restarted));
+    assert!(!grants_vote(&mut restarted));
     restarted.step(ms(100) + promise, &node(2), packet(4, Message::Vote));
-    assert!(grants(&mut restarted));
+    assert!(grants_vote(&mut restarted));
 }
 
 #[test]

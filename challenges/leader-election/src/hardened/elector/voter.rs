@@ -10,7 +10,7 @@ use crate::hardened::message::{Message, Packet};
 
 impl Elector {
     /// Returns whether the node must not vote, because its promise or its own lease has not expired.
-    fn is_bound(&self, now: Duration) -> bool {
+    fn must_not_vote(&self, now: Duration) -> bool {
         match &self.role {
             Role::Leader(leader) => now < self.lease_until(leader),
             _ => now < self.promise_until,
@@ -22,36 +22,36 @@ impl Elector {
         if term <= self.term {
             return self.send(from, Message::Refused);
         }
-        if self.is_bound(now) {
+        if self.must_not_vote(now) {
             return;
         }
         // Enter the term before the candidate's, so that a candidate is never more than one term ahead of a quorum.
         // A node that has lost its disk relies on this to bound the terms in which it may have voted.
         if term - 1 > self.term {
-            self.enter(now, term - 1);
+            self.enter_term(now, term - 1);
         }
         let message = Message::PreVoteGranted;
         self.output
             .messages
             .push((from.clone(), Packet { term, message }));
-        self.give_way(now, from);
+        self.defer_to(now, from);
     }
 
     /// Defers this node's own candidacy in favor of another candidate. The node never defers twice in a row,
     /// because that candidate may be able to send but not receive. If both nodes are candidates, only the
     /// later one in the order of succession defers.
-    fn give_way(&mut self, now: Duration, to: &NodeId) {
-        let gives_way = match &self.role {
+    fn defer_to(&mut self, now: Duration, to: &NodeId) {
+        let should_defer = match &self.role {
             Role::Candidate(candidate) => {
-                candidate.is_asking() && self.rank(to) < self.rank(&self.id)
+                candidate.is_in_pre_vote() && self.rank(to) < self.rank(&self.id)
             }
             Role::Follower => true,
             Role::Leader(_) => false,
         };
-        if gives_way && !self.deferred {
-            self.deferred = true;
+        if should_defer && !self.has_deferred {
+            self.has_deferred = true;
             self.role = Role::Follower;
-            self.election_at = self.election_at.max(self.candidacy_later(now));
+            self.election_at = self.election_at.max(self.delayed_election_deadline(now));
         }
     }
 
@@ -61,11 +61,11 @@ impl Elector {
         if term < self.term {
             return self.send(from, Message::Refused);
         }
-        if self.is_bound(now) {
+        if self.must_not_vote(now) {
             return;
         }
         if term > self.term {
-            self.enter(now, term);
+            self.enter_term(now, term);
         }
         match &self.voted_for {
             None => self.persist(term, Some(from.clone())),
@@ -73,7 +73,7 @@ impl Elector {
             Some(candidate) if candidate == from => {}
             Some(_) => return,
         }
-        self.election_at = self.candidacy_later(now);
+        self.election_at = self.delayed_election_deadline(now);
         self.send(from, Message::VoteGranted);
     }
 
@@ -96,8 +96,8 @@ impl Elector {
         self.leader = Some(leader.clone());
         self.last_leader = self.leader.clone();
         self.promise_until = self.promise_until.max(now + self.timing.promise);
-        self.election_at = self.candidacy_after(self.promise_until);
-        self.deferred = false;
+        self.election_at = self.election_deadline_after(self.promise_until);
+        self.has_deferred = false;
         true
     }
 }

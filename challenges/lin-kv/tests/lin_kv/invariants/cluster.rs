@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::check::Invariants;
-use super::{Reach, Turn};
+use super::{Replication, Turn};
 use crate::support::driven::Driven;
 
 /// The cluster has five nodes. With only three, the leader and any follower would be a quorum, which would hide
@@ -94,15 +94,15 @@ impl Cluster {
             self.nodes[leader].send("c1", write);
             self.observe(leader);
         }
-        let followers: &[usize] = match turn.reach {
-            Reach::Nobody => &[],
-            Reach::Rival => &[other],
-            Reach::Quorum | Reach::QuorumWithLateAcks => &QUORUMS[leader],
+        let followers: &[usize] = match turn.replication {
+            Replication::Nobody => &[],
+            Replication::Rival => &[other],
+            Replication::Quorum | Replication::QuorumWithLateAcks => &QUORUMS[leader],
         };
         for &follower in followers {
             while let Some(next) = self.next_between(leader, follower) {
                 self.deliver_at(next);
-                if turn.reach == Reach::QuorumWithLateAcks
+                if turn.replication == Replication::QuorumWithLateAcks
                     && self.invariants.have_same_log(leader, follower)
                 {
                     break;

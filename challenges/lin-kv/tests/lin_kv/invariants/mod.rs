@@ -23,12 +23,12 @@ struct Turn {
     /// The number of writes that the leader accepts. The range from zero to two covers three cases: no new entries,
     /// fewer than the rival, and more than the rival.
     writes: usize,
-    reach: Reach,
+    replication: Replication,
 }
 
 /// The followers to which a leader replicates its log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Reach {
+enum Replication {
     Nobody,
     Rival,
     Quorum,
@@ -68,20 +68,29 @@ impl Search {
         self.runs_with_truncations += usize::from(invariants.has_truncations);
         let has_late_acks = turns
             .last()
-            .is_some_and(|turn| turn.reach == Reach::QuorumWithLateAcks);
-        let situation = (invariants.states().to_vec(), has_late_acks);
-        if !continues || self.seen.contains(&situation) {
+            .is_some_and(|turn| turn.replication == Replication::QuorumWithLateAcks);
+        let search_state = (invariants.states().to_vec(), has_late_acks);
+        if !continues || self.seen.contains(&search_state) {
             return;
         }
-        self.seen.push(situation);
+        self.seen.push(search_state);
         for writes in 0..=2 {
-            for reach in [
-                Reach::Nobody,
-                Reach::Rival,
-                Reach::Quorum,
-                Reach::QuorumWithLateAcks,
+            for replication in [
+                Replication::Nobody,
+                Replication::Rival,
+                Replication::Quorum,
+                Replication::QuorumWithLateAcks,
             ] {
-                self.explore(&[turns, &[Turn { writes, reach }]].concat());
+                self.explore(
+                    &[
+                        turns,
+                        &[Turn {
+                            writes,
+                            replication,
+                        }],
+                    ]
+                    .concat(),
+                );
             }
         }
     }

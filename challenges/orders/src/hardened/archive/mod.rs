@@ -81,7 +81,7 @@ pub(crate) struct Archive {
 }
 
 /// A segment to be written.
-pub(crate) struct Plan {
+pub(crate) struct SegmentPlan {
     pub(crate) number: FileNumber,
     pub(crate) fill: Fill,
 }
@@ -166,17 +166,17 @@ impl Archive {
     pub(crate) fn plan<'a>(
         &mut self,
         records: impl IntoIterator<Item = (ShardId, &'a String, &'a Record)>,
-    ) -> io::Result<Option<Plan>> {
+    ) -> io::Result<Option<SegmentPlan>> {
         let records = records.into_iter();
         let items = records.map(|(shard, key, record)| Item::new(shard, key, record));
         let mut items = items.collect::<io::Result<Vec<_>>>()?;
         items.sort_unstable();
-        Ok((!items.is_empty()).then(|| self.plan_of(Vec::new(), items)))
+        Ok((!items.is_empty()).then(|| self.new_plan(Vec::new(), items)))
     }
 
     /// Plans to merge the newest segments, if several are of similar size and no merge is in progress. The caller
     /// writes the merged segment and then [adopts](Self::adopt_merged) it.
-    pub(crate) fn plan_merge(&mut self) -> Option<Plan> {
+    pub(crate) fn plan_merge(&mut self) -> Option<SegmentPlan> {
         let mut first = self.segments.len().checked_sub(1)?;
         let mut count = self.segments[first].count();
         while first > 0 && self.segments[first - 1].count() < GROWTH * count {
@@ -189,14 +189,14 @@ impl Archive {
         }
         let older = self.segments[merged.clone()].to_vec();
         self.merging = Some(merged);
-        Some(self.plan_of(older, Vec::new()))
+        Some(self.new_plan(older, Vec::new()))
     }
 
-    fn plan_of(&mut self, older: Vec<Segment>, items: Vec<Item>) -> Plan {
+    fn new_plan(&mut self, older: Vec<Segment>, items: Vec<Item>) -> SegmentPlan {
         let number = self.next;
         self.next += 1;
         let fill = move |file: &mut dyn Write| segment::write(file, &older, items);
-        Plan {
+        SegmentPlan {
             number,
             fill: Box::new(fill),
         }

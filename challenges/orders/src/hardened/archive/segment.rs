@@ -309,10 +309,10 @@ impl Merge {
     }
 
     fn next(&mut self) -> io::Result<Option<Item>> {
-        let firsts = self.sources.iter().enumerate();
-        let firsts = firsts.filter_map(|(number, it)| Some((number, it.first.as_ref()?)));
+        let heads = self.sources.iter().enumerate();
+        let heads = heads.filter_map(|(number, it)| Some((number, it.first.as_ref()?)));
         // `max_by_key` breaks ties in favor of the last element, which is the newest source.
-        let last = firsts.max_by_key(|(_, first)| Reverse(first.sort_key()));
+        let last = heads.max_by_key(|(_, first)| Reverse(first.sort_key()));
         let Some(last) = last.map(|(number, _)| number) else {
             return Ok(None);
         };
@@ -344,7 +344,7 @@ fn split_part(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     after.split_at_checked(length as usize)
 }
 
-fn damaged(number: FileNumber, what: &str) -> io::Error {
-    let text = format!("archive file {number} {what}");
+fn damaged(number: FileNumber, problem: &str) -> io::Error {
+    let text = format!("archive file {number} {problem}");
     io::Error::new(ErrorKind::InvalidData, text)
 }

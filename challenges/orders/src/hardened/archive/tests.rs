@@ -23,10 +23,10 @@ fn wait(written: Written) {
 fn add(archive: &mut Archive, records: &Model) {
     let records = records.iter().map(|((shard, key), it)| (*shard, key, it));
     let plan = archive.plan(records).expect("records are JSON");
-    let Plan { number, fill } = plan.expect("there are records");
+    let SegmentPlan { number, fill } = plan.expect("there are records");
     wait(archive.files().create(number, fill));
     archive.adopt(number).expect("an intact file");
-    if let Some(Plan { number, fill }) = archive.plan_merge() {
+    if let Some(SegmentPlan { number, fill }) = archive.plan_merge() {
         assert!(archive.plan_merge().is_none(), "a merge is in progress");
         wait(archive.files().create(number, fill));
         archive.adopt_merged(number).expect("an intact file");
@@ -80,11 +80,13 @@ fn archive_returns_the_last_record_of_every_key() {
         }
         assert_same(&archive, &model);
         for shard in 0..2 {
-            let of_shard = model.iter().filter(|((of, _), _)| *of == shard);
-            let of_shard = of_shard.map(|((_, key), it)| (key.clone(), it.clone()));
+            let shard_records = model
+                .iter()
+                .filter(|((record_shard, _), _)| *record_shard == shard);
+            let shard_records = shard_records.map(|((_, key), it)| (key.clone(), it.clone()));
             assert_eq!(
                 archive.records_of(shard).expect("intact files"),
-                of_shard.collect()
+                shard_records.collect()
             );
         }
     }

@@ -36,7 +36,7 @@ pub(super) struct Sleep {
 }
 
 /// Numbers of records in memory.
-pub(super) struct Counts {
+pub(super) struct RecordCounts {
     /// Approximate number of records that can be evicted.
     pub(super) idle: usize,
     /// Number of records that were used recently or cannot be evicted.
@@ -51,7 +51,7 @@ pub(super) struct Group {
     shard: Shard,
     applied: Index,
     /// The time of the last command for each recently used key.
-    used: BTreeMap<String, Duration>,
+    last_used: BTreeMap<String, Duration>,
     /// Pending commands that this node proposed, each with the term in which it was proposed.
     proposed: BTreeMap<Index, (Term, oneshot::Sender<Output>)>,
     reads: BTreeMap<ReadId, oneshot::Sender<()>>,
@@ -81,7 +81,7 @@ impl Group {
             admission,
             shard: Shard::new(id),
             applied: 0,
-            used: BTreeMap::new(),
+            last_used: BTreeMap::new(),
             proposed: BTreeMap::new(),
             reads: BTreeMap::new(),
             confirmed: Vec::new(),
@@ -148,12 +148,12 @@ impl Group {
     /// another term, because some may still be in flight when the group falls asleep.
     pub(super) fn receive(&mut self, now: Duration, from: &NodeId, envelope: Envelope<Command>) {
         let (packet, note) = envelope.open();
-        let has_news = match &packet.rpc {
+        let has_new_information = match &packet.rpc {
             Rpc::AppendEntries { entries, .. } => !entries.is_empty(),
             Rpc::AppendEntriesReply { .. } | Rpc::PreVoteReply { .. } => false,
             _ => true,
         };
-        if has_news || packet.term != self.raft.current_term() {
+        if has_new_information || packet.term != self.raft.current_term() {
             self.wake(now);
         } else if self.is_asleep && self.raft.is_leader() {
             return;
@@ -201,7 +201,7 @@ impl Group {
             log(&format!("shard {}: {remark}", self.id));
         }
         if let Some(snapshot) = self.raft.snapshot_to_provide() {
-            let data = self.whole_state(&snapshot.data, archive)?;
+            let data = self.with_archived_records(&snapshot.data, archive)?;
             self.raft.provide_snapshot(data.into());
         }
         Ok(Some(self.raft.output()))
@@ -222,7 +222,7 @@ impl Group {
     }
 
     /// Returns the snapshot `data` with the shard's archived records added.
-    fn whole_state(&self, data: &str, archive: &Archive) -> io::Result<String> {
+    fn with_archived_records(&self, data: &str, archive: &Archive) -> io::Result<String> {
         let mut shard: Shard = serde_json::from_str(data)?;
         for (key, record) in archive.records_of(self.id)? {
             if !shard.holds(&key) {
@@ -233,32 +233,39 @@ impl Group {
     }
 
     /// Returns the sleep request that the leader attaches to its messages, if the group may sleep.
-    pub(super) fn ask_to_sleep(&self, now: Duration) -> Option<Sleep> {
-        let is_unused = now >= self.used_at + SLEEP_AFTER && !self.movement.is_possible();
+    pub(super) fn sleep_request_to_send(&self, now: Duration) -> Option<Sleep> {
+        let is_unused = now >= self.used_at + SLEEP_AFTER && !self.movement.can_move();
         // Stay awake while an order is open. Only a leader recovers open orders, so the followers must be able to
         // detect its failure.
         let may_sleep = is_unused && self.raft.is_leader() && self.raft.is_quiet();
-        (may_sleep && self.shard.open_orders().next().is_none()).then(|| self.sleep())
+        (may_sleep && self.shard.open_orders().next().is_none())
+            .then(|| self.current_sleep_request())
     }
 
     /// Handles the leader's sleep request. Returns whether this replica agrees and has gone to sleep.
-    pub(super) fn consents_to_sleep(&mut self, leader: &NodeId, asked: Sleep) -> bool {
-        let follows = self.raft.leader_id() == Some(leader) && !self.raft.is_leader();
-        let is_same = self.sleep() == asked && self.applied == asked.index;
-        let consents = follows && is_same && self.raft.is_quiet();
+    pub(super) fn handle_sleep_request(&mut self, leader: &NodeId, sleep_request: Sleep) -> bool {
+        let is_following = self.raft.leader_id() == Some(leader) && !self.raft.is_leader();
+        let is_same =
+            self.current_sleep_request() == sleep_request && self.applied == sleep_request.index;
+        let consents = is_following && is_same && self.raft.is_quiet();
         self.is_asleep |= consents;
         consents
     }
 
     /// Records that a follower is asleep. The leader goes to sleep once all followers are asleep.
-    pub(super) fn note_sleeping(&mut self, now: Duration, follower: &NodeId, consent: Sleep) {
-        if self.ask_to_sleep(now) == Some(consent) {
+    pub(super) fn record_sleep_consent(
+        &mut self,
+        now: Duration,
+        follower: &NodeId,
+        consent: Sleep,
+    ) {
+        if self.sleep_request_to_send(now) == Some(consent) {
             self.sleeping.insert(follower.clone());
             self.is_asleep = self.sleeping.len() == self.raft.peers().len();
         }
     }
 
-    fn sleep(&self) -> Sleep {
+    fn current_sleep_request(&self) -> Sleep {
         Sleep {
             shard: self.id,
             term: self.raft.current_term(),
@@ -289,26 +296,26 @@ impl Group {
         Ok(self.raft.compact(self.applied, data.into()))
     }
 
-    /// Removes the keys from `used` that have not been used for at least `idle`.
-    pub(super) fn forget_use_before(&mut self, now: Duration, idle: Duration) {
-        self.used.retain(|_, at| now < *at + idle);
+    /// Removes the keys from `last_used` that have not been used for at least `idle`.
+    pub(super) fn expire_idle_keys(&mut self, now: Duration, idle: Duration) {
+        self.last_used.retain(|_, at| now < *at + idle);
     }
 
     /// Returns the records in memory that are not known to be in use.
     pub(super) fn idle_records(&self) -> impl Iterator<Item = (&String, &shop::Record)> {
         let records = self.shard.closed_records();
-        records.filter(|(key, _)| !self.used.contains_key(*key))
+        records.filter(|(key, _)| !self.last_used.contains_key(*key))
     }
 
     /// Counts the records in memory.
-    pub(super) fn count_records(&mut self, now: Duration, idle: Duration) -> Counts {
-        self.forget_use_before(now, idle);
+    pub(super) fn count_records(&mut self, now: Duration, idle: Duration) -> RecordCounts {
+        self.expire_idle_keys(now, idle);
         let all = self.shard.record_count();
         let in_use = match self.keeps_snapshot() {
             true => all,
-            false => self.used.len() + self.shard.open_orders().count(),
+            false => self.last_used.len() + self.shard.open_orders().count(),
         };
-        Counts {
+        RecordCounts {
             in_use,
             idle: all.saturating_sub(in_use),
         }
@@ -341,7 +348,7 @@ impl Group {
         {
             self.shard.restore(key.clone(), record);
         }
-        self.used.insert(key, now);
+        self.last_used.insert(key, now);
         Ok(self.shard.apply(command))
     }
 
@@ -359,7 +366,7 @@ impl Group {
         if let Some(snapshot) = work.snapshot {
             self.shard = serde_json::from_str(&snapshot.data)?;
             self.applied = snapshot.last_included_index;
-            self.used.clear();
+            self.last_used.clear();
             // The snapshot does not include the outputs of these commands, so their clients must retry.
             self.proposed = self.proposed.split_off(&(self.applied + 1));
         }

@@ -30,12 +30,14 @@ impl Layout {
     /// Describes how this layout differs from the one stored in a log. Returns `None` if they match.
     pub(super) fn difference_to(&self, stored: &Self) -> Option<String> {
         if stored.shards != self.shards {
-            let (stored, now) = (stored.shards, self.shards);
-            return Some(format!("was written with --shards {stored}, not {now}"));
+            let (stored, current) = (stored.shards, self.shards);
+            return Some(format!("was written with --shards {stored}, not {current}"));
         }
         (stored.first_nodes != self.first_nodes).then(|| {
-            let (stored, now) = (&stored.first_nodes, &self.first_nodes);
-            format!("was written when the nodes other than --spares were {stored:?}, not {now:?}")
+            let (stored, current) = (&stored.first_nodes, &self.first_nodes);
+            format!(
+                "was written when the nodes other than --spares were {stored:?}, not {current:?}"
+            )
         })
     }
 

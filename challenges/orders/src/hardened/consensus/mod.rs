@@ -29,7 +29,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use self::group::{Group, Sleep};
 use self::layout::Layout;
 use self::movement::Movement;
-use self::storage::{Merged, Recovered, take_records};
+use self::storage::{MergeResult, Recovered, take_records};
 use crate::Options;
 use crate::hardened::archive::{Archive, Files};
 use crate::hardened::placement::{Placement, Ranking};
@@ -72,13 +72,13 @@ pub(crate) struct Groups {
     groups: RefCell<BTreeMap<ShardId, Group>>,
     placement: Placement,
     /// The initial replicas of each shard.
-    first: BTreeMap<ShardId, Ranking>,
+    initial_replicas: BTreeMap<ShardId, Ranking>,
     /// The nodes that have joined, or `None` until this node has received the list.
     joined: RefCell<Option<Vec<NodeId>>>,
     replace_after: Option<Duration>,
     wal: Cell<Option<Wal>>,
     archive: RefCell<Archive>,
-    merged: Merged,
+    merge_result: MergeResult,
     /// Time without commands after which a record is evicted from memory.
     idle: Duration,
     /// The time of the next count of idle records.
@@ -86,7 +86,7 @@ pub(crate) struct Groups {
     last_read: Cell<ReadId>,
     /// Sleep requests that this node has accepted but not yet acknowledged.
     consents: RefCell<BTreeMap<NodeId, Vec<Sleep>>>,
-    arrived: Notify,
+    input_arrived: Notify,
     start: Instant,
 }
 
@@ -112,24 +112,24 @@ impl Groups {
         } = recovered;
         let groups = Self {
             groups: RefCell::default(),
-            first: placement.first(),
+            initial_replicas: placement.initial_replicas(),
             joined: RefCell::new((!placement.has_spares()).then(Vec::new)),
             placement,
             replace_after: options.replace_after,
             wal: Cell::new(None),
             archive: RefCell::new(archive),
-            merged: Merged::default(),
+            merge_result: MergeResult::default(),
             idle: options.idle,
             idle_check_at: Cell::default(),
             last_read: Cell::new(0),
             consents: RefCell::default(),
-            arrived: Notify::new(),
+            input_arrived: Notify::new(),
             start: Instant::now(),
         };
-        for (&shard, first) in &groups.first {
-            let is_first = first.iter().any(|node| **node == *cx.id());
+        for (&shard, initial_replicas) in &groups.initial_replicas {
+            let is_initial_replica = initial_replicas.iter().any(|node| **node == *cx.id());
             let persistent = recovered.remove(&shard);
-            if is_first || persistent.is_some() {
+            if is_initial_replica || persistent.is_some() {
                 let standing = wal.standing(shard).cloned();
                 groups.add(cx, shard, persistent.unwrap_or_default(), standing);
             }
@@ -146,7 +146,7 @@ impl Groups {
         persistent: Persistent<Command>,
         standing: Option<Standing>,
     ) {
-        let Some(first) = self.first.get(&shard) else {
+        let Some(initial_replicas) = self.initial_replicas.get(&shard) else {
             return;
         };
         let (id, seed) = (cx.id().into(), cx.rng().random());
@@ -154,7 +154,7 @@ impl Groups {
             local_snapshots: true,
             ..Config::default()
         };
-        let raft = Raft::new(id, first, config, seed, persistent);
+        let raft = Raft::new(id, initial_replicas, config, seed, persistent);
         let admission = raft.admission(standing, seed);
         let joined = self.joined.borrow();
         let ranking = joined.as_ref().and_then(|joined| {
@@ -171,20 +171,20 @@ impl Groups {
     fn join(&self, cx: &Context, message: &Message) {
         for (shard, packet) in &message.packets {
             let is_known = self.groups.borrow().contains_key(shard);
-            let is_of_leader = matches!(
+            let is_from_leader = matches!(
                 packet.rpc,
                 Rpc::AppendEntries { .. } | Rpc::InstallSnapshot { .. }
             );
-            if is_of_leader && !is_known {
+            if is_from_leader && !is_known {
                 self.add(cx, *shard, Persistent::default(), None);
             }
         }
     }
 
     /// Updates the list of nodes that have joined, which is in join order. Ignores an outdated list.
-    pub(crate) fn learn_joined(&self, joined: Vec<NodeId>) {
-        let is_news = |known: &Vec<NodeId>| known.len() < joined.len();
-        if !self.joined.borrow().as_ref().is_none_or(is_news) {
+    pub(crate) fn update_joined(&self, joined: Vec<NodeId>) {
+        let is_outdated = |current_list: &Vec<NodeId>| current_list.len() < joined.len();
+        if !self.joined.borrow().as_ref().is_none_or(is_outdated) {
             return;
         }
         let (now, mut groups) = (self.start.elapsed(), self.groups.borrow_mut());
@@ -194,7 +194,7 @@ impl Groups {
             }
         }
         *self.joined.borrow_mut() = Some(joined);
-        self.arrived.notify_one();
+        self.input_arrived.notify_one();
     }
 
     /// Handles a message from another node.
@@ -207,23 +207,26 @@ impl Groups {
                 group.receive(now, &from, packet);
             }
         }
-        for asked in message.sleep {
-            if let Some(group) = groups.get_mut(&asked.shard())
-                && group.consents_to_sleep(&from, asked)
+        for sleep_request in message.sleep {
+            if let Some(group) = groups.get_mut(&sleep_request.shard())
+                && group.handle_sleep_request(&from, sleep_request)
             {
                 let mut consents = self.consents.borrow_mut();
-                consents.entry(from.clone()).or_default().push(asked);
+                consents
+                    .entry(from.clone())
+                    .or_default()
+                    .push(sleep_request);
             }
         }
         for consent in message.sleeping {
             if let Some(group) = groups.get_mut(&consent.shard()) {
-                group.note_sleeping(now, &from, consent);
+                group.record_sleep_consent(now, &from, consent);
             }
         }
-        self.arrived.notify_one();
+        self.input_arrived.notify_one();
     }
 
-    async fn turns(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
+    async fn run_turns(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
         let mut tick_at = self.start;
         loop {
             let is_tick = tick_at <= Instant::now();
@@ -236,23 +239,23 @@ impl Groups {
             let mut work = self.take_work(cx, is_tick)?;
             let records = take_records(&mut work);
             let messages = self.take_messages(&mut work, wal);
-            self.during_write(cx, wal.write(records)).await?;
+            self.await_write(cx, wal.write(records)).await?;
             self.send(cx, messages);
             self.apply(work)?;
-            cx.show(|| self.shown());
+            cx.show(|| self.display_state());
             if wal.is_long() || is_tick && self.has_many_idle_records() {
                 self.compact(cx, wal).await?;
             }
             tokio::select! {
                 biased;
-                () = self.arrived.notified() => {}
+                () = self.input_arrived.notified() => {}
                 () = sleep_until(tick_at) => {}
             }
         }
     }
 
     /// Returns the state that the player and the book display: this node's role in each shard, and that shard's stock.
-    fn shown(&self) -> Value {
+    fn display_state(&self) -> Value {
         let groups = self.groups.borrow();
         let shards = groups.iter().map(|(shard, group)| {
             let raft = group.raft();
@@ -270,7 +273,7 @@ impl Groups {
 
     /// Waits for a write while still sending heartbeats and heartbeat replies, so that a slow disk does not depose
     /// leaders.
-    async fn during_write(
+    async fn await_write(
         &self,
         cx: &Context,
         write: impl Future<Output = io::Result<()>>,
@@ -314,9 +317,13 @@ impl Groups {
         let groups = self.groups.borrow();
         let mut messages = Messages::new();
         for (shard, packets) in packets {
-            if let Some(asked) = groups[&shard].ask_to_sleep(now) {
+            if let Some(sleep_request) = groups[&shard].sleep_request_to_send(now) {
                 for Outbound { to, .. } in &packets {
-                    messages.entry(to.clone()).or_default().sleep.push(asked);
+                    messages
+                        .entry(to.clone())
+                        .or_default()
+                        .sleep
+                        .push(sleep_request);
                 }
             }
             add_packets(&mut messages, shard, packets);
@@ -356,7 +363,7 @@ impl Replicas for Groups {
         command: Command,
     ) -> Option<oneshot::Receiver<Output>> {
         let mut groups = self.groups.borrow_mut();
-        self.arrived.notify_one();
+        self.input_arrived.notify_one();
         groups
             .get_mut(&shard)?
             .propose(self.start.elapsed(), command)
@@ -366,7 +373,7 @@ impl Replicas for Groups {
         let mut groups = self.groups.borrow_mut();
         let read = self.last_read.get() + 1;
         self.last_read.set(read);
-        self.arrived.notify_one();
+        self.input_arrived.notify_one();
         groups.get_mut(&shard)?.read(self.start.elapsed(), read)
     }
 
@@ -404,15 +411,16 @@ impl Replicas for Groups {
 
     fn open_orders(&self, _: &Context) -> Vec<Rc<OrderForm>> {
         let groups = self.groups.borrow();
-        let led = groups.values().filter(|group| group.raft().is_leader());
-        led.flat_map(|group| group.shard().open_orders().cloned())
+        let led_groups = groups.values().filter(|group| group.raft().is_leader());
+        led_groups
+            .flat_map(|group| group.shard().open_orders().cloned())
             .collect()
     }
 
     /// Runs the groups. Stops the node if its disk fails.
     async fn run(&self, cx: &Context) {
         let mut wal = self.wal.take().expect("groups are run once");
-        if let Err(e) = self.turns(cx, &mut wal).await {
+        if let Err(e) = self.run_turns(cx, &mut wal).await {
             cx.fail(Error::crash(format!("the disk failed: {e}")));
         }
     }

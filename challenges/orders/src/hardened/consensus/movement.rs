@@ -42,7 +42,7 @@ pub(super) struct Movement {
     /// arrives, and the group does not move until then.
     ranking: Option<Ranking>,
     /// Nodes that did not respond to this leader, each with the time at which to retry it.
-    avoided: BTreeMap<NodeId, Duration>,
+    retry_times: BTreeMap<NodeId, Duration>,
 }
 
 impl Movement {
@@ -55,7 +55,7 @@ impl Movement {
             replace_after,
             may_grow,
             ranking,
-            avoided: BTreeMap::new(),
+            retry_times: BTreeMap::new(),
         }
     }
 
@@ -65,7 +65,7 @@ impl Movement {
 
     /// Returns whether the group can move. Such a group never sleeps, because it would not notice a dead voter, and
     /// a node that slept through its own removal would never find out.
-    pub(super) fn is_possible(&self) -> bool {
+    pub(super) fn can_move(&self) -> bool {
         self.may_grow || self.replace_after.is_some()
     }
 
@@ -74,10 +74,10 @@ impl Movement {
     /// Raft may refuse a step, for example while the previous change is uncommitted. The next tick retries it.
     pub(super) fn advance(&mut self, now: Duration, raft: &mut Raft<Command>) -> Option<String> {
         if !raft.is_leader() {
-            self.avoided.clear();
+            self.retry_times.clear();
             return None;
         }
-        self.avoided.retain(|_, until| now < *until);
+        self.retry_times.retain(|_, until| now < *until);
         let ranking = self.ranking.as_ref()?;
         let (target, size) = (self.target(raft, ranking), size(ranking));
         let Some(missing) = target.iter().find(|node| !raft.is_voter(node)) else {
@@ -91,15 +91,15 @@ impl Movement {
         }
         if !raft.is_learner_caught_up() {
             if raft.silence_of(missing) >= Some(LEARNER_TIMEOUT) {
-                self.avoided.insert(missing.clone(), now + RETRY_AFTER);
+                self.retry_times.insert(missing.clone(), now + RETRY_AFTER);
                 raft.drop_learner();
             }
             return None;
         }
-        match self.silent(raft) {
+        match self.longest_silent_voter(raft) {
             Some((silent, silence)) if raft.voters().len() >= size => {
                 raft.remove_voter(&silent).ok()?;
-                self.avoided.insert(silent.clone(), now + RETRY_AFTER);
+                self.retry_times.insert(silent.clone(), now + RETRY_AFTER);
                 Some(format!(
                     "removing voter {silent}, unresponsive for {silence:?}"
                 ))
@@ -115,7 +115,7 @@ impl Movement {
     /// responsive.
     fn target(&self, raft: &Raft<Command>, ranking: &Ranking) -> Ranking {
         let is_responsive =
-            |node: &&NodeId| !self.avoided.contains_key(*node) && !self.is_silent(raft, node);
+            |node: &&NodeId| !self.retry_times.contains_key(*node) && !self.is_silent(raft, node);
         let responsive = ranking.iter().filter(is_responsive);
         responsive.take(size(ranking)).cloned().collect()
     }
@@ -126,7 +126,7 @@ impl Movement {
     }
 
     /// Returns the voter that has been silent the longest, if its silence has reached `replace_after`.
-    fn silent(&self, raft: &Raft<Command>) -> Option<(NodeId, Duration)> {
+    fn longest_silent_voter(&self, raft: &Raft<Command>) -> Option<(NodeId, Duration)> {
         let silent = raft.voters().iter().filter(|it| self.is_silent(raft, it));
         let silence = |voter: &NodeId| raft.silence_of(voter).unwrap_or_default();
         let silent = silent.max_by_key(|voter| silence(voter))?;

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Groups;
 use super::layout::Layout;
-use crate::hardened::archive::{Archive, FileNumber, Files, Plan};
+use crate::hardened::archive::{Archive, FileNumber, Files, SegmentPlan};
 use crate::hardened::shop::{Command, ShardId};
 
 /// Number of idle records that may stay in memory while the log is short. A lower limit rewrites the log more
@@ -60,11 +60,11 @@ pub(super) fn recover(
     let mut groups: BTreeMap<ShardId, Persistent<Command>> = BTreeMap::new();
     let mut segments = Vec::new();
     let replay = |record: NodeRecord| match record {
-        NodeRecord::Archive(named) => segments = named,
+        NodeRecord::Archive(listed_segments) => segments = listed_segments,
         NodeRecord::Group(shard, record) => groups.entry(shard).or_default().replay(record),
     };
     let name = disk.name();
-    let failed =
+    let to_error =
         |e: io::Error| Error::crash(format!("the archive beside {name}: {e}. {REPLACEMENT}"));
     let log = Wal::scan(Box::new(disk), replay)?;
     let mismatch = match log.settings() {
@@ -78,12 +78,12 @@ pub(super) fn recover(
     }
     // A node writes to its log before it creates an archive file, so a crash cannot leave archive files next to an
     // empty log.
-    if log.is_empty() && !files.numbers().map_err(failed)?.is_empty() {
+    if log.is_empty() && !files.numbers().map_err(to_error)?.is_empty() {
         return Err(Error::crash(format!(
             "{name} is empty, although archive files exist: refusing to start, since orders may be missing. {REPLACEMENT}"
         )));
     }
-    let archive = Archive::open(Rc::new(files), &segments).map_err(failed)?;
+    let archive = Archive::open(Rc::new(files), &segments).map_err(to_error)?;
     let (mut wal, remark) = log.open(log_bytes_min)?;
     wal.store_settings(serde_json::to_value(layout)?);
     if let Some(remark) = remark {
@@ -97,7 +97,7 @@ pub(super) fn recover(
 }
 
 /// The result of a background merge, once it has finished.
-pub(super) type Merged = Rc<Cell<Option<(FileNumber, io::Result<()>)>>>;
+pub(super) type MergeResult = Rc<Cell<Option<(FileNumber, io::Result<()>)>>>;
 
 /// Removes the log records from each group's work, and returns them.
 pub(super) fn take_records(work: &mut [(ShardId, Work<Command>)]) -> Vec<NodeRecord> {
@@ -132,27 +132,27 @@ impl Groups {
     /// No shard changes during the compaction, because commands are applied only by the task that calls this. A
     /// group that is sending its snapshot to another node keeps that snapshot and all later entries.
     pub(super) async fn compact(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
-        if let Some((number, outcome)) = self.merged.take() {
+        if let Some((number, outcome)) = self.merge_result.take() {
             outcome?;
             self.archive.borrow_mut().adopt_merged(number)?;
         }
-        let sending: BTreeSet<ShardId> = {
+        let shards_to_skip: BTreeSet<ShardId> = {
             let groups = self.groups.borrow();
-            let sending = groups.iter().filter(|(_, it)| it.keeps_snapshot());
-            sending.map(|(shard, _)| *shard).collect()
+            let shards_to_skip = groups.iter().filter(|(_, it)| it.keeps_snapshot());
+            shards_to_skip.map(|(shard, _)| *shard).collect()
         };
-        if let Some(Plan { number, fill }) = self.plan_segment(&sending)? {
+        if let Some(SegmentPlan { number, fill }) = self.plan_segment(&shards_to_skip)? {
             let files = self.archive.borrow().files();
-            self.during_write(cx, files.create(number, fill)).await?;
+            self.await_write(cx, files.create(number, fill)).await?;
             self.archive.borrow_mut().adopt(number)?;
         }
         let mut records = vec![NodeRecord::Archive(self.archive.borrow().segments())];
         for (shard, group) in &mut *self.groups.borrow_mut() {
-            let of_group = group.compact(sending.contains(shard))?;
-            let of_group = of_group.into_iter();
-            records.extend(of_group.map(|record| NodeRecord::Group(*shard, record)));
+            let group_records = group.compact(shards_to_skip.contains(shard))?;
+            let group_records = group_records.into_iter();
+            records.extend(group_records.map(|record| NodeRecord::Group(*shard, record)));
         }
-        self.during_write(cx, wal.rewrite(records)).await?;
+        self.await_write(cx, wal.rewrite(records)).await?;
         self.archive.borrow_mut().remove_replaced()?;
         self.begin_merge(cx);
         Ok(())
@@ -161,22 +161,25 @@ impl Groups {
     /// Starts merging segments in the background, if necessary. The next compaction adopts the merged segment.
     fn begin_merge(&self, cx: &Context) {
         let plan = self.archive.borrow_mut().plan_merge();
-        if let Some(Plan { number, fill }) = plan {
-            let (files, merged) = (self.archive.borrow().files(), Rc::clone(&self.merged));
+        if let Some(SegmentPlan { number, fill }) = plan {
+            let (files, merge_result) =
+                (self.archive.borrow().files(), Rc::clone(&self.merge_result));
             cx.spawn(async move {
                 let outcome = files.create(number, fill).await;
-                merged.set(Some((number, outcome)));
+                merge_result.set(Some((number, outcome)));
             });
         }
     }
 
-    fn plan_segment(&self, sending: &BTreeSet<ShardId>) -> io::Result<Option<Plan>> {
+    fn plan_segment(&self, shards_to_skip: &BTreeSet<ShardId>) -> io::Result<Option<SegmentPlan>> {
         let now = self.start.elapsed();
         let mut groups = self.groups.borrow_mut();
         for group in groups.values_mut() {
-            group.forget_use_before(now, self.idle);
+            group.expire_idle_keys(now, self.idle);
         }
-        let groups = groups.iter().filter(|(shard, _)| !sending.contains(shard));
+        let groups = groups
+            .iter()
+            .filter(|(shard, _)| !shards_to_skip.contains(shard));
         let idle = groups.flat_map(|(shard, group)| {
             let records = group.idle_records();
             records.map(|(key, record)| (*shard, key, record))

@@ -51,7 +51,7 @@ impl OrderForm {
 
     /// Returns the quantities that the order takes from a shard, if any.
     pub fn part(&self, shard: ShardId) -> Option<&Quantities> {
-        let part = self.parts.iter().find(|(of, _)| *of == shard);
+        let part = self.parts.iter().find(|(shard_id, _)| *shard_id == shard);
         part.map(|(_, quantities)| quantities)
     }
 }

@@ -236,7 +236,7 @@ impl Shard {
     fn pay(&mut self, id: &str, payment: &str) -> Output {
         let is_open = self.open.contains_key(id);
         let order = self.order_mut(id);
-        if !order.payments.iter().any(|known| known == payment) {
+        if !order.payments.iter().any(|existing| existing == payment) {
             order.payments.push(payment.to_owned());
         }
         let is_first = order.payments.first().is_some_and(|first| first == payment);

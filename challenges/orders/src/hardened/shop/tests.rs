@@ -197,30 +197,30 @@ fn random_command(rng: &mut impl rand::Rng) -> Command {
 fn evicting_and_restoring_records_changes_no_outcome() {
     for seed in 0..50 {
         let mut rng = Seed(seed).stream("commands");
-        let (mut whole, mut partial) = (shard_with(3), shard_with(3));
+        let (mut reference, mut evicting) = (shard_with(3), shard_with(3));
         let mut evicted: BTreeMap<String, Record> = BTreeMap::new();
         for _ in 0..300 {
             let command = random_command(&mut rng);
             let key = command.key();
             if let Some(record) = evicted.remove(&key) {
-                partial.restore(key, record);
+                evicting.restore(key, record);
             }
             assert_eq!(
-                whole.apply(&command),
-                partial.apply(&command),
+                reference.apply(&command),
+                evicting.apply(&command),
                 "{command:?}"
             );
-            let closed = partial.closed_records().map(|(key, _)| key.clone());
+            let closed = evicting.closed_records().map(|(key, _)| key.clone());
             let to_evict: Vec<String> = closed.filter(|_| rng.random_bool(0.3)).collect();
             for key in to_evict {
-                let record = partial.evict(&key).expect("it is in memory");
+                let record = evicting.evict(&key).expect("it is in memory");
                 evicted.insert(key, record);
             }
         }
         assert!(!evicted.is_empty());
         for (key, record) in evicted {
-            partial.restore(key, record);
+            evicting.restore(key, record);
         }
-        assert_eq!(whole, partial);
+        assert_eq!(reference, evicting);
     }
 }

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use self::replica::Replica;
 pub use self::replica::Version;
-use crate::hardened::replicas::{Replicas, known};
+use crate::hardened::replicas::{Replicas, ready_receiver};
 use crate::hardened::shop::{Command, OrderForm, Output, Shard, ShardId};
 
 /// The interval at which every node sends heartbeats to every other node.
@@ -113,7 +113,7 @@ struct Inner {
     members: BTreeMap<ShardId, Vec<NodeId>>,
     replicas: RefCell<BTreeMap<ShardId, Replica>>,
     /// The time at which each other node was last heard from.
-    heard: RefCell<BTreeMap<NodeId, Instant>>,
+    last_heard: RefCell<BTreeMap<NodeId, Instant>>,
     /// True once the node has joined the cluster.
     is_ready: Cell<bool>,
 }
@@ -125,17 +125,17 @@ impl PrimaryBackup {
         step: impl Step,
         members: BTreeMap<ShardId, Vec<NodeId>>,
     ) -> Self {
-        let ours = members
+        let own_shards = members
             .iter()
             .filter(|(_, it)| it.iter().any(|node| **node == *cx.id()));
-        let replicas = ours
+        let replicas = own_shards
             .map(|(shard, _)| (*shard, Replica::new(*shard)))
             .collect();
-        let heard = cx.peers().iter().map(|peer| (peer.clone(), Instant::now()));
+        let last_heard = cx.peers().iter().map(|peer| (peer.clone(), Instant::now()));
         Self(Rc::new(Inner {
             step: Box::new(step),
             replicas: RefCell::new(replicas),
-            heard: RefCell::new(heard.collect()),
+            last_heard: RefCell::new(last_heard.collect()),
             is_ready: Cell::new(false),
             members,
         }))
@@ -151,7 +151,7 @@ impl PrimaryBackup {
     /// Handles a message from another node. Returns the reply, if there is one.
     pub(crate) async fn receive(&self, cx: &Context, message: Message) -> Option<Answer> {
         let sender = NodeId::from(cx.sender());
-        self.note_heard(&sender);
+        self.record_heartbeat(&sender);
         match message {
             Message::Alive => None,
             Message::Copy { shard } => Some(Answer::State(self.state(cx, shard))),
@@ -160,7 +160,7 @@ impl PrimaryBackup {
                 version,
                 command,
             } => {
-                if self.leads(cx, shard) {
+                if self.is_primary_of(cx, shard) {
                     return None;
                 }
                 if !self.follow(shard, version, command) {
@@ -171,32 +171,32 @@ impl PrimaryBackup {
         }
     }
 
-    fn note_heard(&self, node: &NodeId) {
-        let mut heard = self.0.heard.borrow_mut();
-        heard.insert(node.clone(), Instant::now());
+    fn record_heartbeat(&self, node: &NodeId) {
+        let mut last_heard = self.0.last_heard.borrow_mut();
+        last_heard.insert(node.clone(), Instant::now());
     }
 
-    fn leads(&self, cx: &Context, shard: ShardId) -> bool {
+    fn is_primary_of(&self, cx: &Context, shard: ShardId) -> bool {
         self.leader(cx, shard)
             .is_some_and(|leader| *leader == *cx.id())
     }
 
     /// Returns whether another node was heard from recently.
     pub(crate) fn is_live(&self, node: &NodeId) -> bool {
-        let heard = self.0.heard.borrow();
-        heard
+        let last_heard = self.0.last_heard.borrow();
+        last_heard
             .get(node)
             .is_some_and(|at| at.elapsed() < SUSPECT_AFTER)
     }
 
     /// Returns the state of a shard for another replica; `None` if this node is not primary.
     fn state(&self, cx: &Context, shard: ShardId) -> Option<(Version, Shard)> {
-        if !self.leads(cx, shard) {
+        if !self.is_primary_of(cx, shard) {
             return None;
         }
         let mut replicas = self.0.replicas.borrow_mut();
         let replica = replicas.get_mut(&shard)?;
-        replica.lead(cx.rng().random());
+        replica.become_primary(cx.rng().random());
         Some((replica.version(), replica.shard().clone()))
     }
 
@@ -212,7 +212,8 @@ impl PrimaryBackup {
 
     /// Replaces the local replica with a copy of the primary's state.
     async fn copy_from(&self, cx: &Context, primary: &NodeId, shard: ShardId) {
-        let Some(asked_at) = self.0.replicas.borrow().get(&shard).map(Replica::version) else {
+        let Some(version_at_request) = self.0.replicas.borrow().get(&shard).map(Replica::version)
+        else {
             return;
         };
         let request = Outgoing::Primary(Message::Copy { shard });
@@ -224,7 +225,7 @@ impl PrimaryBackup {
             return;
         };
         if let Some(replica) = self.0.replicas.borrow_mut().get_mut(&shard) {
-            replica.replace(asked_at, version, state);
+            replica.replace(version_at_request, version, state);
         }
     }
 
@@ -260,7 +261,7 @@ impl PrimaryBackup {
         for (node, call) in calls {
             let acknowledged: Result<PrimaryOk> = call.await;
             if acknowledged.is_err() {
-                self.0.heard.borrow_mut().remove(node);
+                self.0.last_heard.borrow_mut().remove(node);
             }
         }
     }
@@ -278,13 +279,13 @@ impl Replicas for PrimaryBackup {
         shard: ShardId,
         command: Command,
     ) -> Option<oneshot::Receiver<Output>> {
-        if !self.leads(cx, shard) {
+        if !self.is_primary_of(cx, shard) {
             return None;
         }
         let (output, version) = {
             let mut replicas = self.0.replicas.borrow_mut();
             let replica = replicas.get_mut(&shard)?;
-            replica.lead(cx.rng().random());
+            replica.become_primary(cx.rng().random());
             (replica.execute(&command), replica.version())
         };
         let (client, outcome) = oneshot::channel();
@@ -303,7 +304,7 @@ impl Replicas for PrimaryBackup {
     }
 
     fn read(&self, cx: &Context, shard: ShardId) -> Option<oneshot::Receiver<()>> {
-        self.leads(cx, shard).then(|| known(()))
+        self.is_primary_of(cx, shard).then(|| ready_receiver(()))
     }
 
     fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T> {
@@ -325,8 +326,11 @@ impl Replicas for PrimaryBackup {
 
     fn open_orders(&self, cx: &Context) -> Vec<Rc<OrderForm>> {
         let replicas = self.0.replicas.borrow();
-        let led = replicas.iter().filter(|(shard, _)| self.leads(cx, **shard));
-        led.flat_map(|(_, replica)| replica.shard().open_orders().cloned())
+        let led_replicas = replicas
+            .iter()
+            .filter(|(shard, _)| self.is_primary_of(cx, **shard));
+        led_replicas
+            .flat_map(|(_, replica)| replica.shard().open_orders().cloned())
             .collect()
     }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::hardened::shop::{Command, Output, Shard, ShardId};
 
 /// The limit on buffered out-of-order commands. At this limit, the replica assumes that the missing commands were lost.
-const MAX_EARLY: usize = 20;
+const MAX_OUT_OF_ORDER: usize = 20;
 
 /// The version of a shard's state: a random epoch that identifies one uninterrupted tenure of a primary, and the
 /// number of commands executed in that epoch.
@@ -24,7 +24,7 @@ pub(super) struct Replica {
     /// True if this node was the primary for the last command.
     is_primary: bool,
     /// Commands that arrived before their predecessors.
-    early: BTreeMap<u64, Command>,
+    out_of_order: BTreeMap<u64, Command>,
 }
 
 impl Replica {
@@ -33,7 +33,7 @@ impl Replica {
             shard: Shard::new(id),
             version: Version::default(),
             is_primary: false,
-            early: BTreeMap::new(),
+            out_of_order: BTreeMap::new(),
         }
     }
 
@@ -46,10 +46,10 @@ impl Replica {
     }
 
     /// Makes this replica the primary. If it was not the primary already, starts a new epoch with the given ID.
-    pub(super) fn lead(&mut self, epoch: u64) {
+    pub(super) fn become_primary(&mut self, epoch: u64) {
         if !self.is_primary {
             self.is_primary = true;
-            self.early.clear();
+            self.out_of_order.clear();
             self.version = Version { epoch, commands: 0 };
         }
     }
@@ -68,38 +68,38 @@ impl Replica {
             return false;
         }
         if version.commands > self.version.commands {
-            self.early.insert(version.commands, command);
+            self.out_of_order.insert(version.commands, command);
         }
         self.catch_up();
-        self.early.len() < MAX_EARLY
+        self.out_of_order.len() < MAX_OUT_OF_ORDER
     }
 
-    /// Replaces the state with the primary's `state`, unless that is stale. `asked_at` is the version that this
-    /// replica had when it requested the state.
-    pub(super) fn replace(&mut self, asked_at: Version, version: Version, state: Shard) {
+    /// Replaces the state with the primary's `state`, unless that is stale. `version_at_request` is the version
+    /// that this replica had when it requested the state.
+    pub(super) fn replace(&mut self, version_at_request: Version, version: Version, state: Shard) {
         let is_same_epoch = self.version.epoch == version.epoch;
         let is_stale = if is_same_epoch {
             self.version.commands >= version.commands
         } else {
             // Epochs are random, so they cannot be compared. But if this replica has entered a new epoch since its
             // request, as primary or as backup, the received state lacks the sales of that epoch.
-            self.version.epoch != asked_at.epoch
+            self.version.epoch != version_at_request.epoch
         };
         if is_stale {
             return;
         }
         self.is_primary = false;
         if !is_same_epoch {
-            self.early.clear();
+            self.out_of_order.clear();
         }
-        self.early = self.early.split_off(&(version.commands + 1));
+        self.out_of_order = self.out_of_order.split_off(&(version.commands + 1));
         self.version = version;
         self.shard = state;
         self.catch_up();
     }
 
     fn catch_up(&mut self) {
-        while let Some(command) = self.early.remove(&(self.version.commands + 1)) {
+        while let Some(command) = self.out_of_order.remove(&(self.version.commands + 1)) {
             self.execute(&command);
         }
     }

@@ -6,21 +6,21 @@ use super::Op;
 
 /// Describes a message in one line.
 pub fn describe(packet: &Packet<Op>) -> String {
-    let what = match &packet.rpc {
+    let description = match &packet.rpc {
         Rpc::PreVote {
             last_log_index,
             last_log_term,
         } => format!("PreVote, last entry {last_log_index}:{last_log_term}"),
         Rpc::PreVoteReply { granted, voters } => {
             let voters = describe_voters(voters.as_ref());
-            format!("PreVote reply, {}{voters}", yes(*granted))
+            format!("PreVote reply, {}{voters}", yes_or_no(*granted))
         }
         Rpc::RequestVote {
             last_log_index,
             last_log_term,
         } => format!("RequestVote, last entry {last_log_index}:{last_log_term}"),
         Rpc::RequestVoteReply { vote_granted } => {
-            format!("RequestVote reply, {}", yes(*vote_granted))
+            format!("RequestVote reply, {}", yes_or_no(*vote_granted))
         }
         Rpc::AppendEntries {
             prev_log_index,
@@ -66,13 +66,13 @@ pub fn describe(packet: &Packet<Op>) -> String {
             ..
         } => format!(
             "InstallSnapshot reply, has {received}, installed {}",
-            yes(*installed)
+            yes_or_no(*installed)
         ),
         Rpc::Propose { commands } => format!("Propose {commands:?}"),
         Rpc::ReadIndex { id } => format!("ReadIndex {id}"),
         Rpc::ReadIndexReply { id, index } => format!("ReadIndex reply {id}, apply {index}"),
     };
-    format!("term {}, {what}", packet.term)
+    format!("term {}, {description}", packet.term)
 }
 
 /// Describes a configuration, with a leading space. Returns an empty string for `None`.
@@ -82,7 +82,7 @@ fn describe_voters(voters: Option<&Voters>) -> String {
     })
 }
 
-fn yes(it: bool) -> &'static str {
+fn yes_or_no(it: bool) -> &'static str {
     if it { "yes" } else { "no" }
 }
 

@@ -47,7 +47,7 @@ impl Invariants {
     }
 
     /// Records a read that is about to start.
-    pub fn ask(&mut self, id: ReadId) {
+    pub fn record_read(&mut self, id: ReadId) {
         let last = self.committed.keys().next_back().copied();
         self.reads.insert(id, last.unwrap_or(0));
     }
@@ -87,10 +87,10 @@ impl Invariants {
             server.applied
         );
         for (id, index) in &output.reads {
-            let due = self.reads[id];
+            let required_index = self.reads[id];
             assert!(
-                *index >= due,
-                "read {id} misses what was committed up to {due}"
+                *index >= required_index,
+                "read {id} misses what was committed up to {required_index}"
             );
         }
     }
@@ -124,14 +124,14 @@ impl Invariants {
         let log = &raft.persistent().log;
         for entry in log.entries() {
             let key = (entry.index, entry.term);
-            let known = self.entries.entry(key);
+            let first_seen = self.entries.entry(key);
             let content = Content {
                 term_before: log.term_at(entry.index - 1),
                 command: entry.command.clone(),
                 voters: entry.voters.clone(),
             };
-            let known = known.or_insert_with(|| content.clone());
-            assert_eq!(*known, content, "log matching at {key:?}");
+            let first_seen = first_seen.or_insert_with(|| content.clone());
+            assert_eq!(*first_seen, content, "log matching at {key:?}");
         }
     }
 
@@ -139,14 +139,17 @@ impl Invariants {
     /// share a server.
     fn configuration_safety(&self, cluster: &Cluster) {
         let first = Voters::from(&cluster.names[..cluster.first_voters]);
-        let mut before = &first;
+        let mut previous = &first;
         for (index, voters) in &self.configurations {
-            let in_one = |of: &Voters, other: &Voters| {
-                of.iter().filter(|voter| !other.contains(voter)).count()
+            let count_missing = |configuration: &Voters, other: &Voters| {
+                configuration
+                    .iter()
+                    .filter(|voter| !other.contains(voter))
+                    .count()
             };
-            let changed = in_one(before, voters) + in_one(voters, before);
-            assert_eq!(changed, 1, "{before:?} becomes {voters:?} at {index}");
-            before = voters;
+            let changed = count_missing(previous, voters) + count_missing(voters, previous);
+            assert_eq!(changed, 1, "{previous:?} becomes {voters:?} at {index}");
+            previous = voters;
         }
     }
 

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::describe::{describe, describe_record};
 pub use self::invariants::Invariants;
-pub use self::timed::Timed;
+pub use self::timed::TimedCluster;
 
 /// A command with a name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,13 +50,13 @@ pub struct Server {
     /// The standing on its disk.
     standing: Option<Standing>,
     /// The standing that is being written, and the messages that wait for the write.
-    admitted: (Option<Standing>, Vec<Outbound<Packet<Op>>>),
+    pending_write: (Option<Standing>, Vec<Outbound<Packet<Op>>>),
     /// Time on its own clock.
     pub now: Duration,
     /// Names of the applied commands, and the index of the last applied entry.
     pub state: Vec<String>,
     pub applied: Index,
-    starts: u64,
+    start_count: u64,
 }
 
 /// A cluster of servers `n1`, `n2`, ….
@@ -104,11 +104,11 @@ impl Cluster {
             writing: None,
             admission: None,
             standing: None,
-            admitted: (None, Vec::new()),
+            pending_write: (None, Vec::new()),
             now: Duration::ZERO,
             state: Vec::new(),
             applied: 0,
-            starts: 0,
+            start_count: 0,
         };
         let mut cluster = Self {
             names: (1..=size).map(|i| NodeId::from(format!("n{i}"))).collect(),
@@ -145,8 +145,8 @@ impl Cluster {
     pub fn start(&mut self, i: usize) {
         let server = &mut self.servers[i];
         let persistent = server.stored();
-        server.starts += 1;
-        let seed = self.seed + 100 * i as u64 + server.starts;
+        server.start_count += 1;
+        let seed = self.seed + 100 * i as u64 + server.start_count;
         let (id, config) = (self.names[i].clone(), self.config.clone());
         let first_voters = &self.names[..self.first_voters];
         let raft = Raft::new(id, first_voters, config, seed, persistent);
@@ -164,7 +164,7 @@ impl Cluster {
         server.raft = None;
         if let (Some(output), true) = (server.writing.take(), is_written) {
             server.disk.extend(output.records);
-            server.standing = server.admitted.0.take();
+            server.standing = server.pending_write.0.take();
         }
     }
 
@@ -178,7 +178,7 @@ impl Cluster {
     }
 
     /// Advances the clock of one server.
-    pub fn pass(&mut self, i: usize, time: Duration) {
+    pub fn advance_clock(&mut self, i: usize, time: Duration) {
         let server = &mut self.servers[i];
         server.now += time;
         if let Some(raft) = &mut server.raft {
@@ -187,7 +187,7 @@ impl Cluster {
     }
 
     /// Advances the clock of one server to its next deadline.
-    pub fn pass_to_deadline(&mut self, i: usize) {
+    pub fn advance_to_deadline(&mut self, i: usize) {
         let server = &mut self.servers[i];
         if let Some(raft) = &mut server.raft {
             server.now = raft.deadline().max(server.now);
@@ -206,15 +206,15 @@ impl Cluster {
         let server = &mut self.servers[i];
         if let (Some(raft), None) = (&mut server.raft, &server.writing) {
             if let Some(snapshot) = raft.snapshot_to_provide() {
-                let state = state_of(i, &snapshot.data);
-                raft.provide_snapshot(text_of(&state).into());
+                let state = parse_snapshot(i, &snapshot.data);
+                raft.provide_snapshot(serialize_state(&state).into());
             }
             if let Some(admission) = &mut server.admission {
                 admission.tick(raft, server.now);
             }
             let output = raft.output();
             let messages = output.messages.clone();
-            server.admitted = match &mut server.admission {
+            server.pending_write = match &mut server.admission {
                 Some(admission) => (
                     Some(admission.standing().clone()),
                     admission.output(messages),
@@ -259,12 +259,12 @@ impl Cluster {
             return Output::default();
         };
         self.servers[i].disk.extend(output.records.iter().cloned());
-        let (standing, messages) = std::mem::take(&mut self.servers[i].admitted);
+        let (standing, messages) = std::mem::take(&mut self.servers[i].pending_write);
         self.servers[i].standing = standing;
         self.send(i, messages);
         let server = &mut self.servers[i];
         if let Some(snapshot) = &output.snapshot {
-            server.state = state_of(i, &snapshot.data);
+            server.state = parse_snapshot(i, &snapshot.data);
             server.applied = snapshot.last_included_index;
         }
         for entry in &output.committed {
@@ -299,8 +299,8 @@ impl Cluster {
     pub fn compact(&mut self, i: usize) {
         let server = &mut self.servers[i];
         let data = match self.config.local_snapshots {
-            true => format!("of server {i}: {}", text_of(&server.state)),
-            false => text_of(&server.state),
+            true => format!("of server {i}: {}", serialize_state(&server.state)),
+            false => serialize_state(&server.state),
         };
         if let Some(raft) = &mut server.raft {
             assert!(server.writing.is_none(), "a write is in progress");
@@ -309,9 +309,9 @@ impl Cluster {
     }
 
     /// Returns the index of the server with this name.
-    pub fn number(&self, name: &str) -> usize {
-        let number = self.names.iter().position(|n| **n == *name);
-        number.unwrap_or_else(|| panic!("there is no server {name}"))
+    pub fn index_of(&self, name: &str) -> usize {
+        let index = self.names.iter().position(|n| **n == *name);
+        index.unwrap_or_else(|| panic!("there is no server {name}"))
     }
 }
 
@@ -325,7 +325,7 @@ fn without_notes(messages: Vec<(NodeId, Packet<Op>)>) -> Vec<Outbound<Packet<Op>
 }
 
 /// Serializes the state of a server.
-fn text_of(state: &[String]) -> String {
+fn serialize_state(state: &[String]) -> String {
     serde_json::to_string(state).expect("strings are JSON")
 }
 
@@ -334,8 +334,8 @@ fn text_of(state: &[String]) -> String {
 /// # Panics
 ///
 /// Panics if the data is local to another server.
-fn state_of(i: usize, data: &str) -> Vec<String> {
-    let own = format!("of server {i}: ");
-    let text = data.strip_prefix(&own).unwrap_or(data);
+fn parse_snapshot(i: usize, data: &str) -> Vec<String> {
+    let own_prefix = format!("of server {i}: ");
+    let text = data.strip_prefix(&own_prefix).unwrap_or(data);
     serde_json::from_str(text).unwrap_or_else(|e| panic!("server {i} cannot read {data}: {e}"))
 }

@@ -9,12 +9,12 @@ use super::{Cluster, InFlight, Invariants, Op};
 const TICK_MS: u64 = 10;
 
 /// A cluster whose servers use the admission protocol. The invariants are checked after every tick.
-pub struct Timed {
+pub struct TimedCluster {
     pub cluster: Cluster,
     invariants: Invariants,
 }
 
-impl Timed {
+impl TimedCluster {
     pub fn new(size: usize, config: Config) -> Self {
         Self {
             cluster: Cluster::new(size, size, config, 0).with_admission(),
@@ -38,7 +38,8 @@ impl Timed {
                 }
             }
             for i in 0..self.cluster.servers.len() {
-                self.cluster.pass(i, Duration::from_millis(TICK_MS));
+                self.cluster
+                    .advance_clock(i, Duration::from_millis(TICK_MS));
                 let output = self.cluster.process_output(i);
                 self.invariants.check(&self.cluster, i, &output);
             }
@@ -62,7 +63,7 @@ impl Timed {
     }
 
     /// Restarts a server with an empty disk.
-    pub fn replace(&mut self, i: usize) {
+    pub fn replace_disk(&mut self, i: usize) {
         self.cluster.lose_disk(i);
         self.cluster.start(i);
     }
