@@ -5,8 +5,7 @@
 //! 1. It sends *begin* to the home shard and *reserve* to every product shard, in parallel. If all products are in one
 //!    shard, the reservation is a sale, and the client gets its reply now.
 //! 2. It sends *settle* to every product shard. The shards sell the items, or release their reservations if any
-//! shard voted no.
-//!    Then the client gets its reply.
+//!    shard voted no. Then the client gets its reply.
 //! 3. It sends *decide* to the home shard, which closes the order.
 //!
 //! The decision is fixed after phase 1, because every vote is final. All commands are idempotent, and a shard
