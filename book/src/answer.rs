@@ -161,7 +161,8 @@ pub(crate) fn prepare(question: &Resolved) -> (Simulation, Load) {
         .latency(Latency::constant(ms(setting.latency_ms)))
         .record_all_messages()
         .watch_states();
-    // If the adversary is the only source of requests, it numbers its keys and values from 0, so they fit in pictures.
+    // Attach no schedule if the adversary is the only source of requests. The adversary then numbers its keys and
+    // values from 0, which keeps them short enough for pictures.
     let commands = &question.commands;
     if setting.rate > 0.0 || !commands.is_empty() || commands.controls_messages() {
         simulation = simulation.commands(commands.clone());

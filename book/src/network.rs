@@ -15,7 +15,7 @@ pub(crate) enum Network {
 }
 
 impl Network {
-    /// Returns the schedule for a run on this network, or an error if a command needs the other network.
+    /// Returns the schedule for a run on this network, or an error if a command requires the `Independent` model.
     pub fn adapt(self, commands: Schedule) -> Result<Schedule, String> {
         match self {
             Network::Maelstrom => commands

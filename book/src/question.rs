@@ -87,7 +87,7 @@ pub(crate) struct Resolved {
     /// The workload's options that differ from their defaults.
     pub options: Vec<(String, String)>,
     pub brief: bool,
-    /// The part of the run that is kept, if it was shrunk.
+    /// The operations and faults that the shrinker kept, or `None` for a complete run.
     pub shrunk: Option<Reduction>,
 }
 

@@ -33,7 +33,7 @@ fn every_correct_step_is_valid_and_every_solution_reports_its_state() {
                 "{} {}: {why}",
                 challenge.name, step.name
             );
-            // An echo node has no state.
+            // Only the solutions must report a state, except for echo, whose node has none.
             let is_solution = Some(&step.name) == challenge.steps.last().map(|last| &last.name);
             if is_solution && challenge.name != "echo" {
                 let states = answer.run["states"].as_array();

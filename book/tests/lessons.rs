@@ -25,7 +25,7 @@ fn challenges() -> Vec<PathBuf> {
     folders
 }
 
-/// This also runs every command of every lesson, and checks what `lesson.toml` claims about it.
+/// This test also runs every command of every lesson, and checks what `lesson.toml` claims about it.
 #[test]
 fn lesson_pictures_and_metrics_match_their_runs() {
     let mut problems = Vec::new();

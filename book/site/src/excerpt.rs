@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-/// Marks omitted lines in an excerpt. The code after the marker may come from anywhere else.
+/// Marks omitted lines in an excerpt. The code after the marker need not be adjacent to the code before it.
 const ELLIPSIS: &str = "// …";
 
 /// A location in a source file.

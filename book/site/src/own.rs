@@ -43,7 +43,7 @@ pub const API: &str = "book/own/api.md";
 /// The directory with the task text of each official challenge, such as `3c.md`.
 pub const TASK_TEXTS: &str = "book/own/tasks";
 
-/// The initial text of the editor.
+/// The code that the editor initially contains.
 pub const START: &str = "\
 // Every node runs this code.
 // `handle` returns the reply to a request.

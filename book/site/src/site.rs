@@ -103,7 +103,8 @@ struct FileResolver<'a, 'b> {
     site: &'a mut Site<'b>,
     /// The file that contains the text. Links are relative to this file.
     file: &'a Path,
-    /// The page on which the text appears, or the file from which that page is generated.
+    /// The path of the page that shows the text, or of that page's source file. Generated URLs are relative to this
+    /// path.
     page: &'a Path,
     sources: Option<Sources>,
 }

@@ -107,7 +107,7 @@ pub fn all() -> Vec<Challenge> {
                 any_node(jobs::Jobs::new(cx, policy))
             }),
         )
-        // Jobs take about half a second, so that there are few of them.
+        // Make each job take about half a second, so that a run has few jobs.
         .with_options(&[("ms-per-unit", "100")]),
     ]
 }
@@ -192,8 +192,8 @@ fn registers() -> Vec<Step> {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     });
-    // This step opens a disk like the others, so it gets the same random numbers as `simple` and behaves identically
-    // until the incorrect commit.
+    // This step opens a disk that it does not use, so that it gets the same random numbers as `simple`. The two steps
+    // then behave identically until the incorrect commit.
     let flawed = on_disks(
         "no-term-check",
         "The one-file Raft without the term check. Wrong: a committed entry can be overwritten",

@@ -51,7 +51,7 @@ pub struct Step {
     cluster: Rc<dyn Fn() -> MakeNode>,
 }
 
-/// The nodes, the load and the network of a run.
+/// The cluster size, client load, latency and duration of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Setting {
     /// The number of nodes.

@@ -24,8 +24,8 @@ const CATALOG: &str = r#""catalog""#;
 /// With `"network":"maelstrom"`, the run uses the network model of the official tests. The default is `independent`.
 /// With `"shrunk":TOKEN`, the run is reduced as the shrinker's token specifies.
 ///
-/// A request for [the reader's own nodes](Question::own) first returns a [`Happening`](super::Happening). The caller
-/// replies with the nodes' output, an [`Acted`](super::Acted). This repeats until the simulator returns the [`Answer`],
+/// A request for [the reader's own nodes](Question::own) first returns an [`Happening`](super::Happening). The caller
+/// replies with the nodes' output, a [`Acted`](super::Acted). This repeats until the simulator returns the [`Answer`],
 /// which has an additional list of `warnings`. Sending a new request instead abandons the run.
 #[derive(Default)]
 pub struct Conversation {
@@ -77,7 +77,7 @@ impl Conversation {
                     suspended.exchange.borrow_mut().acted = Some(acted);
                     return self.resume(suspended);
                 }
-                // Any other line is either a new request or an error.
+                // A line that is not node output must be a new request, which abandons the suspended run.
                 Err(problem) => Request::parse(line).map_err(|_| problem)?,
             };
         }

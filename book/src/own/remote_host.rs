@@ -11,8 +11,8 @@ use eddy_bench::host::{Event, Host, StderrLine};
 use eddy_bench::seed::Seed;
 use serde::{Deserialize, Serialize};
 
-/// The maximum number of turns at one instant of virtual time. Nodes that need more are assumed to be in a message
-/// loop.
+/// The maximum number of turns (round trips to the caller) at one instant of virtual time. Nodes that need more are
+/// assumed to be in a message loop.
 const MAX_TURNS_PER_INSTANT: u32 = 10_000;
 
 /// The events for the nodes at one instant.
@@ -42,7 +42,7 @@ pub enum NodeEvent {
     Clock(i64),
 }
 
-/// The nodes' output in response to a [`Happening`].
+/// The nodes' output in response to an [`Happening`].
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Acted {
@@ -67,7 +67,7 @@ pub(super) struct Exchange {
     pub acted: Option<Acted>,
 }
 
-/// A host whose nodes are executed by the caller, through an [`Exchange`].
+/// A host whose nodes are executed by the caller, through a [`Exchange`].
 pub(super) struct RemoteHost {
     exchange: Rc<RefCell<Exchange>>,
     seed: Seed,

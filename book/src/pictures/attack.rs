@@ -15,7 +15,8 @@ use crate::question::Resolved;
 /// The maximum number of seeds to try.
 const SEEDS_MAX: u64 = 2000;
 
-/// How many shrunk attacks to compare. More take longer to find, and fewer tend to yield a longer attack.
+/// How many shrunk attacks to compare. A higher value slows the search, and a lower value tends to give a larger
+/// attack.
 const CANDIDATES: usize = 5;
 
 /// The budget for shrinking one attack, as a multiple of the cost of its run. The shrinker stops before exceeding it.
@@ -25,7 +26,7 @@ const SHRINK_BUDGET: u64 = 1000;
 struct Attack {
     seed: u64,
     shrunk: Reduction,
-    /// The number of operations and moves, which a reader has to follow.
+    /// The number of operations and adversary moves. Smaller attacks are easier to follow in the book.
     size: usize,
 }
 

@@ -8,9 +8,9 @@ use eddy_bench::svg::Svg;
 const STYLE: &str = include_str!("picture.css");
 
 const WIDTH: f64 = 960.0;
-/// Where the lanes begin, after the names of nodes.
+/// The x coordinate at which the lanes begin, to the right of the node names.
 pub(super) const LEFT: f64 = 118.0;
-/// Where the lanes end.
+/// The x coordinate at which the lanes end.
 pub(super) const END: f64 = WIDTH - 36.0;
 /// The space below the last lane, for time labels and the legend.
 const BOTTOM: f64 = 92.0;
@@ -58,7 +58,7 @@ impl Canvas {
         OnLane { lane, along }
     }
 
-    /// Draws labeled time ticks, 10 ms apart or further apart in a longer picture.
+    /// Draws labeled time ticks. They are at least 10 ms apart, and the spacing grows with the picture's duration.
     pub fn times(&mut self) {
         let (start, end) = (*self.span.start(), *self.span.end());
         let steps = [

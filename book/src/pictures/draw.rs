@@ -7,7 +7,7 @@ use super::scene::{Lane, Message, Role, Scene};
 const CHAR_WIDTH: f64 = 8.6;
 /// The approximate width of a bold letter.
 const BOLD_CHAR_WIDTH: f64 = 9.8;
-/// The shortest wait that is shown, in microseconds.
+/// The shortest delay between receiving and forwarding the value that is drawn, in microseconds.
 const MIN_WAIT: i64 = 20_000;
 
 /// Returns the picture as a standalone SVG document.

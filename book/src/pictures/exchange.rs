@@ -210,7 +210,7 @@ impl Drawing<'_> {
             return;
         };
         let faults = fault_intervals(run.history());
-        // The node, name, start and end of each fault. The name determines whether the node keeps its state.
+        // The node, kind, start and end of each fault. A paused node keeps its state, but a killed node loses it.
         let outages = faults.iter().flat_map(|fault| {
             let [from, to] = [fault.from, fault.to].map(|at| at.as_micros() as i64);
             let nodes = fault.nodes.iter();

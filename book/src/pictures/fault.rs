@@ -12,7 +12,7 @@ pub(super) struct Fault {
     name: String,
     from: i64,
     to: i64,
-    /// The index of each lane that is cut off from the next lane, with a label for the cut.
+    /// The partition lines to draw. Each has the index of the lane above it, and a label.
     walls: Vec<(usize, &'static str)>,
 }
 
@@ -49,7 +49,7 @@ impl Fault {
         self.name == "partition"
     }
 
-    /// Shades the fault's interval, and draws a wall between adjacent lanes that are cut off from each other.
+    /// Shades the fault's interval, and draws a partition line between adjacent lanes that are cut off from each other.
     pub fn draw(&self, canvas: &mut Canvas) {
         let from = canvas.x(self.from).max(LEFT);
         let to = canvas.x(self.to).min(END);

@@ -35,8 +35,8 @@ impl Lesson {
     ///
     /// # Errors
     ///
-    /// Returns an error if a run cannot be simulated or contradicts a claim, or if the README has a command without a
-    /// claim or names code that does not exist. The message has one paragraph per problem.
+    /// Returns an error if a run cannot be simulated or contradicts a claim, or if the README names code that does not
+    /// exist or has a command whose verdict `lesson.toml` does not state. The message has one paragraph per problem.
     pub fn of(folder: &Path) -> Result<Option<Lesson>, String> {
         if !folder.join("lesson.toml").exists() {
             return Ok(None);

@@ -62,8 +62,8 @@ fn body(table: &MessageTable, row: &MessageRow) -> Json {
     serde_json::from_str(table.body(row)).unwrap_or_default()
 }
 
-/// Returns the byte ranges of the field values in a JSON line. Nested objects are searched, but not returned
-/// themselves.
+/// Returns the byte ranges of the field values in a JSON line. For a nested object, returns the values inside it rather
+/// than the object.
 fn values(line: &str) -> Vec<Range<usize>> {
     let mut values = Vec::new();
     let mut read = 0;

@@ -96,7 +96,7 @@ impl Logs {
         let is_leader = ["leader", "primary"].contains(&&*state.role);
         let class = if is_leader { "small leads" } else { "small" };
         svg.text(class, (x, y + 10.0), &state.role_in_term());
-        // A leader begins its term with an entry that has no text.
+        // Skip the no-op entries with which leaders begin their terms. They have no text.
         let entries: Vec<(usize, &Entry)> = state
             .entries_from(self.from_index.unwrap_or(1))
             .filter(|(_, entry)| !entry.text().is_empty())

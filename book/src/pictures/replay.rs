@@ -25,7 +25,7 @@ const TIME_WIDTH: usize = 12;
 ///
 /// # Errors
 ///
-/// The folder has no valid `lesson.toml`.
+/// Returns an error if the folder has no valid `lesson.toml`.
 pub fn list_runs(folder: &Path) -> Result<String, String> {
     let lines: Vec<String> = Spec::read(folder)?
         .runs
@@ -39,11 +39,11 @@ pub fn list_runs(folder: &Path) -> Result<String, String> {
 ///
 /// # Errors
 ///
-/// The folder has no valid `lesson.toml`, or the lesson has no such run or step.
+/// Returns an error if the folder has no valid `lesson.toml`, or if the lesson has no such run or step.
 pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, String> {
     let spec = Spec::read(folder)?;
     let challenge = folder.file_name().unwrap_or_default().to_string_lossy();
-    // A run that is named after its step also has the step's aliases.
+    // If a run is named after its step, the step's aliases select the run as well.
     let lesson_run = spec.run(name).or_else(|unknown| {
         let step = catalog::challenge(&challenge)?.take_step(Some(name));
         step.and_then(|step| spec.run(&step.name)).or(Err(unknown))

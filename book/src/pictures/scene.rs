@@ -46,7 +46,7 @@ pub(super) struct Message {
     pub role: Role,
 }
 
-/// How a message relates to the followed value.
+/// How a message relates to the value that the picture traces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Role {
     /// The message is unrelated to the value.
@@ -138,7 +138,7 @@ impl Scene {
     }
 }
 
-/// Returns the followed value's arrival time at its first node, its kind and its text.
+/// Finds the value to trace. Returns when it arrived at its first node, its kind and its text.
 fn followed(
     run: &Run,
     table: &MessageTable,

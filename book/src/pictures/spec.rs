@@ -24,7 +24,7 @@ use crate::question::Resolved;
 pub(super) struct Spec {
     #[serde(rename = "run")]
     pub runs: Vec<LessonRun>,
-    /// The site generator reads and checks the steps.
+    /// The `[[step]]` tables. They are ignored here, because the site generator reads and checks them.
     #[serde(default, rename = "step")]
     _steps: IgnoredAny,
 }
@@ -41,7 +41,7 @@ pub(super) struct LessonRun {
     /// A later step that the lesson claims is valid in the same scenario.
     fixed_by: Option<String>,
     pub seed: Option<u64>,
-    /// The shrinker's token for the part of the run that is kept.
+    /// The token that the shrinker printed, which encodes the operations and faults to keep.
     pub shrunk: Option<String>,
     pub nodes: Option<usize>,
     pub rate: Option<f64>,

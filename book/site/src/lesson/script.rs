@@ -32,7 +32,7 @@ struct Step {
     heading: Option<String>,
     /// The scenario that demonstrates the step.
     run: String,
-    /// What to look for in that scenario, if the verdict does not show it.
+    /// What the reader should watch for, if the verdict alone does not show the step's effect.
     note: Option<String>,
 }
 

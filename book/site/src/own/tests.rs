@@ -12,8 +12,8 @@ use serde_json::{Value as Json, json};
 
 use super::*;
 
-/// The maximum number of operations in a test. At the rates of some challenges, the official duration takes a minute in
-/// an unoptimized build.
+/// The maximum number of operations in a test. Without this limit, the challenges with high request rates take a minute
+/// in an unoptimized build.
 const MAX_OPERATIONS: u64 = 1000;
 
 fn repository() -> &'static Path {

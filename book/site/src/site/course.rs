@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use crate::lesson::Rendered;
 
-/// Lesson 0, which has no cluster.
+/// The path of lesson 0, which has no cluster view.
 pub const BASICS: &str = "docs/basics.md";
 
 /// The introduction on the index page and in its link preview.
@@ -14,7 +14,7 @@ pub const PITCH: &str = "Each lesson starts with a program that fails and ends w
 /// The part of the course that a lesson belongs to.
 #[derive(Clone, Copy, PartialEq)]
 enum Part {
-    /// Fly.io's challenges with these numbers.
+    /// A lesson that solves the Fly.io challenges with these numbers.
     Official(&'static [&'static str]),
     Maelstrom,
     /// An unnumbered companion to the preceding Maelstrom lesson.

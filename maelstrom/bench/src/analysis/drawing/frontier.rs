@@ -3,7 +3,8 @@
 use crate::svg::{Svg, px};
 use crate::text::rounded;
 
-/// The chart has a background of its own, so it is legible even if the page and the browser disagree about the theme.
+/// The style sheet. It gives the chart an opaque background, so the chart is legible even if the page and the browser
+/// disagree about the theme.
 const STYLE: &str = "\
 svg{--paper:#fff;--ink:#1f2328;--quiet:#59636e;--grid:#e4e8ec;--limit:#1a7f37;--step:#0969da;--solution:#8250df;--own:#bc4c00}
 @media (prefers-color-scheme:dark){svg{--paper:#0d1117;--ink:#f0f6fc;--quiet:#9198a1;--grid:#262c36;--limit:#3fb950;--step:#58a6ff;--solution:#d2a8ff;--own:#ffa657}}
@@ -30,7 +31,8 @@ const MARGIN: f64 = 16.0;
 const CHAR_WIDTH: f64 = 7.0;
 const LINE_HEIGHT: f64 = 13.0;
 
-/// The distances from a point at which to try its label, in order. All but the first get a leader line.
+/// The distances from a point at which to try its label, in order. At every distance but the first, a line connects the
+/// label to its point.
 const LABEL_DISTANCES: [f64; 4] = [8.0, 20.0, 34.0, 50.0];
 
 /// A chart with one panel for each kind of latency.

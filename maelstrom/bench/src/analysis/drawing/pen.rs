@@ -17,7 +17,7 @@ impl Point {
         Point { x, y }
     }
 
-    /// Returns the point at the fraction `share` of the way to `other`.
+    /// Returns the point at the given `fraction` of the way to `other`.
     pub fn towards(self, other: Point, share: f64) -> Point {
         Point {
             x: self.x + (other.x - self.x) * share,

@@ -84,7 +84,7 @@ impl<'a> Plan<'a> {
             moments.extend(mark.to.map(|to| (to, mark.event, true, number)));
         }
         moments.sort();
-        // The lanes that have an operation in the last column.
+        // The lanes that already have an operation in the current column.
         let mut taken: Vec<usize> = Vec::new();
         for (at, _, is_end, number) in moments {
             let Placed { mark, from, .. } = self.marks[number];

@@ -13,7 +13,7 @@ const RADIUS: f64 = 4.0;
 /// The radius of a dot, and half the width of a cross, in pixels.
 const MARKER_RADIUS: f64 = 7.0;
 
-/// How far a wall is inset from each end of its band, in pixels.
+/// The distance between each end of a partition line and the edge of the fault's shaded band, in pixels.
 const WALL_INSET: f64 = 6.0;
 
 /// The direction in which time runs.
@@ -100,7 +100,7 @@ impl Lanes {
         }
     }
 
-    /// Draws a message that was lost at the fraction `share` of the way to its destination. Returns the end of its
+    /// Draws a message that was lost at the given `fraction` of the way to its destination. Returns the end of its
     /// line.
     pub fn lost_message(
         &self,
@@ -144,7 +144,7 @@ impl Lanes {
         svg.circle(class, self.locate(at), MARKER_RADIUS);
     }
 
-    /// Returns the point at the fraction `share` of the way from `from` to `to`.
+    /// Returns the point at the given `fraction` of the way from `from` to `to`.
     pub fn between(&self, from: OnLane, to: OnLane, share: f64) -> (f64, f64) {
         let (from, to) = (self.locate(from), self.locate(to));
         (

@@ -160,7 +160,7 @@ impl Plan<'_> {
         self.lanes
             .band(pen.svg, "band", from..to.max(from + 3.0), across);
         if a != b {
-            // The wall is beside the lane that is cut off, on the side of the other lane.
+            // Draw the partition line next to lane `b`, on the side that faces lane `a`.
             self.lanes
                 .wall(pen.svg, if a < b { b - 1 } else { b }, from..to);
         }

@@ -12,8 +12,8 @@ use crate::net::{Fate, Intervention};
 /// A row of the message table.
 pub(super) type Row = usize;
 
-/// A cause of an anomaly. If several apply, the smallest is reported, so the more specific variants come first. Within
-/// a variant, the first field breaks ties. If explanations of a variant vary in length, that field reflects the length.
+/// A cause of an anomaly. If several apply, the smallest is reported, so the more specific variants come first. Causes
+/// of the same variant are ordered by their first field, which is chosen so that shorter explanations come first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Cause {
     /// No poll ever returns the message at the requested offset.
@@ -173,7 +173,8 @@ impl From<Vec<Row>> for DeliveryPath {
     }
 }
 
-/// The node that decided an operation, which means that it replied without waiting for another server.
+/// A record of how a node decided an operation. A node decides an operation if it replies without waiting for another
+/// server.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Decision {
     pub operation: usize,

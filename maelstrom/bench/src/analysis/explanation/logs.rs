@@ -108,7 +108,7 @@ impl Results {
         } else if self.verdict() == Verdict::Valid || self.is_interrupted() {
             Vec::new()
         } else {
-            // Without an anomaly, a run fails because operations did not succeed.
+            // The run failed without an anomaly, so use the node of the first operation that did not succeed.
             let first_failure = history.clients().find(|op| {
                 matches!(op.kind, Kind::Fail | Kind::Info) && !NEVER_OK.contains(&&*op.f)
             });

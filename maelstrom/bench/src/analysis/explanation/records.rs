@@ -158,7 +158,7 @@ impl<'a> Records<'a> {
         self.pair(operation).1.filter(|done| done.kind == Kind::Ok)
     }
 
-    /// Returns the node of an operation, or the name of the client if the node is unknown.
+    /// Returns the name of the node that an operation was sent to, or the client's name if that node is unknown.
     pub fn node(&self, operation: &Operation) -> String {
         let node = self.known_node(operation);
         node.unwrap_or_else(|| self.client(operation))
@@ -202,14 +202,14 @@ impl<'a> Records<'a> {
         format!("{client} {action}{place}")
     }
 
-    /// Returns `before_node` followed by the node of an operation, or an empty string if the node is unknown.
+    /// Returns `preposition` followed by the node of an operation, or an empty string if the node is unknown.
     pub fn place(&self, operation: &Operation, before_node: &str) -> String {
         let node = self.known_node(operation);
         node.map_or_else(String::new, |node| format!("{before_node}{node}"))
     }
 
-    /// Returns the nodes of `operations` followed by the verb `of_nodes`, as in `n1 and n2 had`. If the nodes are
-    /// unknown, uses the clients and `of_clients` instead, as in `client 3 found`.
+    /// Returns the nodes of `operations` followed by `node_verb`, as in `n1 and n2 had`. If the nodes are unknown, uses
+    /// the clients and `client_verb` instead, as in `client 3 found`.
     pub fn who(&self, operations: &[&Operation], [of_nodes, of_clients]: [&str; 2]) -> String {
         let mut names: Vec<String> = Vec::new();
         for name in operations.iter().map(|operation| self.node(operation)) {

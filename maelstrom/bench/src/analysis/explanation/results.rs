@@ -20,8 +20,8 @@ impl Results {
         self.name_clients(clients.collect());
     }
 
-    /// Explains a deterministic run, and tests the cause by replays. [`explain`](Results::explain) keeps this
-    /// tested explanation if it is called later.
+    /// Explains a deterministic run, and tests the cause by replays. [`explain`](Results::explain) does not overwrite
+    /// this explanation when it is called later.
     #[doc(hidden)]
     pub fn explain_by_replay(
         &mut self,

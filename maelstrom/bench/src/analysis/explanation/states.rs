@@ -38,8 +38,8 @@ fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, valu
     }
 }
 
-/// Annotates the last operation of each node with that node's role. Does nothing if the only leader served the last
-/// operation, because the roles then explain nothing.
+/// Annotates the last operation of each node with that node's role. Skips the annotation if there is exactly one leader
+/// and it served the last operation, because the roles then do not explain the anomaly.
 fn add_roles(timeline: &mut Timeline, states: &StateLog) {
     let mut last: BTreeMap<usize, (Duration, usize)> = BTreeMap::new();
     for (number, mark) in timeline.marks.iter().enumerate() {

@@ -16,8 +16,8 @@ use crate::trace::MessageRow;
 /// The maximum length of an operation's value, in characters.
 const MAX_VALUE_CHARS: usize = 160;
 
-/// The limit for an operation that is evidence of an anomaly. It is higher because the reader needs to find one
-/// particular value.
+/// The maximum length of the value of an operation that proves an anomaly, in characters. This limit is higher, so that
+/// users can search a long list for the element in question.
 const MAX_CITED_CHARS: usize = 20_000;
 
 /// The messages as columns of numbers, which are computed lazily during serialization.

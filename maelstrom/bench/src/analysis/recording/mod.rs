@@ -42,7 +42,8 @@ const MAX_LOG_LINES: usize = 200_000;
 /// The maximum total size of the log lines, in bytes before compression.
 const MAX_LOG_BYTES: usize = 20 << 20;
 
-/// How many bytes of message bodies to search for value fields. The book repeats this search after every command.
+/// How many bytes of message bodies to search for value fields. The limit keeps the search fast, because the book
+/// repeats it after every command.
 const MAX_SEARCHED_BYTES: usize = 512 << 10;
 
 /// The inputs of a recording.
@@ -277,7 +278,8 @@ impl<'a> Recording<'a> {
         let column = states.reports.iter().take_while(fits).filter_map(|report| {
             let mut line = String::new();
             report.write_line(&mut line);
-            // This sorts the fields, so that the player shows them in the same order in every state.
+            // Parsing and reserializing the line sorts its fields, so that the player shows them in the same order in
+            // every state.
             let row: Json = line.parse().ok()?;
             RawValue::from_string(row.to_string()).ok()
         });
@@ -362,7 +364,7 @@ pub struct Timeline<'a> {
     pub messages: bool,
     /// The node that each process talked to.
     pub nodes: &'a BTreeMap<u64, &'a str>,
-    /// The client of each process.
+    /// The name of each process's client.
     pub clients: &'a BTreeMap<u64, &'a str>,
 }
 

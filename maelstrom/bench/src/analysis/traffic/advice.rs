@@ -4,8 +4,8 @@ use serde::Serialize;
 
 use super::{Path, Traffic, ValueStats};
 
-/// The fraction of all messages at which a cost becomes worth reporting. Our final broadcast solution stays below it,
-/// and every earlier step is above it.
+/// The fraction of all messages at which a cost becomes worth reporting. Our final broadcast solution stays below this
+/// threshold, and every earlier step exceeds it.
 const NOTABLE_SHARE: f64 = 0.25;
 
 /// The mean number of values per message below which messages count as not batched.
@@ -15,7 +15,8 @@ const BATCHED_VALUES_MIN: f64 = 2.0;
 /// two values.
 const BATCHABLE_RATE_MIN: f64 = 10.0;
 
-/// The fraction of a path's total time above which a wait at one node is more than a scheduling delay.
+/// A wait at one node counts as deliberate, rather than as a scheduling delay, if it takes at least this fraction of
+/// the path's total time.
 const NOTABLE_WAIT: f64 = 0.1;
 
 /// The number of hops in the longest path through a star.
@@ -143,11 +144,12 @@ fn largest_waste(traffic: &Traffic, spread: &ValueStats) -> Option<Advice> {
         "Send a batch only when a value is waiting for that neighbour.",
     );
     let is_busy = spread.per_second >= BATCHABLE_RATE_MIN;
-    // With few values, heartbeats make up much of the traffic of any design.
+    // Report empty messages only in a busy run. With few values, heartbeats make up much of the traffic of any design.
     let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty)));
     let is_batched = spread.per_message() >= BATCHED_VALUES_MIN;
     if is_batched && traffic.share(traffic.needless_retries) < NOTABLE_SHARE / 2.0 {
-        // Periodic gossip has no timeout to tune, and old values cost no extra messages if they travel with a new one.
+        // This looks like periodic gossip, which has no retry timeout to tune. Count only batches without any new
+        // value, because old values that accompany a new one cost no extra messages.
         let finding = spent_on(
             costs.repeated,
             "batches whose values the same sender has all delivered before",
@@ -158,7 +160,8 @@ fn largest_waste(traffic: &Traffic, spread: &ValueStats) -> Option<Advice> {
         candidates.push((costs.resent, resent));
     }
     if is_batched {
-        // A batch is sent whether or not the receiver already has some of its values. Only fewer links save messages.
+        // Count redundant links rather than duplicate values. A batch is sent even if the receiver already has some of
+        // its values, so only removing links saves messages.
         candidates.push((costs.spare_links, many_links(spread)));
     } else {
         let finding = spent_on(
@@ -212,7 +215,8 @@ fn unbatched(spread: &ValueStats) -> Advice {
         spread.per_second
     );
     let mut remedy = "Collect values for a short time and send them in one batch.".to_owned();
-    // Each value must reach every other node, which takes half of a tree's directed links.
+    // To reach every other node, each value must cross one link per node. That is half of a spanning tree's directed
+    // links.
     let per_link = spread.per_second * (spread.tree_links / 2) as f64 / spread.links.max(1) as f64;
     if spread.links > spread.tree_links && per_link < BATCHABLE_RATE_MIN {
         remedy += &format!(
@@ -269,7 +273,7 @@ fn service_per_operation(traffic: &Traffic) -> Option<String> {
 }
 
 fn counter(traffic: &Traffic) -> Option<Advice> {
-    // A failed compare-and-set wastes a read, the attempt and both replies.
+    // Each failed compare-and-set wastes four messages: the read, the compare-and-set and their replies.
     let contention = traffic.share(4 * traffic.errors);
     if traffic.with_services > 0 && contention >= 0.5 {
         let finding = format!("{} requests fail with an error.", traffic.errors);
@@ -297,7 +301,8 @@ fn kafka(traffic: &Traffic) -> Option<Advice> {
 
 fn registers(traffic: &Traffic) -> Option<Advice> {
     let per_op = traffic.per_op(traffic.messages - traffic.with_services);
-    // Most transactions write, so sending each write set immediately exceeds this threshold even without replies.
+    // Most transactions write, so a node that replicates each write set separately exceeds this threshold, even without
+    // acknowledgements.
     (per_op >= 0.5).then(|| {
         Advice::new(
             "rounds",

@@ -71,7 +71,7 @@ pub struct NodeCount {
     pub node: String,
     /// The number of messages that the node sent or received.
     pub messages: usize,
-    /// The mean of that number over all nodes.
+    /// The mean of `messages` over all nodes.
     pub mean: f64,
 }
 
@@ -145,7 +145,7 @@ impl Traffic {
     }
 }
 
-/// Returns the fields of a body. A body that was truncated has none.
+/// Returns the fields of a message body, or an empty map if the body was truncated.
 fn fields(table: &MessageTable, row: &MessageRow) -> Map<String, Json> {
     serde_json::from_str(table.body(row)).unwrap_or_default()
 }

@@ -50,13 +50,13 @@ pub struct ValueStats {
     pub(super) costs: Costs,
 }
 
-/// The delivered messages, broken down by purpose. A message with several values is split evenly among them. A reply
-/// counts toward its request's category, unless the request delivered something new.
+/// The delivered messages, broken down by purpose. A message with several values is split evenly among them. A reply to
+/// a wasted message counts toward the same category as that message. Replies to useful messages are counted separately.
 #[derive(Debug, Default)]
 pub(super) struct Costs {
     /// Messages with values that were new to the receiver.
     pub useful: f64,
-    /// All replies without a value.
+    /// All bare replies, which are replies that carry no value.
     pub bare_replies: f64,
     /// The bare replies to useful messages.
     pub acknowledgements: f64,
@@ -110,7 +110,7 @@ impl Path {
     }
 }
 
-/// When a node first received a value, and in which message. `by` is `None` if the value came from a client.
+/// When a node first received a value, and in which message. `message` is `None` if the value came from a client.
 #[derive(Clone, Copy)]
 struct Receipt<'a> {
     at_us: i64,

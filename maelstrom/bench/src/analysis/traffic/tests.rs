@@ -54,7 +54,8 @@ impl Log {
     }
 }
 
-/// Gives n0 a value every 20 ms. Each node immediately forwards a new value over its other links, encoded by `body`.
+/// Simulates flooding. A client sends n0 a value every 20 ms. Each node immediately forwards a new value over its other
+/// links, encoded by `body`.
 fn flood(links: &[(usize, usize)], body: impl Fn(i64) -> Json) -> Log {
     let mut log = Log::default();
     let name = |node: usize| format!("n{node}");
@@ -141,8 +142,8 @@ fn encoded_values_are_reported_as_untraceable() {
     assert!(traffic.values.is_none());
 }
 
-/// Gives n1 a value every 20 ms. The values travel in batches through n0 to n2. `first` maps a batch's index to its
-/// first value.
+/// Simulates batching. A client sends n1 a value every 20 ms. The values travel in batches through n0 to n2. `first`
+/// maps a batch's index to its first value.
 fn batches(first: impl Fn(i64) -> i64, is_acknowledged: bool) -> Traffic {
     let mut log = Log::default();
     for batch in 0..VALUES / 10 {
@@ -181,8 +182,8 @@ fn periodic_gossip_of_all_values_is_not_advised_to_retry() {
     assert_eq!(step(&batches(|_| 0, false), None), Some("timed"));
 }
 
-/// Gives each of five nodes two values per round. `batches_of` takes a node and the round's first value, and returns
-/// each receiver with its batch.
+/// Simulates rounds of batches. In each round, a client sends two values to each of five nodes. `batches_of` takes a
+/// node and the round's first value, and returns each receiver with its batch.
 fn rounds(batches_of: impl Fn(i64, i64) -> Vec<(i64, Vec<i64>)>) -> Traffic {
     let mut log = Log::default();
     let name = |node: i64| format!("n{node}");
@@ -223,7 +224,7 @@ fn star_whose_batches_repeat_known_values_is_not_advised_to_use_a_star() {
         0 => (1..5)
             .map(|dest| (dest, (first..first + 10).collect()))
             .collect(),
-        // A leaf returns the hub's last batch with its own values.
+        // A leaf sends the hub's last batch back to the hub, together with its own new values.
         _ => {
             let known = (first - 10).max(0)..first;
             let known = known.filter(|value| value % 10 / 2 != node);

@@ -78,7 +78,8 @@ impl Values {
 
     fn explain_sightings(&self, messages: &[Message<'_>]) -> bool {
         let mut unexplained = self.sightings.clone();
-        // Go's `omitempty` leaves the value 0 out of a message, and the receiver still gets it.
+        // Ignore the value 0. Go's `omitempty` leaves it out of a message, but the receiver still decodes the missing
+        // field as 0.
         unexplained.retain(|&(_, value), _| value != 0);
         for (Message { row, .. }, values) in messages.iter().zip(&self.carried) {
             for &value in values {

@@ -8,8 +8,8 @@ use super::{Facts, Field, ValueFields};
 /// The maximum length of an array that may be an entry of a store, such as `["w", 3, 7]`.
 const TUPLE_MAX: usize = 5;
 
-/// A callback that takes a field's path and a value in that field. Both are borrowed, because a run's messages hold
-/// millions of values.
+/// A callback that takes a field's path and a value in that field. Both are borrowed to avoid allocations, because a
+/// run's messages hold millions of values.
 type Found<'a> = &'a mut dyn FnMut(&str, &str);
 
 impl ValueFields<'_> {

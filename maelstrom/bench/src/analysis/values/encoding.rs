@@ -31,7 +31,7 @@ pub(super) fn append_text(value: &Json, out: &mut String) -> bool {
     match value {
         Json::Number(number) => match number.as_u64() {
             Some(integer) => out.push_str(itoa::Buffer::new().format(integer)),
-            // Some JSON libraries write 7 back as `7.0`.
+            // Strip a trailing `.0`, because some JSON libraries serialize 7 as `7.0`.
             None => out.push_str(number.to_string().trim_end_matches(".0")),
         },
         Json::String(text) => out.push_str(text),

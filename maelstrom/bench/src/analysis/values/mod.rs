@@ -27,8 +27,8 @@ const SAMPLED_MESSAGES: usize = 40;
 /// The number of extra values to trace, in case the requested values do not reveal which fields hold values.
 const REFERENCE_VALUES: usize = 6;
 
-/// The number of values to trace to find all the value fields in a set workload. A field that carries 5% of the values
-/// is found 96% of the time.
+/// The number of values to trace to find all the value fields in a set workload. With this sample size, a field that
+/// carries 5% of the values is found with a probability of 96%.
 const SET_SAMPLE: usize = 64;
 
 /// The maximum number of sampled values to trace in order to test the fields.
@@ -55,7 +55,7 @@ pub struct ValueFields<'a> {
     pub(super) table: &'a MessageTable,
     /// Every value that clients sent, as text.
     given: BTreeMap<String, Origins>,
-    /// The rows and fields in which the followed values occur, in the order of sending.
+    /// The rows and fields in which the traced values occur, in the order of sending.
     occurrences: Occurrences,
     /// The values for which all occurrences have been recorded.
     followed: BTreeSet<String>,

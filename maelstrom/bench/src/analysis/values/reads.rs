@@ -65,7 +65,7 @@ impl ValueFields<'_> {
         sightings
     }
 
-    /// Keeps only the fields that the sightings confirm. Without sightings nothing changes.
+    /// Keeps only the fields that the sightings confirm. Keeps all fields if there are no sightings.
     pub(in crate::analysis) fn confirm(&mut self, sightings: &Sightings) {
         if sightings.is_empty() {
             return;

@@ -21,7 +21,7 @@ impl NetworkControl {
         self.cut_links(both)
     }
 
-    /// Drops messages from the nodes in `mute` to the nodes in `deaf`, until the returned guard is dropped.
+    /// Drops messages from `senders` to `receivers`, until the returned guard is dropped.
     pub fn cut_one_way(&self, deaf: &[usize], mute: &[usize]) -> Cut {
         self.cut_links(deaf.iter().flat_map(|&a| mute.iter().map(move |&b| (a, b))))
     }

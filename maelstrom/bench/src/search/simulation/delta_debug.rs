@@ -20,7 +20,8 @@ pub(super) fn delta_debug<T: Clone>(
     let mut size = items.len();
     loop {
         size = size.div_ceil(2);
-        // The position counts from the back, because a test may also drop items that precede the chunk.
+        // Track the position as a distance from the end of the list, because a test may also drop items that precede
+        // the chunk.
         let mut untried = items.len();
         while untried > 0 {
             let start = items.len() - untried;

@@ -22,7 +22,8 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
         return Ok(None);
     }
     let mut tables = [MessageTable::read(first)?, MessageTable::read(replay)?];
-    // Times are relative to the end of setup, or to the first message if the run aborted during setup.
+    // Align the two logs on their first messages. Their time origins may differ, because times are relative to the end
+    // of setup unless the run aborted during setup.
     if let [Some(start), Some(replay_start)] = tables
         .each_ref()
         .map(|table| Some(table.rows.first()?.sent_us))
@@ -36,7 +37,7 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
         .map(|index| (index, tables.each_ref().map(|table| Sent::at(table, index))))
         .find(|(_, [first, replay])| first != replay);
     let Some((index, [first, replay])) = differing else {
-        // A table keeps only the beginning of a very long body.
+        // The logs differ but the tables match, so the difference is in the truncated part of a very long body.
         return Ok(Some("a very long message differs near its end".to_owned()));
     };
     let skipped = match (&first, &replay) {

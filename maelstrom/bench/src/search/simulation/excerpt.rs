@@ -16,12 +16,13 @@ use crate::trace::fault_intervals;
 /// the value that a compare-and-set expects.
 const CONTEXTS: [usize; 3] = [0, 2, 4];
 
-/// The number of extra trials with different random numbers, shared round-robin among the excerpts. If no excerpt can
-/// fail, these trials only reduce the budget for delta debugging.
+/// The number of extra trials with different random numbers, shared round-robin among the excerpts. The number is
+/// limited because, if no excerpt can fail, these trials waste budget that delta debugging needs.
 const RETRIES: usize = 24;
 
-/// How much further from the last fault a retry moves the operations before and after it. A write then replicates
-/// before the fault begins, and a typical election is over before the next read. Much more would let nodes catch up.
+/// How far a retry moves each operation away from the last fault. With this margin, an earlier write replicates before
+/// the fault begins, and a typical election ends before the next read. A much larger margin would let lagging nodes
+/// catch up, which hides the failure.
 const MARGIN: Duration = Duration::from_millis(500);
 
 /// The part of a run that shows its failure. Operations and faults are identified by their index in the run.
@@ -39,7 +40,7 @@ pub(super) struct Witnesses {
 pub(super) struct Excerpt {
     pub operations: Vec<PinnedOperation>,
     pub faults: BTreeSet<usize>,
-    /// Whether the nodes get other random numbers.
+    /// Whether this is a retry, in which the nodes get different random numbers.
     pub is_retry: bool,
 }
 
@@ -68,7 +69,8 @@ impl Witnesses {
         }
         if let Some((&from, &to)) = times.first().zip(times.last()) {
             let faults = fault_intervals(history);
-            // A fault on several nodes has several intervals.
+            // Number the faults by their distinct start entries, because a fault on several nodes has several
+            // intervals.
             let starts: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
             let during = faults.iter().filter(|fault| fault.is_between(from, to));
             witnesses.faults = during

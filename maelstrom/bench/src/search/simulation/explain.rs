@@ -15,13 +15,13 @@ pub fn story(run: &Run) -> Vec<String> {
     explanation_of(run).lines()
 }
 
-/// Explains a failing run, and tests the cause by replays. `perform` must perform the same run whenever it is called.
+/// Explains a failing run, and tests the cause by replays. `perform` must produce the same run on every call.
 pub fn explain(perform: impl Fn() -> Run) -> Option<Explanation> {
     let run = reduced_run::explained(&Reduction::default(), &|| drop(perform()))?;
     run.results().explained().cloned()
 }
 
-/// Attaches an explanation to a reduced run, and tests its cause. `replay` performs the run with another reduction.
+/// Attaches an explanation to a reduced run, and tests its cause. `replay` repeats the run with a different reduction.
 pub(super) fn test_cause(
     run: &mut Run,
     reduction: &Reduction,

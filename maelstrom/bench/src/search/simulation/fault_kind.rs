@@ -10,7 +10,8 @@ use crate::nemesis::{
 };
 use crate::seed::ChaCha8Rng;
 
-/// The maximum mean duration of a brief fault, which is short enough for messages in flight to outlast it.
+/// The maximum mean duration of a brief fault, in milliseconds. Such a fault can end while a message is still in
+/// flight.
 const BRIEF_MS_MAX: u64 = 50;
 
 /// A kind of fault.
@@ -127,7 +128,7 @@ impl FaultKind {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ScheduledFault {
     pub(super) kind: FaultKind,
-    /// From 0, which has hardly any effect, to 1.
+    /// The severity, from 0 (hardly any effect) to 1 (the maximum).
     severity: f64,
     timing: Timing,
 }

@@ -115,7 +115,7 @@ pub const fn secs(count: u64) -> Duration {
 
 type FaultScript = Box<dyn FnOnce(NetworkControl) -> std::pin::Pin<Box<dyn Future<Output = ()>>>>;
 
-/// A test of Rust nodes in virtual time, which gets its [`Load`] when it [runs](Simulation::run).
+/// A test of Rust nodes in virtual time. Its [`Load`] is passed to [`run`](Simulation::run).
 pub type Simulation = Builder<()>;
 
 /// A test of a workload, with Rust nodes in virtual time or with any program in real time.
@@ -124,8 +124,9 @@ pub type Test = Builder<Load>;
 
 /// Describes one run: its seed, its nodes, its network and its faults.
 ///
-/// Create it as a [`Test`], which names its workload first and returns errors. A [`Simulation`] has the same options,
-/// but gets its load last and panics instead. That suits scenarios that share a cluster among several loads.
+/// Use this type through one of its two aliases. A [`Test`] takes its workload when it is created, and returns errors.
+/// A [`Simulation`] has the same options, but takes its load when it runs, and panics on errors. `Simulation` suits
+/// scenarios that run several loads on the same cluster configuration.
 #[must_use = "a test does nothing until it runs"]
 #[cfg_attr(
     not(unix),
@@ -153,7 +154,7 @@ pub struct Builder<L> {
     notes: Vec<String>,
     reduction: Reduction,
     order: Option<Order>,
-    /// The operations of the scripted clients, if they are stepped externally.
+    /// The operations of the scripted clients, if an exhaustive search controls when each one starts.
     script: Option<Script>,
 }
 
@@ -163,8 +164,7 @@ impl Simulation {
         Builder::with_load(()).seed(seed)
     }
 
-    /// Simulates the run and checks it. The description of a run that is replayed (`EDDY_SEED=n`) is
-    /// printed first.
+    /// Simulates the run and checks it. If `EDDY_SEED=n` is set, prints the run's description first.
     ///
     /// # Panics
     ///
@@ -252,7 +252,7 @@ impl<L> Builder<L> {
         Self { in_flight, ..self }
     }
 
-    /// Adds a fault with its times. May be called several times.
+    /// Adds a fault with its schedule. May be called several times.
     pub fn nemesis(mut self, schedule: Schedule) -> Self {
         self.schedules.push(schedule);
         self
@@ -295,9 +295,9 @@ impl<L> Builder<L> {
         }
     }
 
-    /// Checks after the run that the cluster [recovers](Run::recovery), as `eddy test` does. A cluster that is slow, stuck
-    /// or has lost a value adds a [warning](Run::warnings). The nodes keep running meanwhile, which counts as
-    /// [virtual time](Run::virtual_time).
+    /// Checks after the run that the cluster [recovers](Run::recovery), as `eddy test` does. A cluster that is slow,
+    /// stuck or has lost a value adds a [warning](Run::warnings). The nodes keep running during the check, and that
+    /// time counts toward the [virtual time](Run::virtual_time).
     pub fn check_convergence(self) -> Self {
         Self {
             checks_convergence: true,
@@ -344,7 +344,7 @@ impl<L> Builder<L> {
     /// Applies a reduction. The nodes and the commands must already be set.
     #[doc(hidden)]
     pub fn reduce(&mut self, reduction: Reduction, load: &mut Load) {
-        // Fix the client count first, so that it does not shrink with the node count.
+        // Resolve the client count first, so that it does not shrink with the node count.
         load.settings = self.settings(load);
         reduction.bound(&mut load.settings, &mut load.fault_free_tail);
         load.concurrency = Some(load.settings.concurrency);
@@ -385,7 +385,8 @@ impl<L> Builder<L> {
         (0..self.count).map(|node| format!("n{node}")).collect()
     }
 
-    /// Performs the run on a host and checks it. Scripts and clock skew are left to the simulated host.
+    /// Performs the run on a host and checks it. This function does not handle scripts or clock skew, which the
+    /// simulated host implements.
     fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
         let (plan, check_outcome) = self.plan(load);
         let outcome = runner::run(plan, host, &mut NoopObserver);

@@ -4,10 +4,10 @@ use std::ops::ControlFlow;
 use std::sync::Mutex;
 use std::thread;
 
-/// Performs jobs on all cores, until there are none left or `work` breaks.
+/// Performs jobs on all cores, until there are none left or `work` returns `Break`.
 ///
-/// Jobs start in order, and every job that has started is finished. So all jobs before the one that breaks are
-/// performed, however the threads are scheduled.
+/// Jobs start in order, and every job that has started is finished. All jobs before the one that returns `Break`
+/// therefore run, regardless of thread scheduling.
 pub fn on_all_cores<T>(
     jobs: impl Iterator<Item = T> + Send,
     work: impl Fn(T) -> ControlFlow<()> + Sync,
@@ -28,7 +28,7 @@ pub fn on_all_cores<T>(
 /// Calls `work` once on each core, but on at most `cores_max` cores.
 pub(super) fn on_each_core(cores_max: usize, work: impl Fn() + Sync) {
     let cores = thread::available_parallelism().map_or(1, usize::from);
-    // A test's thread has the name of the test, which a panic message should show.
+    // Give the workers the current thread's name. In a test, that is the test's name, which panic messages should show.
     let name = thread::current().name().unwrap_or("worker").to_owned();
     thread::scope(|threads| {
         for _ in 1..cores.min(cores_max) {

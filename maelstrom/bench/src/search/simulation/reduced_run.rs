@@ -24,8 +24,8 @@ use crate::decisions::DecisionCounts;
 /// The shrinker's summary of a reduced run.
 #[derive(Clone, Debug)]
 pub(super) struct Observed {
-    /// The kinds of failure: the anomalies that the workload's checker found, or that the run
-    /// aborted. Empty if the run is valid.
+    /// The kinds of failure: the names of the anomalies that the workload's checker found, or `aborted`. Empty if the
+    /// run is valid.
     pub(super) failures: BTreeSet<String>,
     /// The kinds of fault that belong to the explanation of the failure, such as `partition`.
     pub(super) faults: BTreeSet<String>,
@@ -103,7 +103,7 @@ pub(super) fn observe(run: Run, has_scripts: bool) -> Run {
 
 /// Ends the scenario of a probe.
 pub(super) fn leave() -> ! {
-    // Does not call the panic hook, so nothing is printed.
+    // `resume_unwind` does not call the panic hook, so nothing is printed.
     resume_unwind(Box::new(ProbeIsOver))
 }
 
@@ -200,8 +200,8 @@ impl Observed {
     }
 }
 
-/// Returns the kinds of failure in a run's verdict. Messages that no poll returned count only if nothing else is wrong,
-/// because correct nodes also show that anomaly when clients get no replies.
+/// Returns the kinds of failure in a run's verdict. The anomaly `unseen` (messages that no poll returned) counts only
+/// if nothing else is wrong, because correct nodes also show that anomaly when clients get no replies.
 pub(super) fn failures(run: &Run) -> BTreeSet<String> {
     if run.failure().is_some() {
         return ["aborted".to_owned()].into();
@@ -210,7 +210,8 @@ pub(super) fn failures(run: &Run) -> BTreeSet<String> {
     if failures.len() > 1 {
         failures.remove(ErrorType::Unseen.name());
     }
-    // One failed operation violates total availability. A required fraction is meaningless for a small part of a run.
+    // Count availability only if the requirement is `total`, which a single failed operation violates. A fractional
+    // requirement is meaningless in a shrunk run.
     let availability = run.results().availability();
     if failures.is_empty()
         && availability.required == Some(Availability::Total)

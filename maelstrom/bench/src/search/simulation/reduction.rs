@@ -19,7 +19,8 @@ use crate::seed::Seed;
 use crate::steering::{Schedule, ScheduledCommand, Steering};
 use crate::workload::Settings;
 
-/// The largest index in a token. No run makes that many decisions, and a mistyped range must not fill the memory.
+/// The largest index in a token. The limit keeps a mistyped range from exhausting memory. No real run makes this many
+/// decisions.
 const INDEX_MAX: u64 = 10_000_000;
 
 /// The parts of a run that remain after shrinking.
@@ -35,18 +36,18 @@ pub struct Reduction {
     pub time_limit: Option<Duration>,
     /// Operations that replace the workload's generated operations, unless the list is empty.
     pub pinned: Vec<PinnedOperation>,
-    /// The operations.
+    /// The operations to keep.
     pub operations: Kept,
-    /// The starts of faults.
+    /// The faults to keep, numbered in the order in which they start.
     pub faults: Kept,
-    /// The messages that are affected by faults of the network.
+    /// The message faults to keep, such as drops and delays.
     pub messages: Kept,
-    /// The moves of the adversary.
+    /// The adversary's moves to keep.
     pub moves: Kept,
-    /// The commands of the run's schedule.
+    /// The scheduled commands to keep.
     pub commands: Kept,
-    /// Selects other random numbers for the nodes and the adversary's targets, or the original ones if 0. Operations,
-    /// faults and the adversary's rounds stay the same.
+    /// A number that changes the random choices of the nodes and the adversary's choice of targets. With 0, they are
+    /// the same as in the original run. Operations, faults and the adversary's rounds stay the same.
     pub variation: u64,
     /// The change that a replay makes to test a suspected cause. It is not part of the token.
     pub intervention: Option<Intervention>,

@@ -109,7 +109,7 @@ impl Run {
         started.log_messages(&mut plan);
         let outcome = runner::run(plan, &mut host, &mut NoopObserver);
         let virtual_time = host.now();
-        // A host may confine this thread to one core, and checkers use all of them.
+        // Drop the host before checking. It may have pinned this thread to one core, and the checkers use all cores.
         drop(host);
         started.check(outcome, virtual_time)
     }
@@ -145,7 +145,7 @@ impl Run {
     /// Panics unless the run completed and the workload's own checker finds it valid. Frequent faults can prevent
     /// progress, so some kinds of operation may never succeed, and the verdict may be unknown if fewer than two
     /// operations succeeded. With [scripted clients](super::Load::client), an unknown verdict is always accepted,
-    /// because some orders leave nothing to check.
+    /// because some schedules produce a history with nothing to check.
     pub fn assert_safe(&self) {
         self.assert_ended();
         let analysis = self.results.workload();

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 /// Returns whether a smaller run fails in the same way as the original. The arguments are the names of the anomalies
 /// and the names of the faults that the explanation blames. In each pair, the smaller run comes first.
 ///
-/// The smaller run must show one of the original's anomalies and no other. If the original is blamed on faults, the
-/// smaller run must not be blamed on another kind.
+/// The smaller run must show at least one of the original's anomalies, and no new ones. If the original's explanation
+/// blames faults, the smaller run's explanation must not blame any new kind of fault.
 pub fn is_same_failure(
     [anomalies, original_anomalies]: [&BTreeSet<String>; 2],
     [faults, original_faults]: [&BTreeSet<String>; 2],

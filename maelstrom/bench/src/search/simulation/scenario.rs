@@ -20,17 +20,17 @@ use super::tally::{Last, Totals};
 use crate::progress;
 use crate::seed::Seed;
 
-/// What to look for if a replay differs.
+/// The hint that is printed if a replay differs from the original run.
 pub(super) const WHY_RUNS_DIFFER: &str = "A node may use only its own randomness and clocks: `select!` needs `biased;`, \
      and a HashMap's order changes between runs.";
 
 /// A test that runs many seeds.
 pub(super) struct Scenario {
-    /// The path of the test within its program.
+    /// The path of the test within its test binary.
     pub(super) name: String,
-    /// The command that runs this test's program.
+    /// The command that runs the test binary.
     command: String,
-    /// The package, and the program if it has another name.
+    /// The heading in the report: the package name, followed by the name of the test binary if the two differ.
     heading: String,
     reports: bool,
     begun: Instant,
@@ -44,7 +44,7 @@ pub(super) struct Failure {
     /// The number of runs that the scenario performed before it panicked.
     pub(super) runs: u64,
     pub(super) panic: Box<dyn Any + Send>,
-    /// Whether the seed gives the same run again.
+    /// Whether replaying the seed produces the same run.
     pub(super) is_repeatable: bool,
     /// The smallest run that fails in the same way, if the failure was shrunk.
     pub(super) smallest: Option<Smallest>,
@@ -91,7 +91,7 @@ impl Scenario {
         self.replay_of(&format!("EDDY_SEED={seed}"))
     }
 
-    /// Returns the command that reruns this test with the environment assignment `what`, which selects the run.
+    /// Returns the command that reruns this test with `env_assignment`, such as `EDDY_SEED=7`, which selects the run.
     pub(super) fn replay_of(&self, what: &str) -> String {
         let Scenario { name, command, .. } = self;
         let separator = if command.starts_with("cargo ") {
@@ -112,7 +112,7 @@ impl Scenario {
         std::process::exit(101);
     }
 
-    /// Returns a bar that counts seeds. Without a terminal nothing is drawn.
+    /// Returns a progress bar that counts seeds. It is hidden if there is no terminal.
     pub(super) fn progress_bar(&self, seeds: u64) -> ProgressBar {
         if self.reports {
             self.begin();
@@ -122,13 +122,13 @@ impl Scenario {
         bar
     }
 
-    /// Writes the heading above the program's first scenario.
+    /// Prints the heading once, before the test binary's first scenario.
     fn begin(&self) {
         static HEADING: Once = Once::new();
         HEADING.call_once(|| write_stderr(&format!("\n{}\n", self.heading)));
     }
 
-    /// Writes the scenario's line, and the paragraph of its failure.
+    /// Prints the scenario's summary line, followed by a description of the failure if there is one.
     pub(super) fn end(&self, tally: &Totals, failure: Option<&Failure>) {
         let runs = match tally.runs {
             1 => "1 run ".to_owned(),
@@ -151,7 +151,7 @@ impl Scenario {
         self.conclude(conclusion);
     }
 
-    /// Writes the scenario's line after a search through all schedules, and the paragraph of its failure.
+    /// Prints the summary line of an exhaustive search, followed by a description of the failure if there is one.
     pub(super) fn end_search(
         &self,
         explored: &Explored,
@@ -227,7 +227,7 @@ struct Conclusion {
     amount: String,
     /// The summary of fault effects that follows the scenario's name.
     effects: String,
-    /// The failure as JSON, and as lines.
+    /// The failure, both as JSON and as lines of text.
     failure: Option<(Json, Vec<String>)>,
 }
 

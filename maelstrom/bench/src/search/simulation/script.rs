@@ -85,7 +85,7 @@ impl Script {
         self.0.borrow().operations.get(thread)?.front().cloned()
     }
 
-    /// Takes the invocations and completions of clients since the last call.
+    /// Removes and returns the client history entries that were added since the last call.
     pub(super) fn take_news(&self) -> Vec<Operation> {
         std::mem::take(&mut self.0.borrow_mut().new_entries)
     }

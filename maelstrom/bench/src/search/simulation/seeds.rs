@@ -32,7 +32,7 @@ const DEFAULT_SEEDS: u64 = 3;
 ///
 /// # Panics
 ///
-/// Panics if the scenario panics, with the panic of the smallest failing seed.
+/// Panics if the scenario panics, with the panic payload of the lowest failing seed.
 pub fn for_each_seed(scenario: impl Fn(Seed) + Sync) -> Totals {
     for_seeds(DEFAULT_SEEDS, scenario)
 }
@@ -106,7 +106,7 @@ fn is_repeatable(failure: &Failure, scenario: &impl Fn(Seed)) -> bool {
     repeated.is_some_and(|repeated| repeated.fingerprint == fingerprint)
 }
 
-/// Returns the smallest run that fails like a seed's last run, if that run's verdict was the failure.
+/// Returns the smallest run that fails like a seed's last run, if the scenario failed because of that run's verdict.
 fn smallest(failure: &Failure, reporter: &Scenario, scenario: &impl Fn(Seed)) -> Option<Smallest> {
     let run = failure.runs.checked_sub(1)?;
     let seed = failure.seed;

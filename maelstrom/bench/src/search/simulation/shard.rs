@@ -17,7 +17,7 @@ use serde_json::Value as Json;
 /// One of several equal subsets of the seeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shard {
-    /// From 1 to `count`.
+    /// The number of this shard, from 1 to `count`.
     number: u64,
     count: u64,
 }

@@ -7,8 +7,9 @@
 //!
 //! The attack of an adversary is reduced [by sampling](super::smaller_attack) instead.
 //!
-//! A smaller run must show the same failure. Correct nodes must be able to pass it, so the recovery and the final phase
-//! are never shortened. It also must not fail because of a kind of fault that played no part in the original failure.
+//! A smaller run must show the same failure. It must also be a fair test that correct nodes can pass, so the recovery
+//! period and the final phase are never shortened. Finally, it must not fail because of a kind of fault that played no
+//! part in the original failure.
 //!
 //! The search takes any function that replays a run with a reduction. For a scenario in a test, that function is
 //! in [`reduced_run`].
@@ -50,8 +51,8 @@ pub fn shrink_budget() -> Result<u64, String> {
 }
 
 /// Shrinks the failing run of a scenario, explains it, and writes it to the store that `EDDY_REPORT_DIR` names, by
-/// default `store`. `replay` is the command that replays the full run. Returns `None` if the failure was not the run's
-/// verdict, or if the budget is 0.
+/// default `store`. `replay` is the command that replays the full run. Returns `None` if the scenario failed for a
+/// reason other than the run's verdict, or if the budget is 0.
 pub(super) fn smallest(
     run: u64,
     budget: u64,
@@ -82,8 +83,8 @@ pub(super) fn smallest(
 /// Replays a failing run with more and more parts removed. Returns the smallest run found that fails in the same way,
 /// with all its messages recorded, or `None` if the run is valid.
 ///
-/// The runs together cost at most `budget` times as many messages and operations as the first.
-/// `perform` must perform the same run whenever it is called.
+/// The runs together cost at most `budget` times as many messages and operations as the first. `perform` must produce
+/// the same run on every call.
 ///
 /// ```
 /// # use eddy_bench::simulation::{Load, Run, Simulation, secs, shrink, story};
@@ -110,8 +111,8 @@ pub fn shrink(budget: u64, perform: impl Fn() -> Run) -> Option<Run> {
     Some(smallest)
 }
 
-/// Shrinks a run as [`shrink`] does, and applies the same reduction to a run of other nodes. Correct nodes must pass
-/// that run, or else the reduced test is impossible to pass.
+/// Shrinks a run as [`shrink`] does, and applies the same reduction to `other`, a run with different nodes. Callers use
+/// this to check that correct nodes can still pass the reduced test.
 #[doc(hidden)]
 pub fn shrink_beside(
     budget: u64,
@@ -139,8 +140,8 @@ pub struct Shrunk {
 /// Shrinks a failing run on any deterministic host. `replay` performs the run with a reduction, and the search begins
 /// with `start`. Commands of a schedule are left out only if `start` lists them. The budget is as for [`shrink`].
 ///
-/// An error of `replay` rejects that reduction, and [`Interrupted`] ends the search with the smallest run so far.
-/// Returns `None` if the run has no failure that can be shrunk.
+/// If `replay` returns an error, that reduction is rejected. The error [`Interrupted`] ends the search with the
+/// smallest run so far. Returns `None` if the run has no failure that can be shrunk.
 pub fn shrink_replays(
     budget: u64,
     start: Reduction,

@@ -14,18 +14,19 @@ use crate::decisions::Kept;
 use crate::nemesis::{Move, MoveId};
 use crate::seed::ChaCha8Rng;
 
-/// The maximum number of rounds in a window. Figure 8 of the Raft paper, the longest known sequence, needs five.
+/// The maximum number of consecutive rounds that a sampled window keeps. The longest known attack, Figure 8 of the Raft
+/// paper, needs five rounds.
 const WINDOW_MAX: usize = 7;
 
 /// The attack in a failing run.
 #[derive(Clone, Debug)]
 pub(super) struct PlayedAttack {
     moves: BTreeSet<MoveId>,
-    /// The moves that sent the operations which show the failure.
+    /// The moves that sent the witnesses, which are the operations that demonstrate the failure.
     witnesses: BTreeSet<MoveId>,
     /// The moves that sent any operation.
     senders: BTreeSet<MoveId>,
-    /// The round in which the last operation that shows the failure ended, excluding the final phase.
+    /// The round in which the last witness completed. Witnesses in the final phase are ignored.
     failed_in: u64,
 }
 
@@ -96,7 +97,7 @@ impl PlayedAttack {
         })
     }
 
-    /// Returns a few rounds in a row, which end with the failure or soon after it.
+    /// Returns a few consecutive rounds that end at the failure or soon after it.
     fn window(&self, rounds: &[u64], rng: &mut ChaCha8Rng) -> Vec<u64> {
         let after = *[0, 0, 1, 2].choose(rng).expect("there are choices");
         let end = rounds.partition_point(|round| *round <= self.failed_in) + after;
@@ -105,7 +106,7 @@ impl PlayedAttack {
         rounds[end.saturating_sub(length)..end].to_vec()
     }
 
-    /// Samples a fraction of the optional moves. A move is optional unless it starts a round or shows the failure.
+    /// Samples a fraction of the optional moves. A move is optional unless it starts a round or sends a witness.
     fn optional_moves(&self, share: f64, rng: &mut ChaCha8Rng) -> BTreeSet<MoveId> {
         self.optional().filter(|_| rng.random_bool(share)).collect()
     }

@@ -1,9 +1,9 @@
 //! Swarm testing: runs whose configuration is sampled from the seed.
 //!
 //! A handwritten scenario tests only what its author thought of. A swarm samples the cluster size, the load, the
-//! network, and a *subset* of the faults, since a fault that is always present hides what happens without it (Groce et
-//! al., "Swarm Testing", ISSTA 2012). Messages arrive independently and in any order, and an outage can be as short as
-//! one network delay.
+//! network, and a *subset* of the faults, because a fault that is always present can mask bugs that occur only in its
+//! absence (Groce et al., "Swarm Testing", ISSTA 2012). Messages arrive independently and in any order, and an outage
+//! can be as short as one network delay.
 //!
 //! ```no_run
 //! # use eddy_bench::workload::GSet;
@@ -38,18 +38,21 @@ use crate::net::Latency;
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::workload::{AnyWorkload, Workload};
 
-/// A kind of fault that is sampled at least this often must have an effect in some run.
+/// The sanity-check threshold: if a kind of fault is sampled at least this many times, it must have had an effect in
+/// some run.
 const SAMPLED_OFTEN: usize = 5;
 
-/// The cluster sizes under the adversary, repeated to weight them. Three nodes reach the deepest states per message,
-/// and some bugs need five. The size that the swarm originally sampled is added once.
+/// The cluster sizes for runs with the adversary. Repeated sizes are more likely to be chosen. Three nodes reach rare
+/// states with the fewest messages, but some bugs need five. The size that the swarm originally sampled is also a
+/// candidate, with weight one.
 const ATTACKED_SIZES: [usize; 7] = [3, 3, 3, 3, 3, 5, 5];
 
 /// The maximum mean latency under the adversary. With higher latency, a round ends before its messages take effect.
 const ATTACKED_LATENCY_MAX: Duration = ms(25);
 
-/// The share of the adversary's runs in which it is the only client. Other writes overwrite the evidence of deep bugs,
-/// but only they use every kind of operation.
+/// The share of the adversary's runs in which it is the only client. The workload's own writes tend to overwrite the
+/// evidence of rare bugs. The remaining runs still include the workload, because the adversary does not use every kind
+/// of operation.
 const QUIET_SHARE: f64 = 0.8;
 
 /// The ranges from which configurations are sampled.
@@ -66,9 +69,9 @@ pub struct Swarm {
 }
 
 impl Swarm {
-    /// Creates a swarm of one to seven nodes with up to three clients each, 10 to 100 operations per
-    /// second for 15 s, of which the last 5 s are free of faults, latencies of any distribution with a
-    /// mean of up to 100 ms, and every kind of fault.
+    /// Creates a swarm with the default ranges. Clusters have one to seven nodes, with up to three clients each.
+    /// Clients send 10 to 100 operations per second for 15 s, and the last 5 s are free of faults. Latencies have any
+    /// distribution, with a mean of up to 100 ms. Every kind of fault can occur.
     pub fn of(workload: impl Workload + 'static) -> Swarm {
         Swarm::of_any(Arc::new(workload))
     }
@@ -208,7 +211,7 @@ impl Swarm {
         }
     }
 
-    /// Runs a scenario for the configuration of each seed, by default for this many seeds.
+    /// Runs a scenario with the configuration of each seed. `seeds` is the default number of seeds.
     ///
     /// # Panics
     ///
@@ -292,7 +295,7 @@ impl Configuration {
         self.latency
     }
 
-    /// Returns the faults with their times.
+    /// Returns the schedule of each fault.
     pub fn schedules(&self) -> impl Iterator<Item = Schedule> {
         let adversary = self.adversary.map(Adversary::always);
         let timed = self.faults.iter().map(ScheduledFault::schedule);

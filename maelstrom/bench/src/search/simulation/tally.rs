@@ -31,7 +31,7 @@ pub struct Totals {
     pub clock_bumps: u64,
 }
 
-/// The runs of the current thread since it began its seed.
+/// A record of the runs that the current thread has executed for its current seed.
 #[derive(Default)]
 struct Latest {
     tally: Totals,
@@ -97,7 +97,7 @@ impl Totals {
             delayed: net.delayed,
             kills: run.kills() as u64,
             pauses: run.pauses() as u64,
-            // The history holds both the request and the result of each change.
+            // Divide by two, because the history has two entries for each clock change.
             clock_bumps: bumps.count() as u64 / 2,
         }
     }

@@ -14,8 +14,8 @@ use crate::workload::{AnyWorkload, Settings, Workload};
 const NODE_COUNT: usize = 5;
 
 impl Test {
-    /// Creates a test to which only a node implementation must be added. The defaults are five nodes, `n0` to `n4`,
-    /// with one client each, 10 operations per second for 10 s, no latency, no faults, and seed 0.
+    /// Creates a test with default settings. The caller only has to add a node implementation. The defaults are five
+    /// nodes, `n0` to `n4`, with one client each, 10 operations per second for 10 s, no latency, no faults, and seed 0.
     pub fn new(workload: impl Workload + 'static) -> Test {
         Builder::with_load(Load::of(workload)).node_count(NODE_COUNT)
     }
@@ -62,7 +62,7 @@ impl Test {
     }
 
     /// Performs the run and checks it. The standard error of processes is kept until the run ends. If the run aborts,
-    /// the failure includes its last lines.
+    /// the failure includes the last lines of that output.
     ///
     /// # Errors
     ///

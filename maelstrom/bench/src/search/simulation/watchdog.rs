@@ -13,7 +13,8 @@ use std::time::Duration;
 /// The interval between checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The number of checks after which a seed is considered stuck. That is ten minutes, whereas seeds take seconds.
+/// The number of checks after which a seed is considered stuck. This amounts to ten minutes, and a seed normally takes
+/// seconds.
 const MAX_CHECKS: u32 = 120;
 
 /// Tracks the running seeds of a scenario, with the number of checks since each seed started.
@@ -31,7 +32,7 @@ impl Watchdog {
         self.begun().remove(&seed);
     }
 
-    /// Waits until a seed is stuck and returns it. Returns `None` once the sender of `over` is dropped.
+    /// Waits until a seed is stuck and returns it. Returns `None` once the sender of `done` is dropped.
     pub(super) fn watch(&self, over: Receiver<()>) -> Option<u64> {
         while over.recv_timeout(CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
             if let Some(seed) = self.check() {

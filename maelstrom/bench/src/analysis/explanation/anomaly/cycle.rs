@@ -177,8 +177,8 @@ impl<'a> Cycle<'a> {
         }
     }
 
-    /// Returns the missed writes of a stale read or of write skew. In other cycles, missing a write is not an error by
-    /// itself, so the reason for the miss is not the cause of the anomaly.
+    /// Returns the missed writes of a stale read or of write skew. Returns nothing for other cycles. There, missing a
+    /// write is not an error in itself, so explaining the miss would not explain the anomaly.
     fn missed_writes(&self) -> Vec<Symptom<'a>> {
         let ([first, second], [a, b]) = (self.links, &self.operations[..]) else {
             return Vec::new();

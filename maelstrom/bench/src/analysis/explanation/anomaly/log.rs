@@ -35,7 +35,7 @@ const POLL_ANOMALIES: [&str; 7] = [
     "int-nonmonotonic-poll",
 ];
 
-/// The maximum number of doubly assigned offsets that are searched for the clearest explanation.
+/// The maximum number of duplicate offsets to examine when looking for the clearest explanation.
 const CLASHES_MAX: usize = 8;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
@@ -52,7 +52,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let clashes = clashes.take(CLASHES_MAX);
     let same_offsets =
         clashes.map(|(key, pair)| describe_same_offset(records, key, pair.each_ref()));
-    // The grid comes first, because it is more informative if no cause is found.
+    // Put the example with the grid first. The first example is shown if no cause is found, and a grid is more
+    // informative.
     find_all(records).take(1).chain(same_offsets).collect()
 }
 
@@ -190,7 +191,7 @@ impl<'a> Subject<'a> {
             let is_seen = messages.any(|(_, message)| self.found.values.contains(message));
             is_seen || self.offsets.iter().any(|offset| view.passes(*offset))
         };
-        // If no poll reached the message, the poll that got furthest shows where polls stop.
+        // If no poll reached the message, also include the poll with the highest offset, to show where polls stop.
         let polls = views.iter();
         let polls = polls.filter(|view| !view.is_send && self.found.anomaly == "unseen");
         let longest = polls.max_by_key(|view| view.range().1);

@@ -19,8 +19,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut examples = Vec::new();
     for lost in analysis.lost_elements.iter().take(CANDIDATES) {
         let sightings = records.sightings(&lost.element);
-        // Make an example for each node whose last read lacks the value. The node to which a message was dropped gives
-        // a better explanation than the nodes downstream of it.
+        // Make an example for each node whose last read lacks the value. All of these nodes are tried, because the
+        // intended receiver of a dropped message gives a better explanation than the nodes downstream of it.
         let mut nodes = BTreeSet::new();
         let last = sightings
             .iter()

@@ -62,11 +62,12 @@ pub(super) enum Symptom<'a> {
     },
     /// Two operations returned the same ID.
     SameId([&'a Operation; 2]),
-    /// A node's reply to the second operation shows that it lost state that it had reported in the first.
+    /// A node lost state between its replies to these two operations.
     Forgot([&'a Operation; 2]),
     /// Two orders together exceeded the stock.
     Oversold([&'a Operation; 2]),
-    /// A poll lacks the message of an earlier send. Polls may lag, so a late message is not a cause.
+    /// A poll lacks the message of an earlier send. Polls are allowed to lag, so a replication message that merely
+    /// arrived late does not explain this symptom.
     Unpolled(MissedWrite<'a>),
     /// Polls of a key skipped messages or went backward.
     BadPolls { key: &'a Value, proof: &'a [usize] },

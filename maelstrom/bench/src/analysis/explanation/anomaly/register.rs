@@ -9,7 +9,8 @@ use crate::explanation::records::{Records, interval};
 use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
 
-/// The maximum number of writes that are checked for a cause, and that are shown if no pattern matches.
+/// The maximum number of writes that are checked for a cause. It also limits the writes that are shown if no pattern
+/// matches.
 const OPERATIONS_MAX: usize = 6;
 
 /// The maximum number of keys that are searched for the clearest explanation.
@@ -46,18 +47,18 @@ impl<'a> Call<'a> {
     }
 }
 
-/// The operations on one key. `stuck` is the operation that cannot be linearized.
+/// The operations on one key. `offender` is the operation that cannot be linearized.
 struct Register<'a> {
     records: &'a Records<'a>,
     key: &'a Value,
     stuck: Call<'a>,
-    /// The other operations that began before `stuck` completed.
+    /// The other operations that began before `offender` completed.
     others: Vec<Call<'a>>,
     /// The history indices of the operations that prove the violation.
     proof: &'a [usize],
 }
 
-/// The operations that the stuck operation contradicts, and how.
+/// A recognized kind of violation, with the operations that the offending operation contradicts.
 #[derive(Default)]
 struct Pattern<'r, 'a> {
     claim: String,
@@ -101,7 +102,7 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// Returns the operations that may have written `value` before the stuck operation completed.
+    /// Returns the operations that may have written `value` before the offending operation completed.
     fn setters(&self, value: &Value) -> impl Iterator<Item = &Call<'a>> {
         let others = self.others.iter();
         others.filter(move |call| call.used.set == Some(value) && !call.is_refused)
@@ -269,7 +270,7 @@ impl<'a> Register<'a> {
         })
     }
 
-    /// Lists the last writes before the stuck operation. This is the fallback if no pattern matches.
+    /// Lists the last writes before the offending operation. This is the fallback if no pattern matches.
     fn unexplained(&self) -> Pattern<'_, 'a> {
         let others = self.others.iter();
         let setters = others.filter(|call| call.used.set.is_some() && !call.is_refused);
@@ -283,7 +284,7 @@ impl<'a> Register<'a> {
         }
     }
 
-    /// Describes what the stuck operation observed, such as `n1 still had value 4 for key 0`.
+    /// Describes what the offending operation observed, such as `n1 still had value 4 for key 0`.
     fn describe_observation(&self, of_node: &str, of_client: &str) -> String {
         let found = excerpt(self.stuck.used.found.unwrap_or(&Value::Nil), None);
         let stuck = self.stuck.invocation;

@@ -91,8 +91,8 @@ impl Count<'_> {
         own.map(|add| amount(add)).sum()
     }
 
-    /// Returns whether an overwrite undid an addition. A node may legitimately overwrite its own sum. If both writes
-    /// come from one node, each must therefore equal the value read plus one addition.
+    /// Returns whether an overwrite undid an addition. A node may legitimately overwrite its own sum, so two writes by
+    /// the same node count only if each equals the value that was read plus one addition.
     fn loses_add(&self, found: &Overwrite<'_>) -> bool {
         let change = |read: Option<&Access>, write: &Access| Some(number(write)? - number(read?)?);
         let is_add = |read: Option<&Access>, write: &Access| {
@@ -270,8 +270,9 @@ impl Count<'_> {
                     again,
                 });
             }
-            // Check that the sender delivered this amount more often than its clients added it. A batched amount
-            // matches no single addition, so it counts only as a retry of a message whose acknowledgement was dropped.
+            // Check that the sender delivered this amount more often than its clients added it. A batch of additions
+            // matches no single addition, so a repeated batch is blamed only if the acknowledgement of its first copy
+            // was dropped.
             let asked = self.adds_before(message, amount).count();
             let earlier = arrived[..position]
                 .iter()

@@ -79,7 +79,7 @@ impl Format {
     }
 }
 
-/// Returns the node name in the key of an entry: `n1` for both `n1` and `n1 7`, which names an incarnation.
+/// Returns the node name in the key of an entry, without any incarnation number: `n1 7` becomes `n1`.
 fn node_of(name: &str) -> &str {
     let end = name.find(|c: char| !c.is_alphanumeric());
     &name[..end.unwrap_or(name.len())]

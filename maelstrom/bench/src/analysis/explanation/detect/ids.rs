@@ -9,11 +9,12 @@ use crate::explanation::cause::Cause;
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
-/// IDs are considered timestamps if their offset from the clock varies by less than the run's length divided by this.
+/// IDs count as timestamps if their offset from the clock varies by less than `1 / CLOCK_PRECISION` of the run's
+/// duration.
 const CLOCK_PRECISION: i128 = 8;
 
-/// The years 2001 to 2100, in nanoseconds since the Unix epoch. A counter can also keep pace with a clock if requests
-/// arrive at the right rate, but its values are not plausible dates.
+/// The years 2001 to 2100, in nanoseconds since the Unix epoch. Timestamps must lie in this range. A counter can also
+/// keep pace with a clock if requests arrive at the right rate, but its values are not plausible dates.
 const DATES: Range<i128> = 978_307_200_000_000_000..4_102_444_800_000_000_000;
 
 /// The number of initial IDs that two nodes must have in common. A shorter prefix may match by chance.

@@ -21,7 +21,7 @@ const FORMATS_MAX: usize = 12;
 /// because it is recorded shortly after the node created it.
 const STATES_SEARCHED: usize = 4;
 
-/// A field is assumed to hold sums if fewer than one in this many messages has some other value in it.
+/// A field is assumed to hold the sender's sum if it differs from that sum in fewer than one of this many messages.
 const OTHERS_MAX: usize = 10;
 
 /// Finds the first merge that left a node with a wrong count.
@@ -159,8 +159,8 @@ impl<'a> CounterTrace<'a> {
     }
 }
 
-/// The number of known additions from each node. Nodes send their entire count, so the known additions are always a
-/// prefix of that node's additions.
+/// How many of each node's additions a count includes. Nodes send their entire count, so the included additions are
+/// always a prefix of that node's additions.
 type Known = BTreeMap<usize, usize>;
 
 /// A node's counts from time `since_us` until its next state.
@@ -175,7 +175,8 @@ struct State {
 /// its own entry. Returns the first wrong merge, provided that the rule explains every read.
 fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) -> Option<Merge> {
     let table = run.table;
-    // The states of each node in chronological order, and, by row, the additions that each message in flight includes.
+    // `states` has each node's states in chronological order. `sent` maps the row of each message in flight to the
+    // additions that its count includes.
     let mut states: BTreeMap<usize, Vec<State>> = BTreeMap::new();
     let mut sent: BTreeMap<usize, Known> = BTreeMap::new();
     // The number of messages, and the number of messages whose value is not the sender's count.

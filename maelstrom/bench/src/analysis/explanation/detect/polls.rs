@@ -129,8 +129,8 @@ fn missorted(polls: &[&View<'_>], proof: &[usize]) -> Option<Cause> {
     })
 }
 
-/// Finds a gap in a poll at an offset whose send was still in progress. All gaps in the key's polls must be of this
-/// kind, because a node that skips messages for another reason also skips such a send occasionally.
+/// Finds a gap in a poll at an offset whose send was still in progress. Reports the gap only if every gap in the key's
+/// polls is at an in-flight send. Otherwise another bug may have skipped that offset by chance.
 fn passed_send(
     records: &Records<'_>,
     sends: &[&View<'_>],

@@ -49,7 +49,7 @@ pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Ve
     causes
 }
 
-/// Detects why a node never received a message of a log, or lost it.
+/// Detects why a poll omitted a log entry: the node either never received the entry or lost it.
 pub(super) fn unpolled(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Vec<Option<Cause>> {
     let both = [missed_write.first, missed_write.second];
     let deciders =

@@ -49,7 +49,7 @@ impl Overwrite<'_> {
     }
 }
 
-/// Finds the clearest of the overwrites that `is_about` accepts.
+/// Finds the clearest overwrite for which `is_relevant` returns `true`.
 pub(super) fn lost_update(
     records: &Records<'_>,
     is_about: impl Fn(&Overwrite<'_>) -> bool,

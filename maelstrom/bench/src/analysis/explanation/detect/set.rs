@@ -98,7 +98,8 @@ fn after_arrival(
         .iter()
         .find(|own| own.has && own.read.time < read_at)
         .map(|own| own.read.time);
-    // The element vanished between the last read that shows it and the next one, so only a kill in between counts.
+    // The element vanished between the last read that shows it and the next one, so only a kill between those reads can
+    // be the cause.
     let had = last_shown.unwrap_or(received).max(received);
     let next_read = own.iter().rfind(|own| records.pair(own.read).0.time > had);
     if let Some(kill) =
@@ -120,8 +121,8 @@ fn after_arrival(
     }
 }
 
-/// Finds a neighbor of `node` whose reads contain the element. A neighbor is preferably a node that exchanged messages
-/// with `node`. Adjacency in the topology is only a fallback, because nodes may ignore the topology.
+/// Finds a neighbor of `node` whose reads contain the element. Prefers a node that exchanged messages with `node`.
+/// Adjacency in the topology is only a fallback, because nodes may ignore the topology.
 fn not_forwarded(
     table: &MessageTable,
     spread: &Spread<'_>,
@@ -160,8 +161,8 @@ fn not_forwarded(
 }
 
 /// Returns the message with which a node replaced its set. Before that message, the node had returned or sent the
-/// element. Afterward, it has only the elements of the message and later additions by clients. A node that takes the
-/// union would have more.
+/// element. Afterward, the node has only the message's elements and later client additions. If it had taken the union
+/// instead, it would also have its older elements.
 fn replacement(
     records: &Records<'_>,
     element: &Value,

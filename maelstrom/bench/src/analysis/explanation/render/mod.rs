@@ -21,7 +21,8 @@ pub(super) fn explanation(
     cause: Option<&Cause>,
     evidence: Option<Evidence>,
 ) -> Explanation {
-    // With these causes, additions are missing, and a kill may explain why no node resent them.
+    // These two causes mean that a node lacks additions. Mention any kill, because it may explain why no node resent
+    // them.
     let kill = matches!(
         cause,
         Some(Cause::AdditionsDropped { .. } | Cause::OwnAdditionsOnly { .. })

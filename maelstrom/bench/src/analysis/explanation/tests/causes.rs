@@ -253,7 +253,7 @@ fn lost_value_is_explained_by_a_received_set_that_replaced_the_local_set() {
     let replaced = "n0 lost the value 7: it received a set without 7 from n1, and replaced its own set with it.";
     assert_eq!(explanation("ok read [7]", "[]"), replaced);
     assert_eq!(explanation("fail read nil", "[7]"), replaced);
-    // Nothing shows that the node ever kept the value.
+    // Without a read or a message that contains 7, there is no evidence that the node ever stored it.
     assert!(!explanation("fail read nil", "[]").contains("a set without"));
 }
 

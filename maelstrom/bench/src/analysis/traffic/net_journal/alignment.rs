@@ -43,8 +43,8 @@ impl Alignment {
         }
         let mut operations = BTreeMap::new();
         for requests in clients.values() {
-            // Each client serves one process. That process has an open operation whenever the client sends a request,
-            // and has usually just invoked it.
+            // Match each client to the process that fits best. The right process has an open operation whenever the
+            // client sends a request, and has usually just invoked that operation.
             let fit = |spans: &&Vec<Span>| {
                 let (mut misses, mut delay_us) = (0, 0);
                 for request in requests {

@@ -23,8 +23,9 @@ use fressian::{Reader, Truncated};
 /// The name of the journal's directory within a run's directory.
 pub const NET_JOURNAL: &str = "net-journal";
 
-/// Maelstrom does not record drops. In a run with partitions, an undelivered message counts as dropped if it is older
-/// than this when the run ends. Otherwise it counts as still in flight.
+/// The age, in microseconds, up to which a message that is undelivered at the end of a run counts as in flight. In a
+/// run with partitions, older messages count as dropped. This estimate is needed because Maelstrom does not record
+/// drops.
 const IN_FLIGHT_MAX_US: i64 = 2_000_000;
 
 /// The types of the requests that set up the nodes before the history begins.
@@ -53,7 +54,8 @@ struct Message {
     body: Json,
 }
 
-/// Reads the journal in a directory. An incomplete last event, such as a killed run may leave, is ignored.
+/// Reads the journal in a directory. If the last event of a file is incomplete, for example because the run was killed,
+/// it is ignored.
 ///
 /// Times are made relative to the start of the history, and requests are linked to their operations. Both are
 /// estimates, because Maelstrom records neither.

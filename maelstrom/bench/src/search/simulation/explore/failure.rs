@@ -66,7 +66,8 @@ pub(super) fn shorten(scope: &Scope, steps: Vec<Step>, scenario: &impl Fn(&Order
     let Some(original) = perform(steps.clone()) else {
         return steps;
     };
-    // Reverse the steps for delta debugging, because the steps after the failure are the most likely to be unnecessary.
+    // Reverse the list so that delta debugging removes the last steps first. Steps after the failure are the most
+    // likely to be unnecessary.
     let reversed = |steps: Vec<Step>| -> Vec<Step> { steps.into_iter().rev().collect() };
     let test = |steps| match perform(reversed(steps)) {
         Some(failed) if failed.check_result.fails_like(&original.check_result) => {

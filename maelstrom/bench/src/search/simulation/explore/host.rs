@@ -18,7 +18,8 @@ use crate::simulation::script::Script;
 /// The duration of a step on the clients' clock, which gives the events of the history distinct times.
 const STEP: Duration = Duration::from_millis(1);
 
-/// The maximum time that passes at a node in one step. A node that stays silent this long is waiting for messages.
+/// The maximum time that passes at a node in one step. A node that sends nothing for this long is assumed to be waiting
+/// for messages.
 const TIMEOUT_MAX: Duration = Duration::from_secs(10);
 
 /// The maximum time that nodes run freely without an event. After that, the run is considered stuck.
@@ -161,8 +162,8 @@ impl ScheduledHost {
             (Step::Crash(node), _) => return Ok(Event::Crash { node }),
             (Step::Timeout(clock), _) => {
                 let (passed, event) = self.clocks.pass(clock, TIMEOUT_MAX)?;
-                // If each node has its own clock, so do the clients. Their clock does not advance here, so they keep
-                // waiting for their replies.
+                // Advance the clients' clock only if it is shared with the nodes. Otherwise the clients keep waiting
+                // for their replies.
                 if self.clocks.is_shared() {
                     self.now += passed;
                 }

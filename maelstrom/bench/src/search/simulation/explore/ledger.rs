@@ -23,7 +23,7 @@ pub(super) struct Ledger {
     sent: BTreeMap<(usize, usize), usize>,
     /// For each client thread, the step in which its last operation ended.
     freed_by: BTreeMap<usize, usize>,
-    /// For each place, a hash of everything that has happened there.
+    /// For each `Place`, such as a node, a hash of all events there so far.
     local_states: BTreeMap<Place, u64>,
     /// A hash of the operations that have ended.
     ended: u64,

@@ -17,8 +17,8 @@ pub(super) struct Limits {
     pub(super) has_shared_clock: bool,
     /// Whether partial-order reduction is on, which skips schedules that no node or client can distinguish.
     pub(super) is_reduced: bool,
-    /// The number of initial steps that are explored without reduction, so that all shards find the same prefixes
-    /// independently.
+    /// The number of initial steps that are explored without partial-order reduction. This lets each shard enumerate
+    /// the same prefixes without coordination.
     pub(super) split: usize,
 }
 
@@ -52,8 +52,8 @@ impl Limits {
 
     /// Returns the branches to explore in the state after `at` steps, regardless of any races.
     ///
-    /// An optional step at a node is tried before each other step at that node, and at the end of the schedule.
-    /// Anywhere else, it would commute with the next step.
+    /// An optional step at a node is tried before each other step at that node, and at the end of the schedule. Other
+    /// positions need not be tried, because the optional step would commute with the step that follows it.
     pub(super) fn branches(
         &self,
         trace: &Trace,
@@ -64,7 +64,8 @@ impl Limits {
         let takes_all = self.takes_all(at);
         let next: Vec<Step> = match trace.taken.get(at) {
             Some(taken) if !takes_all => vec![taken.effect.step],
-            // At the end of an abandoned schedule, each possible step is the next step of some other schedule.
+            // Consider every possible step. If this schedule was abandoned here, other schedules continue with each of
+            // them.
             _ => possible.to_vec(),
         };
         let is_complete = at == trace.taken.len() && trace.end == Some(End::Complete);

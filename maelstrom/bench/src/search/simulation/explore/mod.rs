@@ -1,7 +1,7 @@
 //! Exhaustive search: runs every schedule of a small cluster.
 //!
 //! Random seeds find most bugs, but miss those that need one particular order of a few events. If a cluster is small
-//! and its clients do little, all orders can be tried. [`explore`] calls a scenario once for each schedule in a
+//! and its clients send few requests, all orders can be tried. [`explore`] calls a scenario once for each schedule in a
 //! [`Scope`]. A schedule determines which message arrives next and when each operation begins. It can also contain a
 //! bounded number of crashes, timeouts, and lost or duplicated messages at any point. The nodes, the network and the
 //! checkers are the same as in any simulation, but the decisions are enumerated instead of sampled.
@@ -279,7 +279,7 @@ pub(super) fn perform(simulation: Simulation, mut load: Load, order: &Order) -> 
     let script = load
         .script(simulation.count)
         .expect("exhaustive search needs scripted clients: use Load::client");
-    // No schedule takes as long as this.
+    // Set a time limit that no schedule can reach.
     load.settings.time_limit = secs(86_400);
     let names = simulation.names();
     let (factory, verbose) = (simulation.factory.as_ref(), simulation.verbose);

@@ -122,7 +122,8 @@ fn initials(
         }
         kept.push(step);
     }
-    // Without the earlier step, the later step may complete an operation that it did not complete in this run.
+    // Conservatively assume that the later step completes an operation. Once it runs first, it may do so even if it did
+    // not in this run.
     let last = Effect {
         completes: true,
         ..run[later].effect

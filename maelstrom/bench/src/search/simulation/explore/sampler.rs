@@ -93,8 +93,8 @@ impl Sampler {
         sampled.0
     }
 
-    /// Returns the chain of a step. A step continues the chain of the step that enabled it, unless another step already
-    /// did. Otherwise it starts a new chain.
+    /// Returns the chain of a step. A step extends the chain of the step that enabled it, unless another step has
+    /// already extended that chain. Otherwise it starts a new chain.
     fn chain(&self, (_, enabled_by): Possible) -> usize {
         let chain = enabled_by.map(|step| (step, self.chains[step]));
         let continues = |&(step, chain): &(usize, usize)| !self.chains[step + 1..].contains(&chain);
@@ -179,7 +179,7 @@ impl Sampler {
             .then_some(Step::Copy(packet))
     }
 
-    /// Decides at random whether to take an optional step now, and if so decrements the budget that `left` selects.
+    /// Decides at random whether to take an optional step now, and if so decrements the counter that `budget` selects.
     fn should_take(&mut self, left: fn(&mut Limits) -> &mut usize) -> bool {
         let left = left(&mut self.limits);
         let should_take = *left > 0 && self.rng.random_bool(OPTIONAL_PROBABILITY);

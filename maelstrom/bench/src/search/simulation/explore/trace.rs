@@ -15,15 +15,15 @@ pub(super) struct Strategy {
     pub(super) then: Continuation,
 }
 
-/// How a schedule continues after the given steps.
+/// How a schedule continues after its prefix.
 #[derive(Clone, Debug)]
 pub(super) enum Continuation {
     /// Takes the possible steps, except those that another schedule covers.
     Search {
-        /// The sleep set in the state before the last given step.
+        /// The sleep set in the state before the last step of the prefix.
         asleep: Vec<Effect>,
     },
-    /// Stops after the given steps. Given steps that are not possible are skipped.
+    /// Stops after the prefix. Steps of the prefix that are not possible are skipped.
     Stop,
     /// Takes random steps.
     Sample(Box<Sampler>),
@@ -56,9 +56,9 @@ pub(super) struct Trace {
     pub(super) contents: Vec<String>,
     /// For each step, the client operations that began or ended in it.
     pub(super) operations: Vec<Vec<Operation>>,
-    /// The sleep set of each state, starting with the state after the given steps.
+    /// The sleep set of each state, starting with the state after the prefix.
     pub(super) asleep: Vec<Vec<Effect>>,
-    /// The possible steps in the same states.
+    /// The possible steps in each state, indexed like `asleep`.
     pub(super) possible: Vec<Vec<Step>>,
     /// A hash of the state of all nodes before each step, and after the last step.
     pub(super) states: Vec<u64>,

@@ -84,7 +84,8 @@ impl Task {
         let branches = self.state.branches();
         let mut given = self.state.steps();
         given.push(branches[self.branch].step);
-        // Earlier branches join the sleep set. As long as they commute with the steps taken, they lead to known states.
+        // Add the earlier branches to the sleep set. As long as such a branch commutes with the steps that follow,
+        // taking it would only lead to states that are already explored.
         let earlier = branches[..self.branch].iter();
         let earlier = earlier.filter_map(|branch| branch.effect);
         let asleep = match limits.is_reduced {

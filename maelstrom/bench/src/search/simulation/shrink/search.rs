@@ -22,12 +22,12 @@ const ROUNDS_MAX: usize = 3;
 /// fails for one seed in twenty is still found most of the time.
 const ATTACK_MISSES_MAX: u64 = 60;
 
-/// The maximum number of trials of the whole attack without the workload's requests. Each uses one of the 60 runs in
-/// the budget.
+/// The maximum number of trials that replay the whole attack without the workload's requests. Each trial costs about
+/// one run, and the default budget is 60 runs.
 const QUIET_TRIALS: u64 = 15;
 
-/// The maximum number of sampled attacks. The budget counts only messages, but a short run spends most of its time
-/// starting processes.
+/// The maximum number of sampled attacks. This limit is needed in addition to the budget, which counts messages,
+/// because a short run spends most of its time starting processes.
 const ATTACK_TRIALS_MAX: u64 = 300;
 
 /// Executes a reduced run. Returns `None` if the workload cannot run with that reduction.
@@ -93,7 +93,7 @@ impl Search<'_> {
         self.reduce_time();
         self.reduce_nodes();
         self.reduce_clients();
-        // By now, the run may fail in a different place.
+        // Try excerpts again, because the reduced run may now fail at different operations.
         while self.reduce_to_excerpt() {}
         self.reduce_list(|reduction| &mut reduction.operations, |it| it.operations);
         self.unpin_skipped();
@@ -111,7 +111,8 @@ impl Search<'_> {
         }
     }
 
-    /// Tries the whole attack without the workload's own requests. That changes the run, so it takes several trials.
+    /// Tries the whole attack without the workload's own requests. Removing them changes the timing, so several
+    /// variations are tried.
     fn leave_out_traffic(&mut self) {
         let has_traffic = self.observed.decisions.operations > 0;
         let Some(attack) = self.observed.attack.clone().filter(|_| has_traffic) else {
@@ -160,7 +161,8 @@ impl Search<'_> {
                 candidate.nodes = Some(3);
                 candidate.clients = Some(3 * (self.observed.clients / self.observed.nodes));
             }
-            // With a different seed, a shorter attack can still need more requests.
+            // Keep the candidate only if the whole run is smaller. With a different seed, a shorter attack can send
+            // more requests.
             let size_before = self.observed.size();
             if self.try_if(candidate, |observed| observed.size() < size_before) {
                 misses = 0;
@@ -178,7 +180,7 @@ impl Search<'_> {
         self.try_if(candidate, |_| true)
     }
 
-    /// Like `try_out`, but keeps the run only if `is_better` also accepts it.
+    /// Like `try_candidate`, but keeps the run only if `is_better` also accepts it.
     fn try_if(&mut self, candidate: Reduction, is_better: impl Fn(&Observed) -> bool) -> bool {
         if self.left == 0 || candidate == self.best {
             return false;
