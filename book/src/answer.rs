@@ -106,9 +106,10 @@ impl Answer {
     /// Builds the response for a finished run.
     pub(crate) fn of(run: &Run, question: Resolved) -> Answer {
         let table = run.message_table();
-        let story = Explanation::of(run.results(), run.history(), Some(&table));
+        let anomaly_explanation = Explanation::of(run.results(), run.history(), Some(&table));
         let recording = (!question.brief).then(|| {
-            let Recording { columns, bodies } = Recording::of(run, &table, story.as_ref());
+            let Recording { columns, bodies } =
+                Recording::of(run, &table, anomaly_explanation.as_ref());
             let bodies = bodies.into_iter().map(Cow::into_owned);
             (json!(columns), bodies.collect())
         });
@@ -123,7 +124,7 @@ impl Answer {
             setting: question.setting,
             verdict: run.verdict().name(),
             explanation: failure.or_else(|| run.results().explanation()),
-            story: story.map(Story::from),
+            story: anomaly_explanation.map(Story::from),
             figures: metrics(run, &table),
             run: columns,
             bodies,
@@ -167,8 +168,8 @@ pub(crate) fn prepare(question: &Resolved) -> (Simulation, Load) {
     if setting.rate > 0.0 || !commands.is_empty() || commands.controls_messages() {
         simulation = simulation.commands(commands.clone());
     }
-    let known = Faults::default();
-    let faults = question.faults.iter().map(|name| known.find(name));
+    let fault_registry = Faults::default();
+    let faults = question.faults.iter().map(|name| fault_registry.find(name));
     let faults = faults.filter_map(|fault| Some(fault.ok()?.schedule(FAULT_INTERVAL)));
     (faults.fold(simulation, Simulation::nemesis), load)
 }
@@ -209,29 +210,29 @@ fn metrics(run: &Run, table: &MessageTable) -> Vec<Figure> {
             );
         }
     }
-    let specific = results.workload().figures().into_iter();
-    let specific = specific.filter_map(|metric| Some((metric.name, metric.value?)));
-    let common = metrics
+    let workload_metrics = results.workload().figures().into_iter();
+    let workload_metrics = workload_metrics.filter_map(|metric| Some((metric.name, metric.value?)));
+    let common_metrics = metrics
         .into_iter()
         .map(|(name, value)| (name.to_owned(), value));
-    common
-        .chain(specific)
+    common_metrics
+        .chain(workload_metrics)
         .map(|(name, value)| Figure { name, value })
         .collect()
 }
 
 impl From<Explanation> for Story {
-    fn from(story: Explanation) -> Story {
-        let events = story.events.iter().map(|event| Event {
+    fn from(anomaly_explanation: Explanation) -> Story {
+        let events = anomaly_explanation.events.iter().map(|event| Event {
             time: event.at.as_micros() as u64,
             text: event.text.clone(),
         });
         Story {
-            headline: story.headline(),
+            headline: anomaly_explanation.headline(),
             events: events.collect(),
-            wide: drawing::draw(&story, drawing::Layout::Wide),
-            narrow: drawing::draw(&story, drawing::Layout::Narrow),
-            anomaly: story.anomaly,
+            wide: drawing::draw(&anomaly_explanation, drawing::Layout::Wide),
+            narrow: drawing::draw(&anomaly_explanation, drawing::Layout::Narrow),
+            anomaly: anomaly_explanation.anomaly,
         }
     }
 }

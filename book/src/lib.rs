@@ -36,5 +36,5 @@ pub mod pictures;
 mod question;
 
 pub use answer::{Answer, Event, Figure, Story, answer};
-pub use own::{Acted, Conversation, Happening, NodeEvent};
+pub use own::{Conversation, EventBatch, NodeEvent, NodeOutput};
 pub use question::Question;

@@ -18,8 +18,8 @@ Usage: glomers-book < REQUESTS       handles one request per line, such as
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let done = match arguments[..] {
-        [] => answer_all(),
+    let result = match arguments[..] {
+        [] => handle_requests(),
         ["--catalog"] => writeln!(io::stdout(), "{}", json!(catalog::all())),
         ["--help" | "-h"] => io::stdout().write_all(USAGE.as_bytes()),
         _ => {
@@ -27,7 +27,7 @@ fn main() -> ExitCode {
             return ExitCode::from(254);
         }
     };
-    match done {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("glomers-book: {error}");
@@ -54,7 +54,7 @@ pub extern "C" fn turn() {
     let _ = io::stdout().write_all(answer.as_bytes());
 }
 
-fn answer_all() -> io::Result<()> {
+fn handle_requests() -> io::Result<()> {
     let mut conversation = Conversation::default();
     let mut output = io::BufWriter::new(io::stdout().lock());
     for line in io::stdin().lock().lines() {

@@ -116,26 +116,28 @@ impl Question {
         let step = challenge.take_step(self.step.as_deref())?;
         let defaults = step.setting;
         let setting = Setting {
-            nodes: within("nodes", self.nodes, defaults.nodes, 1..=MAX_NODES)?,
+            nodes: value_in_range("nodes", self.nodes, defaults.nodes, 1..=MAX_NODES)?,
             rate: match self.rate {
                 Some(0.0) => 0.0,
-                rate => within("a rate other than 0", rate, defaults.rate, 0.01..=MAX_RATE)?,
+                rate => {
+                    value_in_range("a rate other than 0", rate, defaults.rate, 0.01..=MAX_RATE)?
+                }
             },
-            latency_ms: within(
+            latency_ms: value_in_range(
                 "latency_ms",
                 self.latency_ms,
                 defaults.latency_ms,
                 0..=MAX_LATENCY_MS,
             )?,
-            seconds: within("seconds", self.seconds, defaults.seconds, 1..=MAX_SECONDS)?,
+            seconds: value_in_range("seconds", self.seconds, defaults.seconds, 1..=MAX_SECONDS)?,
         };
         let names: Vec<String> = (0..setting.nodes).map(|node| format!("n{node}")).collect();
         let commands = Schedule::parse(&self.commands, &names)
             .and_then(|commands| commands.with_rates_up_to(MAX_RATE))
             .and_then(|commands| network.adapt(commands));
-        let known = Faults::default();
+        let fault_registry = Faults::default();
         for fault in &self.faults {
-            known.find(fault)?;
+            fault_registry.find(fault)?;
         }
         let availability = self.availability.as_deref().map(str::parse).transpose();
         Ok(Resolved {
@@ -145,7 +147,7 @@ impl Question {
             faults: self.faults.clone(),
             concurrency: self
                 .concurrency
-                .map(|clients| within("concurrency", Some(clients), 1, 1..=MAX_CLIENTS))
+                .map(|clients| value_in_range("concurrency", Some(clients), 1, 1..=MAX_CLIENTS))
                 .transpose()?,
             availability: availability.map_err(|problem| format!("availability: {problem}"))?,
             options: self.options_of(&challenge)?,
@@ -172,13 +174,13 @@ impl Question {
     }
 }
 
-fn within<T: PartialOrd + std::fmt::Display>(
+fn value_in_range<T: PartialOrd + std::fmt::Display>(
     name: &str,
-    given: Option<T>,
+    requested: Option<T>,
     default: T,
     range: std::ops::RangeInclusive<T>,
 ) -> Result<T, String> {
-    let value = given.unwrap_or(default);
+    let value = requested.unwrap_or(default);
     match range.contains(&value) {
         true => Ok(value),
         false => Err(format!(

@@ -12,7 +12,7 @@ const SPLIT: &str = r#"
 {"at":6,"do":"heal"}
 "#;
 
-fn ask(challenge: &str, step: &str, commands: &str) -> Answer {
+fn simulate(challenge: &str, step: &str, commands: &str) -> Answer {
     let question = Question {
         step: Some(step.to_owned()),
         commands: commands.to_owned(),
@@ -26,14 +26,14 @@ fn every_correct_step_is_valid_and_every_solution_reports_its_state() {
     for challenge in catalog::all() {
         let is_correct = |step: &&catalog::Step| !step.summary.contains("Wrong");
         for step in challenge.steps.iter().filter(is_correct) {
-            let answer = ask(challenge.name, &step.name, "");
-            let why = answer.explanation.unwrap_or_default();
+            let answer = simulate(challenge.name, &step.name, "");
+            let explanation = answer.explanation.unwrap_or_default();
             assert_eq!(
                 answer.verdict, "valid",
-                "{} {}: {why}",
+                "{} {}: {explanation}",
                 challenge.name, step.name
             );
-            // Only the solutions must report a state, except for echo, whose node has none.
+            // Each final solution must report its state. The exception is echo, which has no state.
             let is_solution = Some(&step.name) == challenge.steps.last().map(|last| &last.name);
             if is_solution && challenge.name != "echo" {
                 let states = answer.run["states"].as_array();
@@ -49,12 +49,12 @@ fn every_correct_step_is_valid_and_every_solution_reports_its_state() {
 
 #[test]
 fn flooding_loses_values_in_a_partition_and_retrying_does_not() {
-    let flood = ask("broadcast", "flood", SPLIT);
+    let flood = simulate("broadcast", "flood", SPLIT);
     assert_eq!(flood.verdict, "invalid");
     let story = flood.story.expect("a lost value has an explanation");
     assert_eq!(story.anomaly, "lost");
     assert_eq!(flood.run["findings"][0]["text"], story.headline.as_str());
-    assert_eq!(ask("broadcast", "retry", SPLIT).verdict, "valid");
+    assert_eq!(simulate("broadcast", "retry", SPLIT).verdict, "valid");
 }
 
 #[test]
@@ -84,14 +84,14 @@ fn run_on_maelstroms_network_has_the_latency_of_a_run_without_a_schedule() {
 #[test]
 fn command_changes_nothing_before_its_time() {
     let [before, after] = ["", r#"{"at":6,"do":"kill","node":"n1"}"#].map(|commands| {
-        let run = ask("broadcast", "retry", commands);
+        let run = simulate("broadcast", "retry", commands);
         let times = run.run["m"]["t"].as_array().expect("a column").clone();
-        let mut sent = 0;
-        let until = times.iter().take_while(|difference| {
-            sent += difference.as_i64().expect("a number");
-            sent < 6_000_000
+        let mut sent_us = 0;
+        let earlier_messages = times.iter().take_while(|difference| {
+            sent_us += difference.as_i64().expect("a number");
+            sent_us < 6_000_000
         });
-        let count = until.count();
+        let count = earlier_messages.count();
         assert!(count > 50, "{count} messages were sent before the command");
         run.bodies[..count].to_vec()
     });

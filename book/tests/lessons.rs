@@ -59,7 +59,7 @@ fn sources(folder: &Path) -> Vec<String> {
         let path = entry.expect("the folder can be read").path();
         if path.is_dir() {
             found.extend(sources(&path));
-        } else if path.extension().is_some_and(|it| it == "rs") {
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
             found.push(read_to_string(path).expect("a source is text"));
         }
     }
@@ -79,9 +79,13 @@ fn lesson_code_matches_the_sources() {
         let blocks = blocks.filter_map(|rest| Some(rest.split_once("```")?.0));
         for part in blocks.flat_map(|block| block.split("// …")) {
             let part = lines(part.trim());
-            let holds = |source: &String| lines(source).windows(part.len()).any(|it| it == part);
+            let contains_part = |source: &String| {
+                lines(source)
+                    .windows(part.len())
+                    .any(|window| window == part)
+            };
             assert!(
-                sources.iter().any(holds),
+                sources.iter().any(contains_part),
                 "{}: no source has\n{}",
                 folder.display(),
                 part.join("\n")
@@ -174,7 +178,7 @@ fn figure_8() -> toml::Table {
 #[test]
 fn page_replays_the_shrunk_attack_against_any_step() {
     let run = figure_8();
-    let ask = |step: &str, shrunk: &str| -> Json {
+    let simulate = |step: &str, shrunk: &str| -> Json {
         let request = json!({
             "challenge": "lin-kv", "step": step, "network": "maelstrom", "commands": "",
             "nodes": run["nodes"], "rate": run["rate"], "latency_ms": run["latency-ms"], "seconds": run["seconds"],
@@ -183,14 +187,14 @@ fn page_replays_the_shrunk_attack_against_any_step() {
         serde_json::from_str(&Conversation::default().turn(&request.to_string())).unwrap()
     };
     let token = run["shrunk"].as_str().unwrap();
-    let flawed = ask("no-term-check", token);
+    let flawed = simulate("no-term-check", token);
     assert_eq!(flawed["verdict"], "invalid");
     assert_eq!(flawed["figures"][0]["name"], "operations");
     assert!(flawed["figures"][0]["value"].as_f64().unwrap() <= 12.0);
     for step in ["simple", "small-raft", "raft"] {
-        assert_eq!(ask(step, token)["verdict"], "valid", "{step}");
+        assert_eq!(simulate(step, token)["verdict"], "valid", "{step}");
     }
-    let error = ask("raft", "0,x")["error"].to_string();
+    let error = simulate("raft", "0,x")["error"].to_string();
     assert!(error.contains("shrunk: expected a token"), "{error}");
 }
 

@@ -44,25 +44,28 @@ fn run_in_nodejs(module: &Path) -> Option<String> {
         .write_all(QUESTIONS.join("\n").as_bytes())
         .expect("Node.js reads its input");
     drop(input);
-    let ended = node.wait_with_output().expect("Node.js exits");
+    let output = node.wait_with_output().expect("Node.js exits");
     assert!(
-        ended.status.success(),
+        output.status.success(),
         "Node.js failed; see its output above"
     );
-    Some(String::from_utf8(ended.stdout).expect("responses are UTF-8"))
+    Some(String::from_utf8(output.stdout).expect("responses are UTF-8"))
 }
 
 /// Describes the first difference between two responses, with its path and both values.
 fn difference(native: &Json, wasm: &Json, location: &str) -> Option<String> {
-    let differ = |key: &str, a: &Json, b: &Json| difference(a, b, &format!("{location} {key}"));
+    let child_difference =
+        |key: &str, a: &Json, b: &Json| difference(a, b, &format!("{location} {key}"));
     match (native, wasm) {
         (Json::Object(a), Json::Object(b)) if a.len() == b.len() => {
             let mut pairs = a.iter();
-            pairs.find_map(|(key, value)| differ(key, value, b.get(key).unwrap_or(&Json::Null)))
+            pairs.find_map(|(key, value)| {
+                child_difference(key, value, b.get(key).unwrap_or(&Json::Null))
+            })
         }
         (Json::Array(a), Json::Array(b)) if a.len() == b.len() => {
             let mut pairs = a.iter().zip(b).enumerate();
-            pairs.find_map(|(at, (a, b))| differ(&at.to_string(), a, b))
+            pairs.find_map(|(at, (a, b))| child_difference(&at.to_string(), a, b))
         }
         (a, b) => (a != b).then(|| format!("{location}: {a} natively, {b} in the module")),
     }

@@ -37,12 +37,12 @@ pub fn write(repository: &Path, module: &Path, out: &Path, is_draft: bool) -> Re
     let read =
         |path: &Path| fs::read(path).with_context(|| format!("the module {}", path.display()));
     let unpacker = gzip(&read(&module.with_file_name(UNPACKER))?)?;
-    let clusters = lzma(&read(module)?, if is_draft { 0 } else { 9 })?;
+    let simulator = lzma(&read(module)?, if is_draft { 0 } else { 9 })?;
     fs::write(out.join("unpack.wasm.gz"), &unpacker)?;
-    fs::write(out.join("clusters.wasm.lzma"), &clusters)?;
+    fs::write(out.join("clusters.wasm.lzma"), &simulator)?;
     // Pages opened from a `file:` URL load the same two files from a script instead.
-    let both = [unpacker, clusters].map(|packed| BASE64_STANDARD.encode(packed));
-    let script = format!("globalThis.CLUSTERS = {};\n", json!(both));
+    let encoded_modules = [unpacker, simulator].map(|packed| BASE64_STANDARD.encode(packed));
+    let script = format!("globalThis.CLUSTERS = {};\n", json!(encoded_modules));
     fs::write(out.join("clusters.js"), script)?;
     let preview = repository.join("book/site/assets").join(PREVIEW);
     fs::copy(&preview, out.join(PREVIEW)).with_context(|| format!("{}", preview.display()))?;

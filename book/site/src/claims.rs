@@ -31,12 +31,12 @@ pub fn check(
         .spawn()
         .context("cannot run `node`: building the book needs Node.js 20 or later")?;
     let mut stdin = node.stdin.take().context("`node` has no standard input")?;
-    let written = stdin.write_all(input.to_string().as_bytes());
+    let write_result = stdin.write_all(input.to_string().as_bytes());
     drop(stdin);
     ensure!(
         node.wait()?.success(),
         "the lessons do not match the simulator in {}",
         module.display()
     );
-    Ok(written?)
+    Ok(write_result?)
 }

@@ -42,10 +42,10 @@ impl Sources {
 
     /// Returns the location at which `code` starts, ignoring indentation.
     pub fn find(&self, code: &str) -> Option<Location> {
-        let begin = code.split(ELLIPSIS).next()?;
+        let first_part = code.split(ELLIPSIS).next()?;
         self.0
             .iter()
-            .find_map(|(file, text)| locate_in(file, text, begin))
+            .find_map(|(file, text)| locate_in(file, text, first_part))
     }
 
     /// Returns the location of the first of `items` in `file`. The items need not be adjacent in the file.
@@ -58,12 +58,12 @@ impl Sources {
 fn locate_in(file: &Path, text: &str, code: &str) -> Option<Location> {
     let wanted: Vec<&str> = code.trim().lines().map(str::trim).collect();
     let lines: Vec<&str> = text.lines().map(str::trim).collect();
-    let at = lines
+    let line_index = lines
         .windows(wanted.len().max(1))
         .position(|found| found == wanted)?;
     Some(Location {
         file: file.to_owned(),
-        line: at + 1,
+        line: line_index + 1,
     })
 }
 
@@ -76,17 +76,17 @@ mod tests {
         let file = PathBuf::from("lib.rs");
         let text = "fn a() {\n    b();\n\n    c();\n    d();\n}\n";
         let sources = Sources(vec![(file.clone(), text.to_owned())]);
-        let at = |line| {
+        let location = |line| {
             Some(Location {
                 file: file.clone(),
                 line,
             })
         };
-        assert_eq!(sources.find("b();\n\nc();"), at(2));
-        assert_eq!(sources.find("b();\n// …\nd();"), at(2));
+        assert_eq!(sources.find("b();\n\nc();"), location(2));
+        assert_eq!(sources.find("b();\n// …\nd();"), location(2));
         assert_eq!(sources.find("b();\nd();"), None);
         assert_eq!(sources.find("c(1);"), None);
-        assert_eq!(sources.find_items(&file, "c();\n\nb();"), at(4));
+        assert_eq!(sources.find_items(&file, "c();\n\nb();"), location(4));
         assert_eq!(sources.find_items(Path::new("main.rs"), "c();"), None);
     }
 }

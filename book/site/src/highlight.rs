@@ -43,7 +43,7 @@ fn highlighted(code: &str, token: impl Fn(&str) -> Token) -> Markup {
 
 /// Returns the first token of `code`.
 fn token(code: &str) -> Token {
-    let word = |text: &str| {
+    let word_length = |text: &str| {
         text.find(|c: char| !(c.is_alphanumeric() || c == '_'))
             .unwrap_or(text.len())
     };
@@ -53,13 +53,13 @@ fn token(code: &str) -> Token {
     if code.starts_with('"') {
         let mut is_escaped = false;
         let end = code.char_indices().skip(1).find(|(_, c)| {
-            let ends = *c == '"' && !is_escaped;
+            let is_closing_quote = *c == '"' && !is_escaped;
             is_escaped = *c == '\\' && !is_escaped;
-            ends
+            is_closing_quote
         });
         return (Some("text"), end.map_or(code.len(), |(at, _)| at + 1));
     }
-    match word(code) {
+    match word_length(code) {
         0 => (None, code.chars().next().map_or(0, char::len_utf8)),
         length if KEYWORDS.contains(&&code[..length]) => (Some("keyword"), length),
         length => (None, length),

@@ -314,10 +314,13 @@ fn rows(code: &str, render: impl Fn(&str) -> Markup) -> Markup {
 
 /// Returns the ID that GitHub generates for a heading.
 fn slug(text: &str) -> String {
-    let kept = text
+    let slug_chars = text
         .chars()
         .filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_'));
-    kept.collect::<String>().to_lowercase().replace(' ', "-")
+    slug_chars
+        .collect::<String>()
+        .to_lowercase()
+        .replace(' ', "-")
 }
 
 #[cfg(test)]

@@ -62,7 +62,7 @@ impl Page<'_> {
         let class = if cluster.is_some() { "lesson" } else { "text" };
         let has_editor = cluster
             .as_ref()
-            .is_some_and(|about| about.get("tests").is_some());
+            .is_some_and(|page_data| page_data.get("tests").is_some());
         html! {
             (DOCTYPE)
             html lang="en" {

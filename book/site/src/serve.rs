@@ -68,14 +68,14 @@ fn respond(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
     };
     let mut file = File::open(&path)?;
     let extension = path.extension().and_then(|extension| extension.to_str());
-    let kind = CONTENT_TYPES
+    let content_type = CONTENT_TYPES
         .iter()
-        .find(|(known, _)| Some(*known) == extension);
-    let kind = kind.map_or("text/plain; charset=utf-8", |(_, kind)| kind);
+        .find(|(known_extension, _)| Some(*known_extension) == extension);
+    let content_type = content_type.map_or("text/plain; charset=utf-8", |(_, name)| name);
     let length = file.metadata()?.len();
     write!(
         stream,
-        "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: {kind}\r\nContent-Length: {length}\r\n\r\n"
+        "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: {content_type}\r\nContent-Length: {length}\r\n\r\n"
     )?;
     std::io::copy(&mut file, &mut stream)?;
     Ok(())

@@ -55,10 +55,10 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
     site.seen
         .extend(LESSONS.iter().map(|entry| file(entry.name)));
     let mut lessons = Vec::new();
-    for (at, entry) in LESSONS.iter().enumerate() {
+    for (lesson_index, entry) in LESSONS.iter().enumerate() {
         let file = file(entry.name);
         lessons.push(
-            site.lesson(at, &file, &scripts[at])
+            site.lesson(lesson_index, &file, &scripts[lesson_index])
                 .with_context(|| format!("{}", file.display()))?,
         );
     }
@@ -129,8 +129,8 @@ impl Resolver for FileResolver<'_, '_> {
 
 impl Site<'_> {
     /// Writes the page of the lesson at this index of [`LESSONS`].
-    fn lesson(&mut self, at: usize, file: &Path, script: &Script) -> Result<Card> {
-        let entry = &LESSONS[at];
+    fn lesson(&mut self, lesson_index: usize, file: &Path, script: &Script) -> Result<Card> {
+        let entry = &LESSONS[lesson_index];
         let name = entry.name;
         let folder = self.repository.join("challenges").join(name);
         let text = fs::read_to_string(self.repository.join(file))?;
@@ -146,9 +146,9 @@ impl Site<'_> {
             },
         )?;
         let links = self.links(file);
-        let link = |at: Option<usize>, class: &str| {
+        let link = |lesson_index: Option<usize>, class: &str| {
             html! {
-                @if let Some(next) = at.and_then(|at| LESSONS.get(at)) { a class=(class) href={ "../" (next.name) "/index.html" } { (next.name) } }
+                @if let Some(next) = lesson_index.and_then(|lesson_index| LESSONS.get(lesson_index)) { a class=(class) href={ "../" (next.name) "/index.html" } { (next.name) } }
             }
         };
         let page = Page {
@@ -160,8 +160,8 @@ impl Site<'_> {
                 @if own::TASKS.iter().any(|(task, _)| *task == name) { a href="own.html" { "write your own" } }
                 a href=(links.glossary) { "glossary" }
                 span.others {
-                    @if at == 0 { a.before href=(links.basics) { "lesson 0" } }
-                    (link(at.checked_sub(1), "before")) (link(Some(at + 1), "after"))
+                    @if lesson_index == 0 { a.before href=(links.basics) { "lesson 0" } }
+                    (link(lesson_index.checked_sub(1), "before")) (link(Some(lesson_index + 1), "after"))
                 }
             },
             content: html! { (PreEscaped(&rendered.html)) },
@@ -211,8 +211,8 @@ impl Site<'_> {
                 )
             })
             .collect();
-        let at = own::TASKS.iter().position(|(task, _)| *task == name);
-        let next = at.and_then(|at| own::TASKS.get(at + 1));
+        let lesson_index = own::TASKS.iter().position(|(task, _)| *task == name);
+        let next = lesson_index.and_then(|lesson_index| own::TASKS.get(lesson_index + 1));
         let next_page = next.map(|(next, _)| format!("../{next}/own.html"));
         let texts = own::Texts {
             tasks,
@@ -287,18 +287,18 @@ impl Site<'_> {
         let Some(mut target) = normalize(&folder.join(path)) else {
             return link.to_owned();
         };
-        let full = self.repository.join(&target);
-        if full.join("README.md").is_file() {
+        let absolute_path = self.repository.join(&target);
+        if absolute_path.join("README.md").is_file() {
             target.push("README.md");
-        } else if !full.exists() {
+        } else if !absolute_path.exists() {
             eprintln!("{}: broken link {link}", file.display());
             return link.to_owned();
         }
         if self.seen.insert(target.clone()) {
             self.pending.push(target.clone());
         }
-        let up = "../".repeat(page.components().count() - 1);
-        format!("{up}{}{anchor}", self.address(&target).display())
+        let path_to_root = "../".repeat(page.components().count() - 1);
+        format!("{path_to_root}{}{anchor}", self.address(&target).display())
     }
 
     /// Returns the site path for a file or directory of the repository.
@@ -321,7 +321,7 @@ impl Site<'_> {
 
     /// Writes the page of a file or folder.
     fn write_file(&mut self, file: &Path) -> Result<()> {
-        let (full, address) = (self.repository.join(file), self.address(file));
+        let (absolute_path, address) = (self.repository.join(file), self.address(file));
         let root = "../".repeat(address.components().count() - 1);
         let extension = file
             .extension()
@@ -329,15 +329,15 @@ impl Site<'_> {
             .unwrap_or_default();
         let mut title = file.display().to_string();
         let mut description = PITCH.to_owned();
-        let content = if full.is_dir() {
+        let content = if absolute_path.is_dir() {
             self.folder(file)?
         } else if PICTURES.contains(&extension) {
             let to = self.out.join(&address);
             fs::create_dir_all(to.parent().unwrap_or(self.out))?;
-            fs::copy(&full, to)?;
+            fs::copy(&absolute_path, to)?;
             return Ok(());
         } else {
-            let text = String::from_utf8_lossy(&fs::read(&full)?).into_owned();
+            let text = String::from_utf8_lossy(&fs::read(&absolute_path)?).into_owned();
             match extension {
                 // Templates contain placeholders, so they are shown as source.
                 "md" if !text.contains("@CRATE@") => {
@@ -382,10 +382,10 @@ impl Site<'_> {
         }
         names.retain(|name| !name.starts_with('.') && name != "target" && name != "node_modules");
         names.sort();
-        let inside = folder.join("index");
+        let index_page = folder.join("index");
         let links: Vec<_> = names
             .iter()
-            .map(|name| (name, self.link(&inside, &inside, name)))
+            .map(|name| (name, self.link(&index_page, &index_page, name)))
             .collect();
         Ok(html! {
             h1 { (folder.display()) }
@@ -416,16 +416,16 @@ fn code(file: &Path, text: &str) -> Markup {
 
 /// Resolves `.` and `..`. Returns `None` if the path leads out of the repository.
 fn normalize(path: &Path) -> Option<PathBuf> {
-    let mut normal = PathBuf::new();
+    let mut normalized = PathBuf::new();
     for part in path.components() {
         match part {
-            Component::Normal(name) => normal.push(name),
+            Component::Normal(name) => normalized.push(name),
             Component::CurDir => {}
-            Component::ParentDir if normal.pop() => {}
+            Component::ParentDir if normalized.pop() => {}
             _ => return None,
         }
     }
-    Some(normal)
+    Some(normalized)
 }
 
 #[cfg(test)]

@@ -91,9 +91,13 @@ pub fn all() -> Vec<Challenge> {
                 Ok(step.node(cx))
             }),
         ),
-        challenge("lin-kv", workload::LinKv, registers()),
-        challenge("raft", workload::LinKv, vec![replicated_register()]),
-        challenge("txn-list-append", workload::TxnListAppend, transactions()),
+        challenge("lin-kv", workload::LinKv, lin_kv_steps()),
+        challenge("raft", workload::LinKv, vec![raft_step()]),
+        challenge(
+            "txn-list-append",
+            workload::TxnListAppend,
+            list_append_steps(),
+        ),
         challenge(
             "leader-election",
             workload::LeaderElection,
@@ -135,7 +139,7 @@ fn any_node(node: impl IntoNode) -> Result<AnyNode> {
 }
 
 /// Creates a step whose nodes have disks that survive restarts.
-fn on_disks(
+fn step_with_disks(
     name: &str,
     summary: &str,
     setting: Setting,
@@ -152,13 +156,13 @@ fn on_disks(
 }
 
 /// Creates a step for each variant of the command-line enum `S`. The nodes have disks.
-fn steps_on_disks<S: ValueEnum + Copy + 'static>(
+fn steps_with_disks<S: ValueEnum + Copy + 'static>(
     setting: Setting,
     node: impl Fn(S, &Context, MemoryDisk) -> Result<AnyNode> + Copy + 'static,
 ) -> Vec<Step> {
     let variants = super::variants::<S>();
     let steps = variants.map(|(strategy, name, summary)| {
-        on_disks(&name, &summary, setting, move |cx, disk| {
+        step_with_disks(&name, &summary, setting, move |cx, disk| {
             node(strategy, cx, disk)
         })
         .with_aliases_of(strategy)
@@ -166,8 +170,8 @@ fn steps_on_disks<S: ValueEnum + Copy + 'static>(
     steps.collect()
 }
 
-fn replicated_register() -> Step {
-    on_disks(
+fn raft_step() -> Step {
+    step_with_disks(
         "raft",
         "A log that a majority agrees on",
         Setting {
@@ -184,31 +188,31 @@ fn replicated_register() -> Step {
     )
 }
 
-fn registers() -> Vec<Step> {
+fn lin_kv_steps() -> Vec<Step> {
     use lin_kv::steps::watched::Watched;
     use lin_kv::{REQUEST_TIMEOUT, Strategy};
 
-    let mut steps = steps_on_disks(THREE_NODES, |step: Strategy, cx, disk| {
+    let mut steps = steps_with_disks(THREE_NODES, |step: Strategy, cx, disk| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     });
     // This step opens a disk that it does not use, so that it gets the same random numbers as `simple`. The two steps
     // then behave identically until the incorrect commit.
-    let flawed = on_disks(
+    let flawed_step = step_with_disks(
         "no-term-check",
         "The one-file Raft without the term check. Wrong: a committed entry can be overwritten",
         THREE_NODES,
         |cx, _disk| any_node(Watched::without_term_check(cx)),
     );
     // The solution stays the last step.
-    steps.insert(steps.len() - 1, flawed);
+    steps.insert(steps.len() - 1, flawed_step);
     steps
 }
 
-fn transactions() -> Vec<Step> {
+fn list_append_steps() -> Vec<Step> {
     use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
-    steps_on_disks(THREE_NODES, |step: Strategy, cx, disk| {
+    steps_with_disks(THREE_NODES, |step: Strategy, cx, disk| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     })
@@ -221,7 +225,7 @@ fn leader_election() -> Vec<Step> {
         nodes: 5,
         ..THREE_NODES
     };
-    steps_on_disks(setting, |step: Strategy, cx, disk| {
+    steps_with_disks(setting, |step: Strategy, cx, disk| {
         let clock = Clock::at_rate(1.0);
         any_node(step.node(cx, || Ok(disk), Timing::default(), clock))
     })

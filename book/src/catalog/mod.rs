@@ -176,6 +176,9 @@ fn variants<S: ValueEnum + Copy + 'static>() -> impl Iterator<Item = (S, String,
     })
 }
 
-fn workload_name<S: serde::Serializer>(workload: &AnyWorkload, to: S) -> Result<S::Ok, S::Error> {
-    to.serialize_str(workload.name())
+fn workload_name<S: serde::Serializer>(
+    workload: &AnyWorkload,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(workload.name())
 }

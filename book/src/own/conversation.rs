@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};
 
-use super::remote_host::{Exchange, RemoteHost};
+use super::remote_host::{Mailbox, RemoteHost};
 use crate::answer::{Answer, answer_resolved, prepare, validate};
 use crate::catalog;
 use crate::network::Network;
@@ -24,12 +24,12 @@ const CATALOG: &str = r#""catalog""#;
 /// With `"network":"maelstrom"`, the run uses the network model of the official tests. The default is `independent`.
 /// With `"shrunk":TOKEN`, the run is reduced as the shrinker's token specifies.
 ///
-/// A request for [the reader's own nodes](Question::own) first returns an [`Happening`](super::Happening). The caller
-/// replies with the nodes' output, a [`Acted`](super::Acted). This repeats until the simulator returns the [`Answer`],
-/// which has an additional list of `warnings`. Sending a new request instead abandons the run.
+/// A request for [the reader's own nodes](Question::own) first returns an [`EventBatch`](super::EventBatch). The caller
+/// replies with the nodes' output, a [`NodeOutput`](super::NodeOutput). This repeats until the simulator returns the
+/// [`Answer`], which has an additional list of `warnings`. Sending a new request instead abandons the run.
 #[derive(Default)]
 pub struct Conversation {
-    suspended: Option<Suspended>,
+    suspended: Option<SuspendedRun>,
 }
 
 /// A [`Question`] plus the fields that only a [`Conversation`] accepts.
@@ -40,22 +40,22 @@ struct Request {
 }
 
 /// A run that is waiting for the caller to execute its nodes.
-struct Suspended {
-    run: Pin<Box<dyn Future<Output = OwnAnswer>>>,
-    exchange: Rc<RefCell<Exchange>>,
+struct SuspendedRun {
+    run: Pin<Box<dyn Future<Output = AnswerWithWarnings>>>,
+    mailbox: Rc<RefCell<Mailbox>>,
 }
 
 /// The response for the reader's own nodes. It includes the warnings, because some of them fail a challenge.
 #[derive(Serialize)]
-struct OwnAnswer {
+struct AnswerWithWarnings {
     #[serde(flatten)]
     answer: Answer,
-    warnings: Vec<OwnWarning>,
+    warnings: Vec<PageWarning>,
 }
 
 /// A warning, as the page shows it.
 #[derive(Serialize)]
-struct OwnWarning {
+struct PageWarning {
     kind: &'static str,
     /// The first occurrence, as a sentence without a period.
     text: String,
@@ -73,8 +73,8 @@ impl Conversation {
     fn try_turn(&mut self, line: &str) -> Result<String, String> {
         if let Some(suspended) = self.suspended.take() {
             match parse(line) {
-                Ok(acted) => {
-                    suspended.exchange.borrow_mut().acted = Some(acted);
+                Ok(output) => {
+                    suspended.mailbox.borrow_mut().output = Some(output);
                     return self.resume(suspended);
                 }
                 // A line that is not node output must be a new request, which abandons the suspended run.
@@ -86,47 +86,47 @@ impl Conversation {
         }
         let request = Request::parse(line)?;
         if request.question.own {
-            self.resume(Suspended::begin(request.resolve()?)?)
+            self.resume(SuspendedRun::begin(request.resolve()?)?)
         } else {
             to_json(&answer_resolved(request.resolve()?)?)
         }
     }
 
     /// Resumes the run until the caller must execute the nodes, or until the run ends.
-    fn resume(&mut self, mut suspended: Suspended) -> Result<String, String> {
+    fn resume(&mut self, mut suspended: SuspendedRun) -> Result<String, String> {
         let mut cx = Context::from_waker(Waker::noop());
         if let Poll::Ready(answer) = suspended.run.as_mut().poll(&mut cx) {
             return to_json(&answer);
         }
-        let happening = suspended.exchange.borrow_mut().happening.take();
-        let happening = happening.expect("a suspended run has events for its nodes");
+        let batch = suspended.mailbox.borrow_mut().batch.take();
+        let batch = batch.expect("a suspended run has events for its nodes");
         self.suspended = Some(suspended);
-        to_json(&happening)
+        to_json(&batch)
     }
 }
 
-impl Suspended {
-    fn begin(question: Resolved) -> Result<Suspended, String> {
+impl SuspendedRun {
+    fn begin(question: Resolved) -> Result<SuspendedRun, String> {
         let (simulation, load) = prepare(&question);
         validate(&simulation, &load)?;
-        let exchange = Rc::new(RefCell::new(Exchange::default()));
-        let mut host = RemoteHost::new(Rc::clone(&exchange), Seed(question.seed));
+        let mailbox = Rc::new(RefCell::new(Mailbox::default()));
+        let mut host = RemoteHost::new(Rc::clone(&mailbox), Seed(question.seed));
         let run = async move {
             let nodes = question.setting.nodes;
             let run = simulation.run_elsewhere(nodes, &mut host, load).await;
-            let warnings = run.warnings().iter().map(|warning| OwnWarning {
+            let warnings = run.warnings().iter().map(|warning| PageWarning {
                 kind: warning.kind.name(),
                 text: warning.first.clone(),
                 disproves_solution: warning.kind.disproves_solution(),
             });
-            OwnAnswer {
+            AnswerWithWarnings {
                 warnings: warnings.collect(),
                 answer: Answer::of(&run, question),
             }
         };
-        Ok(Suspended {
+        Ok(SuspendedRun {
             run: Box::pin(run),
-            exchange,
+            mailbox,
         })
     }
 }

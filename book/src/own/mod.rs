@@ -7,4 +7,4 @@ mod conversation;
 mod remote_host;
 
 pub use conversation::Conversation;
-pub use remote_host::{Acted, Happening, NodeEvent};
+pub use remote_host::{EventBatch, NodeEvent, NodeOutput};

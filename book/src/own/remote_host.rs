@@ -17,7 +17,7 @@ const MAX_TURNS_PER_INSTANT: u32 = 10_000;
 
 /// The events for the nodes at one instant.
 #[derive(Debug, Serialize)]
-pub struct Happening {
+pub struct EventBatch {
     /// The time since the cluster started, in microseconds.
     pub at: u64,
     /// The events, each with its node's index. Timers that are due fire after these events.
@@ -42,10 +42,10 @@ pub enum NodeEvent {
     Clock(i64),
 }
 
-/// The nodes' output in response to an [`Happening`].
+/// The nodes' output in response to an [`EventBatch`].
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Acted {
+pub struct NodeOutput {
     /// The messages that the nodes sent, each with its node's index.
     #[serde(default)]
     pub lines: Vec<(usize, String)>,
@@ -62,20 +62,20 @@ pub struct Acted {
 
 /// The mailbox between the host and the caller.
 #[derive(Default)]
-pub(super) struct Exchange {
-    pub happening: Option<Happening>,
-    pub acted: Option<Acted>,
+pub(super) struct Mailbox {
+    pub batch: Option<EventBatch>,
+    pub output: Option<NodeOutput>,
 }
 
-/// A host whose nodes are executed by the caller, through a [`Exchange`].
+/// A host whose nodes are executed by the caller, through a [`Mailbox`].
 pub(super) struct RemoteHost {
-    exchange: Rc<RefCell<Exchange>>,
+    mailbox: Rc<RefCell<Mailbox>>,
     seed: Seed,
     /// The number of node starts so far. Each start gets its own seed.
     starts: u64,
     now: Duration,
     /// The events that have not been sent to the caller yet.
-    unsent: Vec<(usize, NodeEvent)>,
+    unsent_events: Vec<(usize, NodeEvent)>,
     /// Whether the host is waiting for the nodes' output. Time does not advance until it arrives.
     is_awaiting_output: bool,
     events: VecDeque<Event>,
@@ -86,13 +86,13 @@ pub(super) struct RemoteHost {
 }
 
 impl RemoteHost {
-    pub fn new(exchange: Rc<RefCell<Exchange>>, seed: Seed) -> RemoteHost {
+    pub fn new(mailbox: Rc<RefCell<Mailbox>>, seed: Seed) -> RemoteHost {
         RemoteHost {
-            exchange,
+            mailbox,
             seed: seed.derive("nodes"),
             starts: 0,
             now: Duration::ZERO,
-            unsent: Vec::new(),
+            unsent_events: Vec::new(),
             is_awaiting_output: false,
             events: VecDeque::new(),
             wake: None,
@@ -102,7 +102,7 @@ impl RemoteHost {
     }
 
     fn queue_event(&mut self, node: usize, event: NodeEvent) -> Result<()> {
-        self.unsent.push((node, event));
+        self.unsent_events.push((node, event));
         Ok(())
     }
 
@@ -115,24 +115,24 @@ impl RemoteHost {
             );
         }
         self.is_awaiting_output = true;
-        self.exchange.borrow_mut().happening = Some(Happening {
+        self.mailbox.borrow_mut().batch = Some(EventBatch {
             at: self.now.as_micros() as u64,
-            nodes: std::mem::take(&mut self.unsent),
+            nodes: std::mem::take(&mut self.unsent_events),
         });
         Ok(())
     }
 
-    fn apply_output(&mut self, acted: Acted) {
+    fn apply_output(&mut self, output: NodeOutput) {
         self.is_awaiting_output = false;
-        self.wake = acted.wake.map(Duration::from_micros);
+        self.wake = output.wake.map(Duration::from_micros);
         let at = self.now;
-        let log = acted.log.into_iter();
+        let log = output.log.into_iter();
         self.stderr
             .extend(log.map(|(node, text)| StderrLine { node, at, text }));
-        let lines = acted.lines.into_iter();
+        let lines = output.lines.into_iter();
         self.events
             .extend(lines.map(|(node, line)| Event::Line { node, line }));
-        let ended = acted.ended.into_iter();
+        let ended = output.ended.into_iter();
         self.events
             .extend(ended.map(|(node, report)| Event::Exited { node, report }));
     }
@@ -158,7 +158,7 @@ impl Host for RemoteHost {
 
     fn deliver(&mut self, node: usize, line: Vec<u8>) {
         let line = String::from_utf8_lossy(&line).into_owned();
-        self.unsent.push((node, NodeEvent::Line(line)));
+        self.unsent_events.push((node, NodeEvent::Line(line)));
     }
 
     fn wait(&mut self, _: Option<Duration>) -> Result<Event> {
@@ -167,9 +167,9 @@ impl Host for RemoteHost {
 
     fn poll_wait(&mut self, until: Option<Duration>) -> Poll<Result<Event>> {
         loop {
-            let acted = self.exchange.borrow_mut().acted.take();
-            if let Some(acted) = acted {
-                self.apply_output(acted);
+            let output = self.mailbox.borrow_mut().output.take();
+            if let Some(output) = output {
+                self.apply_output(output);
             }
             if self.is_awaiting_output {
                 return Poll::Pending;
@@ -180,7 +180,7 @@ impl Host for RemoteHost {
             let wake = self
                 .wake
                 .filter(|wake| until.is_none_or(|until| *wake <= until));
-            if self.unsent.is_empty() {
+            if self.unsent_events.is_empty() {
                 match (wake, until) {
                     (Some(wake), _) => self.advance_time(wake),
                     (None, Some(until)) => {
@@ -211,7 +211,7 @@ impl Host for RemoteHost {
     }
 
     fn set_clock_offset(&mut self, node: usize, offset_ms: i64) {
-        self.unsent.push((node, NodeEvent::Clock(offset_ms)));
+        self.unsent_events.push((node, NodeEvent::Clock(offset_ms)));
     }
 
     fn take_stderr(&mut self) -> Vec<StderrLine> {

@@ -64,14 +64,14 @@ fn attack_of(challenge: &str, run: &LessonRun, seed: u64) -> Result<Option<Attac
             ..run.question(challenge, step)?
         })
     };
-    let whole = Reduction::default();
-    if Overwrite::find(&simulate(&run.step, &whole)?).is_none() {
+    let unreduced = Reduction::default();
+    if Overwrite::find(&simulate(&run.step, &unreduced)?).is_none() {
         return Ok(None);
     }
-    let smallest = shrink_replays(SHRINK_BUDGET, whole, &|reduction| {
-        let smaller = simulate(&run.step, reduction).map_err(Error::msg)?;
-        ensure!(Overwrite::find(&smaller).is_some(), "no overwrite");
-        Ok(smaller)
+    let smallest = shrink_replays(SHRINK_BUDGET, unreduced, &|reduction| {
+        let reduced_run = simulate(&run.step, reduction).map_err(Error::msg)?;
+        ensure!(Overwrite::find(&reduced_run).is_some(), "no overwrite");
+        Ok(reduced_run)
     });
     let Some(shrunk) = smallest.map(|smallest| smallest.reduction) else {
         return Ok(None);
@@ -81,7 +81,7 @@ fn attack_of(challenge: &str, run: &LessonRun, seed: u64) -> Result<Option<Attac
             return Ok(None);
         }
     }
-    let attacked = simulate(&run.step, &shrunk)?;
-    let size = attacked.operations() + adversary_moves(attacked.history()).len();
+    let attacked_run = simulate(&run.step, &shrunk)?;
+    let size = attacked_run.operations() + adversary_moves(attacked_run.history()).len();
     Ok(Some(Attack { seed, shrunk, size }))
 }

@@ -81,8 +81,8 @@ mod tests {
             rewrite(readme, generate).unwrap(),
             readme.replace("old", "new")
         );
-        let open = rewrite("```sh\nls\n", generate).unwrap_err();
-        assert!(open.contains("is not closed"), "{open}");
+        let unclosed_error = rewrite("```sh\nls\n", generate).unwrap_err();
+        assert!(unclosed_error.contains("is not closed"), "{unclosed_error}");
     }
 
     #[test]

@@ -7,7 +7,7 @@ use super::scene::{Lane, Message, Role, Scene};
 const CHAR_WIDTH: f64 = 8.6;
 /// The approximate width of a bold letter.
 const BOLD_CHAR_WIDTH: f64 = 9.8;
-/// The shortest delay between receiving and forwarding the value that is drawn, in microseconds.
+/// The minimum delay, in microseconds, between a node receiving and forwarding the value. Shorter delays are not drawn.
 const MIN_WAIT: i64 = 20_000;
 
 /// Returns the picture as a standalone SVG document.
@@ -51,7 +51,7 @@ impl Drawing<'_> {
         if from < END {
             LANES.bar(&mut canvas.svg, "has", index, from..END, 2.0 * BAR);
         }
-        if let Some(until) = wait(lane) {
+        if let Some(until) = delayed_forward_time(lane) {
             let to = canvas.x(until).min(END);
             LANES.bar(&mut canvas.svg, "waits", index, from..to, 2.0 * BAR);
         }
@@ -68,7 +68,7 @@ impl Drawing<'_> {
             return;
         };
         let from = canvas.x(received_at);
-        if let Some(until) = wait(lane) {
+        if let Some(until) = delayed_forward_time(lane) {
             let to = canvas.x(until);
             let text = format!("waits {} ms", (until - received_at + 500) / 1000);
             let fits = to - from - 14.0 > text.len() as f64 * BOLD_CHAR_WIDTH;
@@ -104,20 +104,20 @@ impl Drawing<'_> {
         let canvas = &mut self.canvas;
         let y = canvas.bottom + 42.0;
         let value = &self.scene.value;
-        let has = format!("has {value}");
+        let bar_label = format!("has {value}");
         canvas
             .svg
             .rounded_rect("has", (LEFT, y - 12.0), (LEFT + 26.0, y + 2.0), 4.0);
-        canvas.svg.text("small", (LEFT + 34.0, y), &has);
-        let mut x = LEFT + 34.0 + has.len() as f64 * CHAR_WIDTH + 18.0;
+        canvas.svg.text("small", (LEFT + 34.0, y), &bar_label);
+        let mut x = LEFT + 34.0 + bar_label.len() as f64 * CHAR_WIDTH + 18.0;
         let entries = [
             (Role::Carries, format!("message with {value}")),
             (Role::Acknowledges, "its acknowledgement".to_owned()),
             (Role::Other, "other message".to_owned()),
         ];
         for (role, text) in entries {
-            let shown = self.scene.messages.iter();
-            if shown.filter(|message| message.role == role).count() == 0 {
+            let messages = self.scene.messages.iter();
+            if messages.filter(|message| message.role == role).count() == 0 {
                 continue;
             }
             canvas
@@ -130,7 +130,7 @@ impl Drawing<'_> {
 }
 
 /// Returns when the node forwarded the value, if it waited at least [`MIN_WAIT`] before doing so.
-fn wait(lane: &Lane) -> Option<i64> {
+fn delayed_forward_time(lane: &Lane) -> Option<i64> {
     let (received_at, until) = (lane.received_at?, lane.forwarded_at?);
     (until - received_at >= MIN_WAIT).then_some(until)
 }

@@ -170,9 +170,10 @@ impl Drawing<'_> {
                 LANES.message(&mut self.canvas.svg, class, ends, LEFT..END);
                 // Move the label off the arrow's midpoint if that point lies on a lane, or if there are only two lanes,
                 // where arrows cross in the middle.
-                let is_crossed = from.abs_diff(to) % 2 == 0 || self.lane_indexes.len() == 2;
-                let part = if is_crossed { 0.3 } else { 0.5 };
-                let (x, y) = LANES.between(ends[0], ends[1], part);
+                let is_midpoint_crowded =
+                    from.abs_diff(to) % 2 == 0 || self.lane_indexes.len() == 2;
+                let fraction = if is_midpoint_crowded { 0.3 } else { 0.5 };
+                let (x, y) = LANES.between(ends[0], ends[1], fraction);
                 Some(("middle halo", (x.clamp(LEFT, END), y + 5.0), text?))
             }
             _ => None,
@@ -228,7 +229,9 @@ impl Drawing<'_> {
             let reports = reports.map(|state| {
                 let at = state.at_us;
                 let state: Json = serde_json::from_str(&state.state).unwrap_or_default();
-                let is_match = state.pointer(pointer).is_some_and(|it| *it == *wanted);
+                let is_match = state
+                    .pointer(pointer)
+                    .is_some_and(|field| *field == *wanted);
                 (at, is_match.then(|| fill_template(text, &state)))
             });
             let mut changes: Vec<(i64, Option<String>)> = reports.collect();

@@ -13,7 +13,7 @@ pub(super) struct Fault {
     from: i64,
     to: i64,
     /// The partition lines to draw. Each has the index of the lane above it, and a label.
-    walls: Vec<(usize, &'static str)>,
+    partition_lines: Vec<(usize, &'static str)>,
 }
 
 impl Fault {
@@ -25,7 +25,7 @@ impl Fault {
                 let senders = fault.blocked.get(receiver);
                 senders.is_some_and(|senders| senders.contains(sender))
             };
-            let walls = lanes.windows(2).enumerate().filter_map(|(lane, pair)| {
+            let partition_lines = lanes.windows(2).enumerate().filter_map(|(lane, pair)| {
                 match (is_blocked(pair[0], pair[1]), is_blocked(pair[1], pair[0])) {
                     (true, true) => Some((lane, "partition")),
                     (false, false) => None,
@@ -36,7 +36,7 @@ impl Fault {
                 name: fault.name.to_string(),
                 from,
                 to,
-                walls: walls.collect(),
+                partition_lines: partition_lines.collect(),
             }
         });
         faults
@@ -54,7 +54,7 @@ impl Fault {
         let from = canvas.x(self.from).max(LEFT);
         let to = canvas.x(self.to).min(END);
         LANES.band(&mut canvas.svg, "fault", from..to, 12.0..canvas.bottom);
-        for &(lane, name) in &self.walls {
+        for &(lane, name) in &self.partition_lines {
             LANES.wall(&mut canvas.svg, lane, from..to);
             let at = (to - 10.0, LANES.across(lane) + LANES.pitch / 2.0 - 8.0);
             canvas.svg.text("fault-text end halo", at, name);

@@ -11,10 +11,10 @@ const KEYWORDS: [&str; 5] = ["fn", "struct", "enum", "trait", "const"];
 /// `Type::name` looks only in the `impl` blocks of that type or trait. Unit tests are ignored.
 pub(super) fn extract(source: &str, name: &str) -> Result<String, String> {
     let lines: Vec<&str> = source.lines().collect();
-    let tests = lines
+    let tests_start = lines
         .windows(2)
         .position(|pair| pair == ["#[cfg(test)]", "mod tests {"]);
-    let lines = &lines[..tests.unwrap_or(lines.len())];
+    let lines = &lines[..tests_start.unwrap_or(lines.len())];
     let (owner, item) = match name.split_once("::") {
         Some((owner, item)) => (Some(owner), item),
         None => (None, name),
@@ -65,8 +65,8 @@ fn is_in_impl(lines: &[&str], owner: &str) -> bool {
 
 /// Returns the lines of the item that is declared in line `start`.
 fn extent(lines: &[&str], start: usize) -> Option<Range<usize>> {
-    let outer = indentation(lines[start]);
-    let preamble = lines[..start]
+    let outer_indentation = indentation(lines[start]);
+    let preamble_length = lines[..start]
         .iter()
         .rev()
         .map(|line| line.trim_start())
@@ -74,8 +74,8 @@ fn extent(lines: &[&str], start: usize) -> Option<Range<usize>> {
         .count();
     let length = lines[start..]
         .iter()
-        .position(|line| indentation(line) == outer && line.ends_with(['}', ';']))?;
-    Some(start - preamble..start + length + 1)
+        .position(|line| indentation(line) == outer_indentation && line.ends_with(['}', ';']))?;
+    Some(start - preamble_length..start + length + 1)
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use super::{attack, draw, items, metrics};
 use crate::network::Network;
 
 /// The phrase that a README must contain if one of its runs does not use the network model of the official tests.
-const INDEPENDENT: &str = "delivered independently";
+const INDEPENDENT_DELIVERY_PHRASE: &str = "delivered independently";
 
 /// The expected contents of a lesson's files.
 pub struct Lesson {
@@ -51,9 +51,11 @@ impl Lesson {
         let mut reports = Reports::new();
         let mut problems = Vec::new();
         for run in &spec.runs {
-            if run.network() == Network::Independent && !lesson.mentions(INDEPENDENT) {
+            if run.network() == Network::Independent
+                && !lesson.mentions(INDEPENDENT_DELIVERY_PHRASE)
+            {
                 problems.push(format!(
-                    "{challenge}: run {} is not on Maelstrom's network, so the README must say \"{INDEPENDENT}\"",
+                    "{challenge}: run {} is not on Maelstrom's network, so the README must say \"{INDEPENDENT_DELIVERY_PHRASE}\"",
                     run.name()
                 ));
             }

@@ -66,16 +66,16 @@ fn body(table: &MessageTable, row: &MessageRow) -> Json {
 /// than the object.
 fn values(line: &str) -> Vec<Range<usize>> {
     let mut values = Vec::new();
-    let mut read = 0;
-    while let Some(colon) = line[read..].find(':') {
-        read += colon + 1;
-        let mut parser = serde_json::Deserializer::from_str(&line[read..]).into_iter::<Json>();
+    let mut offset = 0;
+    while let Some(colon) = line[offset..].find(':') {
+        offset += colon + 1;
+        let mut parser = serde_json::Deserializer::from_str(&line[offset..]).into_iter::<Json>();
         if let Some(Ok(value)) = parser.next()
             && !value.is_object()
         {
-            let end = read + parser.byte_offset();
-            values.push(read..end);
-            read = end;
+            let end = offset + parser.byte_offset();
+            values.push(offset..end);
+            offset = end;
         }
     }
     values
@@ -88,18 +88,18 @@ fn draw(title: &str, lines: &[String; 2]) -> String {
     let [request, reply] = lines.each_ref().map(|line| values(line));
     // The x coordinate of a byte offset in a line.
     let x = |line: &str, at: usize| LEFT + CHAR_WIDTH * line[..at].chars().count() as f64;
-    let [above, below] = BASELINES;
+    let [request_y, reply_y] = BASELINES;
     for from in &request {
         let is_same = |to: &&Range<usize>| lines[1][(*to).clone()] == lines[0][from.clone()];
         for to in reply.iter().filter(is_same) {
-            let ends = [(&lines[0], from, above), (&lines[1], to, below)];
+            let ends = [(&lines[0], from, request_y), (&lines[1], to, reply_y)];
             let [top, bottom] = ends.map(|(line, value, baseline)| {
                 let (left, right) = (x(line, value.start), x(line, value.end));
                 let at = (left - 3.0, baseline - 18.0);
                 rect(&mut svg, "has", at, (right - left + 6.0, 26.0));
                 (left + right) / 2.0
             });
-            svg.line("carries", (top, above + 8.0), (bottom, below - 18.0));
+            svg.line("carries", (top, request_y + 8.0), (bottom, reply_y - 18.0));
         }
     }
     for (line, baseline) in lines.iter().zip(BASELINES) {
@@ -110,7 +110,7 @@ fn draw(title: &str, lines: &[String; 2]) -> String {
             .with("textLength", px(CHAR_WIDTH * line.chars().count() as f64))
             .holding_text(line);
     }
-    svg.text("small", (LEFT, above - 28.0), "The node reads");
-    svg.text("small", (LEFT, below + 28.0), "and writes");
+    svg.text("small", (LEFT, request_y - 28.0), "The node reads");
+    svg.text("small", (LEFT, reply_y + 28.0), "and writes");
     svg.finish()
 }

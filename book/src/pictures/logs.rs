@@ -60,24 +60,24 @@ impl Logs {
         ];
         let mut svg = Svg::new(WIDTH, height, &attributes, STYLE);
         rect(&mut svg, "card", (0.5, 0.5), (WIDTH - 1.0, height - 1.0));
-        let column = (WIDTH - LEFT) / self.moments.len() as f64;
+        let column_width = (WIDTH - LEFT) / self.moments.len() as f64;
         let mut has_logs = false;
         for (row, node) in self.lanes.iter().enumerate() {
             let y = top + pitch * row as f64;
             svg.text("name", (16.0, y + 36.0), node);
             for (position, (at, _)) in self.moments.iter().enumerate() {
-                let x = LEFT + column * position as f64;
+                let x = LEFT + column_width * position as f64;
                 match state(run, node, *at)? {
                     Some(state) => {
                         has_logs |= state.committed.is_some();
-                        self.draw_state(&mut svg, &state, (x, y), column - 16.0);
+                        self.draw_state(&mut svg, &state, (x, y), column_width - 16.0);
                     }
                     None => svg.text("never-text", (x, y + 36.0), "dead"),
                 }
             }
         }
         for (position, (_, text)) in self.moments.iter().enumerate() {
-            let x = LEFT + column * position as f64;
+            let x = LEFT + column_width * position as f64;
             if position > 0 {
                 svg.line("tick", (x - 14.0, 14.0), (x - 14.0, height - BOTTOM));
             }
@@ -103,12 +103,14 @@ impl Logs {
             .collect();
         let longest = entries.iter().map(|(_, entry)| entry.text().len()).max();
         let width = ENTRY.0.max(CHAR_WIDTH * longest.unwrap_or(0) as f64);
-        let fitting = (available_width / (width + GAP)) as usize;
-        let hidden = match self.from_index {
+        let visible_max = (available_width / (width + GAP)) as usize;
+        let hidden_count = match self.from_index {
             Some(_) => 0,
-            None => entries.len().saturating_sub(fitting),
+            None => entries.len().saturating_sub(visible_max),
         };
-        for (position, (index, entry)) in entries[hidden..].iter().take(fitting).enumerate() {
+        for (position, (index, entry)) in
+            entries[hidden_count..].iter().take(visible_max).enumerate()
+        {
             let is_committed = state.committed.is_none() || state.is_committed(*index);
             let (frame, label) = if is_committed {
                 ("safe", "safe-text middle")
@@ -143,7 +145,9 @@ fn state(run: &Run, node: &str, at: f64) -> Result<Option<State>, String> {
     let at = (at * 1e6).round() as i64;
     let is_dead = fault_intervals(run.history()).iter().any(|fault| {
         let [from, to] = [fault.from, fault.to].map(|at| at.as_micros() as i64);
-        fault.name == "kill" && (from..to).contains(&at) && fault.nodes.iter().any(|it| it == node)
+        fault.name == "kill"
+            && (from..to).contains(&at)
+            && fault.nodes.iter().any(|target| target == node)
     });
     if is_dead {
         return Ok(None);

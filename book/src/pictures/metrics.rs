@@ -44,10 +44,16 @@ pub(super) fn fill(text: &str, sentence: &str, metrics: &MetricList) -> Result<S
     for (range, name) in found.into_iter().zip(names) {
         let is_approximate = name.starts_with('~');
         let name = name.trim_start_matches('~');
-        let found = metrics.iter().find(|(known, _)| known == name);
+        let found = metrics.iter().find(|(metric_name, _)| metric_name == name);
         let (_, metric) = found.ok_or_else(|| {
-            let known: Vec<&str> = metrics.iter().map(|(known, _)| &**known).collect();
-            format!("the run has no metric {name}; it has {}", known.join(", "))
+            let available: Vec<&str> = metrics
+                .iter()
+                .map(|(metric_name, _)| &**metric_name)
+                .collect();
+            format!(
+                "the run has no metric {name}; it has {}",
+                available.join(", ")
+            )
         })?;
         filled.push_str(&text[end..range.start]);
         if is_approximate {
@@ -87,9 +93,9 @@ fn match_numbers(text: &str, start: usize, words: &[&str]) -> Option<Vec<Range<u
     let mut at = start + match_prefix(words[0], &text[start..])?;
     let mut found = Vec::new();
     for word in &words[1..] {
-        let is_part = |c: char| c.is_ascii_digit() || c == '.';
+        let is_number_char = |c: char| c.is_ascii_digit() || c == '.';
         let rest = &text[at..];
-        let number = rest.find(|c| !is_part(c)).unwrap_or(rest.len());
+        let number = rest.find(|c| !is_number_char(c)).unwrap_or(rest.len());
         let number = rest[..number].trim_end_matches('.').len();
         found.push(at..at + number);
         at += number;

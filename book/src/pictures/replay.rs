@@ -35,7 +35,8 @@ pub fn list_runs(folder: &Path) -> Result<String, String> {
     Ok(lines.join("\n"))
 }
 
-/// Simulates the run called `name` of the lesson in `folder`, and returns its report. `step` replaces the run's own step.
+/// Simulates the run called `name` of the lesson in `folder`, and returns its report. `step` replaces the run's own
+/// step.
 ///
 /// # Errors
 ///
@@ -44,9 +45,10 @@ pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, S
     let spec = Spec::read(folder)?;
     let challenge = folder.file_name().unwrap_or_default().to_string_lossy();
     // If a run is named after its step, the step's aliases select the run as well.
-    let lesson_run = spec.run(name).or_else(|unknown| {
+    let lesson_run = spec.run(name).or_else(|lookup_error| {
         let step = catalog::challenge(&challenge)?.take_step(Some(name));
-        step.and_then(|step| spec.run(&step.name)).or(Err(unknown))
+        step.and_then(|step| spec.run(&step.name))
+            .or(Err(lookup_error))
     })?;
     let step = step.unwrap_or(&lesson_run.step);
     let run = lesson_run.simulate(&challenge, step)?;
@@ -73,9 +75,9 @@ impl Report {
 
         let mut conclusion = moves(run);
         conclusion.push(format!("Verdict: {}", run.verdict().name()));
-        if let Some(story) = Explanation::of(run.results(), run.history(), Some(&table)) {
-            conclusion.push(wrapped(&story.headline(), 0));
-            conclusion.extend(story.lines().iter().map(|line| wrapped(line, TIME_WIDTH)));
+        if let Some(anomaly) = Explanation::of(run.results(), run.history(), Some(&table)) {
+            conclusion.push(wrapped(&anomaly.headline(), 0));
+            conclusion.extend(anomaly.lines().iter().map(|line| wrapped(line, TIME_WIDTH)));
         } else if let Some(explanation) = run.results().explanation() {
             conclusion.extend(explanation.lines().map(|line| wrapped(line, 2)));
         }

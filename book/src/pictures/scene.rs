@@ -60,13 +60,13 @@ pub(super) enum Role {
 impl Scene {
     pub fn of(run: &Run, picture: &Picture) -> Result<Scene, String> {
         let table = run.message_table();
-        let (start, facts, value) = followed(run, &table, &picture.follow)?;
+        let (start, facts, value) = find_traced_value(run, &table, &picture.follow)?;
         let values = std::slice::from_ref(&value);
         let fields = ValueFields::learn(run.history(), &table, facts, values);
         let fields = fields.ok_or("a message is too long to be searched for the value")?;
         let spread = fields.spread(&value);
         let spread = spread.ok_or("no client sent the value")?;
-        let carrying = fields.rows_with(&value);
+        let rows_with_value = fields.rows_with(&value);
         let before = -i64::from(picture.before_ms) * 1000;
         let mut scene = Scene {
             value,
@@ -78,17 +78,20 @@ impl Scene {
         let mut lane_indexes = BTreeMap::new();
         for (index, text) in picture.lanes.iter().enumerate() {
             let (name, note) = text.split_once(' ').unwrap_or((text, ""));
-            let endpoint = table.endpoints.iter().position(|it| it == name);
+            let endpoint = table
+                .endpoints
+                .iter()
+                .position(|endpoint_name| endpoint_name == name);
             let endpoint = endpoint.ok_or_else(|| format!("there is no node {name}"))?;
             lane_indexes.insert(endpoint, index);
-            let lane = lane(&table, &spread, &carrying, endpoint, start);
+            let lane = lane(&table, &spread, &rows_with_value, endpoint, start);
             scene.lanes.push(Lane {
                 name: name.to_owned(),
                 note: note.to_owned(),
                 ..lane
             });
         }
-        scene.add_messages(&table, &carrying, &lane_indexes, start);
+        scene.add_messages(&table, &rows_with_value, &lane_indexes, start);
         let names: Vec<&str> = scene.lanes.iter().map(|lane| &*lane.name).collect();
         scene.faults = Fault::all(run, &names, start, &scene.span);
         Ok(scene)
@@ -97,11 +100,11 @@ impl Scene {
     fn add_messages(
         &mut self,
         table: &MessageTable,
-        carrying: &[usize],
+        rows_with_value: &[usize],
         lane_indexes: &BTreeMap<usize, usize>,
         start: i64,
     ) {
-        let ids = carrying.iter().map(|&row| {
+        let ids = rows_with_value.iter().map(|&row| {
             let row = &table.rows[row];
             (row.src, row.dest, MessageIds::of(table, row).msg_id)
         });
@@ -117,10 +120,10 @@ impl Scene {
             if sent > *self.span.end() || received.unwrap_or(sent) < *self.span.start() {
                 continue;
             }
-            let answers = || (row.dest, row.src, MessageIds::of(table, row).in_reply_to);
-            let role = if carrying.binary_search(&number).is_ok() {
+            let request_key = || (row.dest, row.src, MessageIds::of(table, row).in_reply_to);
+            let role = if rows_with_value.binary_search(&number).is_ok() {
                 Role::Carries
-            } else if ids.contains(&answers()) {
+            } else if ids.contains(&request_key()) {
                 Role::Acknowledges
             } else {
                 Role::Other
@@ -139,7 +142,7 @@ impl Scene {
 }
 
 /// Finds the value to trace. Returns when it arrived at its first node, its kind and its text.
-fn followed(
+fn find_traced_value(
     run: &Run,
     table: &MessageTable,
     follow: &Follow,
@@ -171,12 +174,12 @@ fn value_of(value: &Value) -> Option<(Facts, String)> {
 fn lane(
     table: &MessageTable,
     spread: &Spread<'_>,
-    carrying: &[usize],
+    rows_with_value: &[usize],
     endpoint: usize,
     start: i64,
 ) -> Lane {
     let receipt = spread.received.get(&endpoint);
-    let rows = carrying.iter().map(|&row| &table.rows[row]);
+    let rows = rows_with_value.iter().map(|&row| &table.rows[row]);
     let sent = rows
         .filter(|row| row.src == endpoint)
         .map(|row| row.sent_us - start);

@@ -73,7 +73,8 @@ impl Slots {
         let jobs = run.history().pairs().filter_map(|(request, reply)| {
             let worker = reply?.value.get("worker")?.as_str()?;
             let units = request.value.get("units")?.as_int()?;
-            let [arrived, ended] = [request, reply?].map(|it| it.time.as_micros() as i64 - begin);
+            let [arrived, ended] =
+                [request, reply?].map(|entry| entry.time.as_micros() as i64 - begin);
             let began = ended - units * capacity.ms_per_unit * 1000;
             (worker == node).then_some(Job {
                 arrived,
@@ -124,7 +125,7 @@ fn draw_slots(canvas: &mut Canvas, y: f64, slots: usize, jobs: &[Job]) {
 
 /// Draws a line for each job that waits, from its arrival until it begins.
 fn draw_waiting(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
-    let mut rows: Vec<f64> = Vec::new();
+    let mut row_ends: Vec<f64> = Vec::new();
     let mut lines = Vec::new();
     let mut waiting: Vec<&Job> = jobs.iter().collect();
     waiting.retain(|job| job.began - job.arrived > MAX_TRANSIT_US);
@@ -133,13 +134,13 @@ fn draw_waiting(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
         let Some((from, to)) = visible(canvas, job.arrived, job.began) else {
             continue;
         };
-        let free = rows.iter().position(|&end| end < from);
-        let row = free.unwrap_or(rows.len());
-        rows.resize(rows.len().max(row + 1), 0.0);
-        rows[row] = to + 3.0;
+        let free_row = row_ends.iter().position(|&end| end < from);
+        let row = free_row.unwrap_or(row_ends.len());
+        row_ends.resize(row_ends.len().max(row + 1), 0.0);
+        row_ends[row] = to + 3.0;
         lines.push((row, from, to));
     }
-    let pitch = MAX_LINE_PITCH.min(WAITING_HEIGHT / rows.len().max(1) as f64);
+    let pitch = MAX_LINE_PITCH.min(WAITING_HEIGHT / row_ends.len().max(1) as f64);
     for (row, from, to) in lines {
         let y = y + pitch * row as f64;
         canvas.svg.line("lost", (from, y), (to, y));

@@ -28,7 +28,7 @@ pub fn module() -> Option<PathBuf> {
         .find(|folder| folder.join("Cargo.lock").is_file());
     let root = root.expect("the package is in a workspace");
     // Cargo holds a lock on the tests' target directory, so build in a separate one.
-    let built = root.join("target/wasm");
+    let target_dir = root.join("target/wasm");
     let mut command = Command::new(env!("CARGO"));
     command
         .args([
@@ -46,11 +46,11 @@ pub fn module() -> Option<PathBuf> {
             "book-unpack",
         ])
         .arg("--target-dir")
-        .arg(&built)
+        .arg(&target_dir)
         .current_dir(root);
     assert!(
         command.status().expect("cargo is installed").success(),
         "the simulator failed to compile for {TARGET}"
     );
-    Some(built.join(TARGET).join("debug/glomers-book.wasm"))
+    Some(target_dir.join(TARGET).join("debug/glomers-book.wasm"))
 }

@@ -10,13 +10,13 @@ import { isStandalone, parseProgram } from './syntax.js';
 import { Timers } from './timers.js';
 
 /**
- * The events of one moment; see `Happening` in `elsewhere.rs`.
- * @typedef {{ at: number, nodes: [number, NodeEvent][] }} Happening
+ * The events of one moment; see `EventBatch` in `remote_host.rs`.
+ * @typedef {{ at: number, nodes: [number, NodeEvent][] }} EventBatch
  * @typedef {'kill' | 'pause' | 'resume' | { start: number } | { line: string } | { clock: number }} NodeEvent
  */
 /**
- * What the nodes did in response; see `Acted` in `elsewhere.rs`.
- * @typedef {{ lines: [number, string][], log: [number, string][], ended: [number, string][], wake: number | null }} Acted
+ * What the nodes did in response; see `NodeOutput` in `remote_host.rs`.
+ * @typedef {{ lines: [number, string][], log: [number, string][], ended: [number, string][], wake: number | null }} NodeOutput
  */
 
 /** The characters of `state` lines that a run records. Later states are not shown. */
@@ -43,14 +43,14 @@ export class Nodes {
     this.stateLength = 0;
     /** The time since the cluster started, in microseconds. */
     this.now = 0;
-    /** @type {Acted} */
+    /** @type {NodeOutput} */
     this.acted = { lines: [], log: [], ended: [], wake: null };
   }
 
   /**
    * Delivers the events of a moment, fires the timers that are due, and returns what the nodes did.
-   * @param {Happening} happening
-   * @returns {Promise<Acted>}
+   * @param {EventBatch} happening
+   * @returns {Promise<NodeOutput>}
    * @throws {import('./guard.js').LimitError}
    */
   async act({ at, nodes }) {

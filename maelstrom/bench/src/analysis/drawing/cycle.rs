@@ -11,7 +11,7 @@ const HEADER_HEIGHT: f64 = 46.0;
 
 /// Draws a cycle.
 pub(super) fn draw(transactions: &[Transaction], title: &str, layout: Layout) -> String {
-    let plan = Plan::new(transactions, layout);
+    let plan = CycleLayout::new(transactions, layout);
     pen::draw(plan.size(), title, layout, |pen| {
         for number in 0..transactions.len() {
             plan.transaction(pen, number);
@@ -30,15 +30,15 @@ struct Card {
     to: Point,
 }
 
-struct Plan<'a> {
+struct CycleLayout<'a> {
     transactions: &'a [Transaction],
     layout: Layout,
     cards: Vec<Card>,
     row: f64,
 }
 
-impl<'a> Plan<'a> {
-    fn new(transactions: &'a [Transaction], layout: Layout) -> Plan<'a> {
+impl<'a> CycleLayout<'a> {
+    fn new(transactions: &'a [Transaction], layout: Layout) -> CycleLayout<'a> {
         let row = layout.pick(38.0, 34.0);
         let height =
             |transaction: &Transaction| HEADER_HEIGHT + row * transaction.parts.len() as f64 + 10.0;
@@ -65,7 +65,7 @@ impl<'a> Plan<'a> {
                 }
             }
         }
-        Plan {
+        CycleLayout {
             transactions,
             layout,
             cards,
@@ -73,31 +73,35 @@ impl<'a> Plan<'a> {
         }
     }
 
-    fn lowest(&self) -> f64 {
+    fn bottom(&self) -> f64 {
         self.cards.iter().map(|card| card.to.y).fold(0.0, f64::max)
     }
 
     fn size(&self) -> (f64, f64) {
         let last = self.cards.last().map_or(0.0, |card| card.to.x);
         self.layout.pick(
-            (last + 6.0, self.lowest() + 86.0),
-            (360.0, self.lowest() + 8.0),
+            (last + 6.0, self.bottom() + 86.0),
+            (360.0, self.bottom() + 8.0),
         )
     }
 
     fn transaction(&self, pen: &mut Pen<'_>, number: usize) {
         let (transaction, card) = (&self.transactions[number], &self.cards[number]);
         pen.rect("card", card.from, card.to, 9.0);
-        let head = card.from.y + 24.0;
-        pen.text("name start", (card.from.x + 14.0, head), &name(number));
-        pen.text("small end", (card.to.x - 14.0, head), &transaction.client);
+        let header_y = card.from.y + 24.0;
+        pen.text("name start", (card.from.x + 14.0, header_y), &name(number));
+        pen.text(
+            "small end",
+            (card.to.x - 14.0, header_y),
+            &transaction.client,
+        );
         for (number, part) in transaction.parts.iter().enumerate() {
             let y = card.from.y + HEADER_HEIGHT + self.row * (number as f64 + 0.5);
             let [from, to] = [card.from.x + 7.0, card.to.x - 7.0];
             for &event in &part.events {
                 pen.event(event, Tone::Holds, |pen| {
-                    let half = self.row / 2.0 - 3.0;
-                    pen.rect("span", (from, y - half), (to, y + half), 6.0);
+                    let half_size = self.row / 2.0 - 3.0;
+                    pen.rect("span", (from, y - half_size), (to, y + half_size), 6.0);
                 });
             }
             let class = if part.events.is_empty() {
@@ -107,9 +111,9 @@ impl<'a> Plan<'a> {
             };
             pen.text(class, (from + 9.0, y), &part.text);
             if let (Some(unseen), Some(&event)) = (&part.unseen, part.events.first()) {
-                let half = width(unseen, pen.size) / 2.0 + 9.0;
-                let after = from + 9.0 + width(&part.text, pen.size) + half + 10.0;
-                let at = Point::new(after.min(to - half - 4.0), y);
+                let half_size = width(unseen, pen.size) / 2.0 + 9.0;
+                let after = from + 9.0 + width(&part.text, pen.size) + half_size + 10.0;
+                let at = Point::new(after.min(to - half_size - 4.0), y);
                 pen.event(event, Tone::Missing, |pen| {
                     pen.token(at, unseen);
                 });
@@ -119,7 +123,7 @@ impl<'a> Plan<'a> {
 
     /// Returns the y coordinate at which an event's arrow attaches to a transaction. This is the row of the
     /// micro-operation that proves the dependency.
-    fn height_of(&self, transaction: usize, event: usize) -> f64 {
+    fn arrow_y(&self, transaction: usize, event: usize) -> f64 {
         let top = self.cards[transaction].from.y;
         let mut parts = self.transactions[transaction].parts.iter();
         let part = parts.position(|part| part.events.contains(&event));
@@ -132,7 +136,7 @@ impl<'a> Plan<'a> {
     fn arrow(&self, pen: &mut Pen<'_>, number: usize) {
         let next = (number + 1) % self.cards.len();
         let [a, b] = [number, next].map(|number| &self.cards[number]);
-        let [from, to] = [number, next].map(|transaction| self.height_of(transaction, number));
+        let [from, to] = [number, next].map(|transaction| self.arrow_y(transaction, number));
         let reason = &self.transactions[number].reason;
         let order = format!("{} before {}", name(number), name(next));
         let closing_label = format!("but {order}: {reason}");
@@ -145,7 +149,7 @@ impl<'a> Plan<'a> {
             }
             (Layout::Wide, true) => {
                 let [begin, end] = [a, b].map(|card| (card.from.x + card.to.x) / 2.0);
-                let y = self.lowest() + 34.0;
+                let y = self.bottom() + 34.0;
                 pen.path(&[
                     (begin, a.to.y + 2.0),
                     (begin, y),
@@ -170,8 +174,12 @@ impl<'a> Plan<'a> {
                 pen.path(&[(edge, from), (x, from), (x, to), (edge, to)]);
                 let lines = wrap(&closing_label, pen.size, 150.0);
                 for (number, line) in lines.iter().enumerate() {
-                    let below = (number as f64 - (lines.len() as f64 - 1.0) / 2.0) * 17.0;
-                    pen.text("strong end halo", (x - 12.0, a.from.y - 31.0 + below), line);
+                    let y_offset = (number as f64 - (lines.len() as f64 - 1.0) / 2.0) * 17.0;
+                    pen.text(
+                        "strong end halo",
+                        (x - 12.0, a.from.y - 31.0 + y_offset),
+                        line,
+                    );
                 }
             }
         }

@@ -178,7 +178,7 @@ impl Frontier {
 
         let mut labels = Labels {
             frame: Area::between((left, TOP), (right + MARGIN, BOTTOM)),
-            taken: Vec::new(),
+            occupied: Vec::new(),
         };
         for limit in limits {
             let corner = (
@@ -189,7 +189,7 @@ impl Frontier {
             // Points cluster near the box's top right corner, so its label goes at the top left.
             let area = Area::of_text(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
             svg.text("limit", (area.left, area.baseline()), &limit.name);
-            labels.taken.push(area);
+            labels.occupied.push(area);
         }
         let center = |point: &Point| {
             let latency = point.latencies[panel];
@@ -206,7 +206,7 @@ impl Frontier {
             svg.line(&format!("range {class}"), (at.0, low_y), (at.0, high_y));
             draw_mark(svg, point.kind, point.is_correct, at);
             let mark = Area::between((at.0 - 5.0, at.1 - 5.0), (at.0 + 5.0, at.1 + 5.0));
-            labels.taken.push(mark);
+            labels.occupied.push(mark);
         }
         for kind in Kind::ALL {
             for point in points.iter().filter(|point| point.kind == kind) {
@@ -216,8 +216,8 @@ impl Frontier {
     }
 
     fn draw_legend(&self, svg: &mut Svg) {
-        let has = |kind: &Kind| self.points.iter().any(|point| point.kind == *kind);
-        let kinds = Kind::ALL.into_iter().filter(has);
+        let has_points = |kind: &Kind| self.points.iter().any(|point| point.kind == *kind);
+        let kinds = Kind::ALL.into_iter().filter(has_points);
         let mut entries: Vec<_> = kinds.map(|kind| (kind, true, kind.legend())).collect();
         if self.points.iter().any(|point| !point.is_correct) {
             entries.push((Kind::Published, false, "hollow: incorrect"));
@@ -235,14 +235,14 @@ impl Frontier {
 
 /// Draws a diamond, a square or a circle, so that kinds differ by more than their color.
 fn draw_mark(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) {
-    let wrong = if is_correct { "" } else { " wrong" };
+    let wrong_class = if is_correct { "" } else { " wrong" };
     let shape = match kind {
         Kind::Own => "m0-6l6 6-6 6-6-6z",
         Kind::Solution => "m-4-4h8v8h-8z",
         Kind::Step | Kind::Published => "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0z",
     };
     svg.element("path")
-        .with("class", format!("mark {}{wrong}", kind.class()))
+        .with("class", format!("mark {}{wrong_class}", kind.class()))
         .with("d", format!("M{} {}{shape}", px(x), px(y)))
         .empty();
 }
@@ -285,23 +285,23 @@ impl Axis {
                 value
             }
         };
-        let share = (scaled(value) - scaled(self.low)) / (scaled(self.high) - scaled(self.low));
-        self.pixels.0 + share * (self.pixels.1 - self.pixels.0)
+        let fraction = (scaled(value) - scaled(self.low)) / (scaled(self.high) - scaled(self.low));
+        self.pixels.0 + fraction * (self.pixels.1 - self.pixels.0)
     }
 
     fn ticks(&self) -> Vec<f64> {
-        let round = |digits: &'static [f64]| {
+        let round_numbers = |digits: &'static [f64]| {
             (-4..9).flat_map(move |power| digits.iter().map(move |digit| digit * 10f64.powi(power)))
         };
         let mut ticks: Vec<f64> = if !self.is_logarithmic {
-            let step = round(&[1.0, 2.0, 5.0]).find(|step| 6.0 * step >= self.high);
+            let step = round_numbers(&[1.0, 2.0, 5.0]).find(|step| 6.0 * step >= self.high);
             (0..=6)
                 .map(|i| f64::from(i) * step.unwrap_or(self.high))
                 .collect()
         } else if self.high / self.low > 2000.0 {
-            round(&[1.0]).collect()
+            round_numbers(&[1.0]).collect()
         } else {
-            round(&[1.0, 2.0, 5.0]).collect()
+            round_numbers(&[1.0, 2.0, 5.0]).collect()
         };
         ticks.retain(|tick| (self.low..=self.high).contains(tick));
         ticks
@@ -351,7 +351,7 @@ impl Area {
 /// Places labels where they cover neither marks nor each other.
 struct Labels {
     frame: Area,
-    taken: Vec<Area>,
+    occupied: Vec<Area>,
 }
 
 impl Labels {
@@ -375,7 +375,7 @@ impl Labels {
         let hidden_pixels = |&(distance, direction): &(f64, (f64, f64))| {
             let area = area(distance, direction);
             let outside = area.overlap(area) - area.overlap(self.frame);
-            let covered: f64 = self.taken.iter().map(|&other| area.overlap(other)).sum();
+            let covered: f64 = self.occupied.iter().map(|&other| area.overlap(other)).sum();
             (outside + covered).round() as u64
         };
         let (distance, direction) = LABEL_DISTANCES
@@ -393,7 +393,7 @@ impl Labels {
             (anchor.0, area.baseline()),
             text,
         );
-        self.taken.push(area);
+        self.occupied.push(area);
     }
 }
 
@@ -405,16 +405,16 @@ mod tests {
     fn labels_of_points_at_the_same_place_do_not_overlap() {
         let mut labels = Labels {
             frame: Area::between((0.0, 0.0), (300.0, 300.0)),
-            taken: Vec::new(),
+            occupied: Vec::new(),
         };
         let mut svg = Svg::new(300.0, 300.0, &[], "");
         for _ in 0..4 {
             labels.draw(&mut svg, "write-sets", "step", (20.0, 150.0));
         }
-        for (index, &area) in labels.taken.iter().enumerate() {
+        for (index, &area) in labels.occupied.iter().enumerate() {
             assert_eq!(area.overlap(labels.frame), area.overlap(area));
             assert!(
-                labels.taken[..index]
+                labels.occupied[..index]
                     .iter()
                     .all(|&other| area.overlap(other) == 0.0)
             );

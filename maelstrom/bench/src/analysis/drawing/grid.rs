@@ -7,7 +7,7 @@ use super::pen::{self, Pen, Point, width, wrap};
 
 /// Draws a log.
 pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
-    let wide = layout == Layout::Wide;
+    let is_wide = layout == Layout::Wide;
     let names = grid.rows.iter().map(|row| width(&row.name, 17.0));
     // The narrow layout puts an operation's name above its cells.
     let left = layout.pick(names.fold(150.0, f64::max) + 30.0, 6.0);
@@ -20,7 +20,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
         Layout::Wide => ((1200.0 - left) / columns).clamp(widest, 120.0),
         Layout::Narrow => (350.0 / columns).max(widest * 0.85),
     };
-    let row = if wide { 48.0 } else { 64.0 };
+    let row = if is_wide { 48.0 } else { 64.0 };
     let width = left + column * columns + 8.0;
     let width = width.max(layout.pick(1200.0, 360.0));
     let size = (width, 58.0 + row * grid.rows.len() as f64 + 8.0);
@@ -38,7 +38,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
             let y = 58.0 + row * number as f64;
             pen.event(cells.event, Tone::Plain, |pen| {
                 name(pen, &cells.name, left, y, layout);
-                let middle = if wide { y + row / 2.0 } else { y + 40.0 };
+                let middle = if is_wide { y + row / 2.0 } else { y + 40.0 };
                 for (number, cell) in cells.cells.iter().enumerate() {
                     let at = Point::new(at(number), middle);
                     let [from, to] = [-1.0, 1.0].map(|sign| {

@@ -18,10 +18,10 @@ impl Point {
     }
 
     /// Returns the point at the given `fraction` of the way to `other`.
-    pub fn towards(self, other: Point, share: f64) -> Point {
+    pub fn towards(self, other: Point, fraction: f64) -> Point {
         Point {
-            x: self.x + (other.x - self.x) * share,
-            y: self.y + (other.y - self.y) * share,
+            x: self.x + (other.x - self.x) * fraction,
+            y: self.y + (other.y - self.y) * fraction,
         }
     }
 }

@@ -18,7 +18,7 @@ const SAME_MOMENT: Duration = Duration::from_micros(500);
 pub(super) const MESSAGE_LENGTH: f64 = 62.0;
 
 /// A mark with the columns of its beginning and its end.
-pub(super) struct Placed<'a> {
+pub(super) struct PlacedMark<'a> {
     pub mark: &'a Mark,
     pub from: usize,
     pub to: Option<usize>,
@@ -28,7 +28,7 @@ pub(super) struct Placed<'a> {
 pub(super) struct Plan<'a> {
     pub timeline: &'a Timeline,
     pub layout: Layout,
-    pub marks: Vec<Placed<'a>>,
+    pub marks: Vec<PlacedMark<'a>>,
     /// The distinct moments, in order: a column for each.
     pub times: Vec<Duration>,
     /// The position of each column along the time axis.
@@ -48,7 +48,7 @@ impl<'a> Plan<'a> {
             timeline,
             layout,
             marks: marks
-                .map(|mark| Placed {
+                .map(|mark| PlacedMark {
                     mark,
                     from: 0,
                     to: None,
@@ -79,26 +79,27 @@ impl<'a> Plan<'a> {
 
     fn find_columns(&mut self) {
         let mut moments = Vec::new();
-        for (number, Placed { mark, .. }) in self.marks.iter().enumerate() {
+        for (number, PlacedMark { mark, .. }) in self.marks.iter().enumerate() {
             moments.push((mark.from, mark.event, false, number));
             moments.extend(mark.to.map(|to| (to, mark.event, true, number)));
         }
         moments.sort();
         // The lanes that already have an operation in the current column.
-        let mut taken: Vec<usize> = Vec::new();
+        let mut occupied_lanes: Vec<usize> = Vec::new();
         for (at, _, is_end, number) in moments {
-            let Placed { mark, from, .. } = self.marks[number];
+            let PlacedMark { mark, from, .. } = self.marks[number];
             let is_operation = mark.shape == Shape::Operation;
-            let has_begun_here =
+            let was_sent_in_this_column =
                 is_end && mark.shape == Shape::Message && from + 1 == self.times.len();
-            let is_taken = is_operation && taken.contains(&mark.lanes[0]);
-            let is_same = self.times.last();
-            let is_same = is_same.is_some_and(|last| at.saturating_sub(*last) < SAME_MOMENT);
-            if !is_same || has_begun_here || is_taken {
+            let is_lane_occupied = is_operation && occupied_lanes.contains(&mark.lanes[0]);
+            let is_same_moment = self.times.last();
+            let is_same_moment =
+                is_same_moment.is_some_and(|last| at.saturating_sub(*last) < SAME_MOMENT);
+            if !is_same_moment || was_sent_in_this_column || is_lane_occupied {
                 self.times.push(at);
-                taken.clear();
+                occupied_lanes.clear();
             }
-            taken.extend(is_operation.then_some(mark.lanes[0]));
+            occupied_lanes.extend(is_operation.then_some(mark.lanes[0]));
             let column = self.times.len() - 1;
             match is_end {
                 true => self.marks[number].to = Some(column),
@@ -114,18 +115,18 @@ impl<'a> Plan<'a> {
         let gaps: Vec<f64> = gaps.collect();
         let name = |name: &String| self.layout.pick(14.0 + width(name, 20.0), 30.0);
         // Where the free space on each lane starts: after the lane's name at first, and then after its last operation.
-        let mut free: Vec<f64> = self.timeline.lanes.iter().map(name).collect();
-        let at = free.iter().copied();
+        let mut free_from: Vec<f64> = self.timeline.lanes.iter().map(name).collect();
+        let at = free_from.iter().copied();
         let mut at = at.fold(self.layout.pick(54.0, 30.0), f64::max);
         at += self.layout.pick(64.0, 48.0);
         for column in 0..self.times.len() {
             at += column
                 .checked_sub(1)
                 .map_or(0.0, |gap| self.layout.pick(22.0, 18.0) * gaps[gap]);
-            for Placed { mark, from, to } in &self.marks {
+            for PlacedMark { mark, from, to } in &self.marks {
                 match mark.shape {
                     Shape::Operation if *from == column => {
-                        at = at.max(free[mark.lanes[0]] + self.half_length(mark) + 12.0);
+                        at = at.max(free_from[mark.lanes[0]] + self.half_length(mark) + 12.0);
                     }
                     Shape::Message if *to == Some(column) => {
                         at = at.max(self.along[*from] + MESSAGE_LENGTH);
@@ -133,22 +134,23 @@ impl<'a> Plan<'a> {
                     _ => {}
                 }
             }
-            for Placed { mark, .. } in self.marks.iter().filter(|placed| placed.from == column) {
+            for PlacedMark { mark, .. } in self.marks.iter().filter(|placed| placed.from == column)
+            {
                 if mark.shape == Shape::Operation {
-                    free[mark.lanes[0]] = at + self.half_length(mark);
+                    free_from[mark.lanes[0]] = at + self.half_length(mark);
                 }
             }
             self.along.push(at);
         }
-        let tail = free.into_iter().fold(at, f64::max) + self.layout.pick(34.0, 22.0);
-        let spare = (self.layout.pick(1200.0, 0.0) - tail).max(0.0);
+        let content_end = free_from.into_iter().fold(at, f64::max) + self.layout.pick(34.0, 22.0);
+        let spare_width = (self.layout.pick(1200.0, 0.0) - content_end).max(0.0);
         let sum: f64 = gaps.iter().sum::<f64>().max(1.0);
-        let mut moved = 0.0;
+        let mut shift = 0.0;
         for (at, gap) in self.along.iter_mut().zip([0.0].iter().chain(&gaps)) {
-            moved += spare * gap / sum;
-            *at += moved;
+            shift += spare_width * gap / sum;
+            *at += shift;
         }
-        self.end = (tail + moved).max(self.layout.pick(1200.0, 0.0));
+        self.end = (content_end + shift).max(self.layout.pick(1200.0, 0.0));
     }
 
     /// Returns half the length of an operation along the time axis.

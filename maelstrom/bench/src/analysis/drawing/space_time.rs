@@ -84,17 +84,17 @@ impl Lanes {
         [sent, received]: [OnLane; 2],
         visible: Range<f64>,
     ) {
-        let passing = |along: f64| {
-            let share = (along - sent.along) / (received.along - sent.along);
-            self.between(sent, received, share)
+        let point_at = |along: f64| {
+            let fraction = (along - sent.along) / (received.along - sent.along);
+            self.between(sent, received, fraction)
         };
         let from = if sent.along < visible.start {
-            passing(visible.start)
+            point_at(visible.start)
         } else {
             self.locate(sent)
         };
         if received.along > visible.end {
-            svg.line(class, from, passing(visible.end));
+            svg.line(class, from, point_at(visible.end));
         } else {
             svg.arrow(class, from, self.locate(received));
         }
@@ -107,9 +107,9 @@ impl Lanes {
         svg: &mut Svg,
         class: &str,
         [sent, destination]: [OnLane; 2],
-        share: f64,
+        fraction: f64,
     ) -> (f64, f64) {
-        let end = self.between(sent, destination, share);
+        let end = self.between(sent, destination, fraction);
         svg.line(class, self.locate(sent), end);
         end
     }
@@ -145,11 +145,11 @@ impl Lanes {
     }
 
     /// Returns the point at the given `fraction` of the way from `from` to `to`.
-    pub fn between(&self, from: OnLane, to: OnLane, share: f64) -> (f64, f64) {
+    pub fn between(&self, from: OnLane, to: OnLane, fraction: f64) -> (f64, f64) {
         let (from, to) = (self.locate(from), self.locate(to));
         (
-            from.0 + (to.0 - from.0) * share,
-            from.1 + (to.1 - from.1) * share,
+            from.0 + (to.0 - from.0) * fraction,
+            from.1 + (to.1 - from.1) * fraction,
         )
     }
 }

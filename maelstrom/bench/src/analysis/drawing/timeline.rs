@@ -4,7 +4,7 @@ use crate::explanation::{Mark, Shape, Timeline, Tone};
 
 use super::Layout;
 use super::pen::{self, Pen, Point, width};
-use super::placement::{MESSAGE_LENGTH, Placed, Plan};
+use super::placement::{MESSAGE_LENGTH, PlacedMark, Plan};
 use super::space_time::{OnLane, cross};
 
 /// Draws a timeline.
@@ -40,18 +40,18 @@ impl Plan<'_> {
     /// Draws the lanes with their names, and the times.
     fn lanes(&self, pen: &mut Pen<'_>) {
         let (height, lanes) = (self.size().1, &self.timeline.lanes);
-        let (mut labeled, mut last) = (f64::MIN, String::new());
+        let (mut last_label_at, mut last) = (f64::MIN, String::new());
         for (time, &along) in self.times.iter().zip(&self.along) {
             let start = self.lanes.across(0) - self.lanes.pitch * 0.36;
             let end = self.lanes.across(lanes.len() - 1) + self.lanes.pitch * 0.42;
             self.lanes.tick(pen.svg, along, start..end);
             let seconds = format!("{:.3}", time.as_secs_f64());
-            if along - labeled >= self.layout.pick(74.0, 17.0) && seconds != last {
+            if along - last_label_at >= self.layout.pick(74.0, 17.0) && seconds != last {
                 let unit = self.layout.pick(" s", "");
                 let place = self.layout.pick((along, height - 14.0), (52.0, along));
                 let class = self.layout.pick("small", "small end");
                 pen.text(class, place, &format!("{seconds}{unit}"));
-                (labeled, last) = (along, seconds);
+                (last_label_at, last) = (along, seconds);
             }
         }
         for (lane, name) in lanes.iter().enumerate() {
@@ -62,15 +62,15 @@ impl Plan<'_> {
         }
     }
 
-    fn mark(&self, pen: &mut Pen<'_>, placed: &Placed<'_>) {
+    fn mark(&self, pen: &mut Pen<'_>, placed: &PlacedMark<'_>) {
         let (mark, [from, to]) = (placed.mark, placed.mark.lanes);
         let (begin, end) = (self.along[placed.from], self.at(placed.to));
         let at = |along: f64, across: f64| self.point(along, from, across);
-        let on = |lane: usize, along: f64| OnLane { lane, along };
+        let on_lane = |lane: usize, along: f64| OnLane { lane, along };
         match mark.shape {
             Shape::Operation => self.operation(pen, mark, at(begin, 0.0)),
             Shape::Message if placed.to.is_some() => {
-                let ends = [on(from, begin), on(to, end)];
+                let ends = [on_lane(from, begin), on_lane(to, end)];
                 self.lanes.message(pen.svg, "arrow", ends, 0.0..self.end);
                 pen.token(
                     self.lanes.between(ends[0], ends[1], 0.5).into(),
@@ -78,7 +78,7 @@ impl Plan<'_> {
                 );
             }
             Shape::Message => {
-                let ends = [on(from, begin), on(to, begin + MESSAGE_LENGTH)];
+                let ends = [on_lane(from, begin), on_lane(to, begin + MESSAGE_LENGTH)];
                 let lost_at = self.lanes.lost_message(pen.svg, "arrow", ends, 0.62);
                 pen.token(
                     self.lanes.between(ends[0], ends[1], 0.28).into(),
@@ -113,12 +113,12 @@ impl Plan<'_> {
     fn operation(&self, pen: &mut Pen<'_>, mark: &Mark, at: Point) {
         let lines = self.lines(&mark.label);
         pen.pill("pill", at, &lines);
-        let (one, each) = (vec![mark.beside.join(" · ")], mark.beside.clone());
-        let texts = self.layout.pick(one, each);
+        let (joined, separate) = (vec![mark.beside.join(" · ")], mark.beside.clone());
+        let texts = self.layout.pick(joined, separate);
         let side = if mark.tone == Tone::Wrong { 1.0 } else { -1.0 };
         for (number, text) in texts.iter().enumerate() {
-            let away = pen.pill_size(&lines).1 / 2.0 + 10.0 + 14.0 * number as f64;
-            pen.text("small halo", Point::new(at.x, at.y + side * away), text);
+            let distance = pen.pill_size(&lines).1 / 2.0 + 10.0 + 14.0 * number as f64;
+            pen.text("small halo", Point::new(at.x, at.y + side * distance), text);
         }
     }
 
@@ -130,7 +130,7 @@ impl Plan<'_> {
             .iter()
             .filter(|other| other.mark.lanes[0] == lane);
         let operations = marks.filter(|other| other.mark.shape == Shape::Operation);
-        let covered = operations.map(|Placed { mark, from, .. }| {
+        let covered = operations.map(|PlacedMark { mark, from, .. }| {
             let (at, half_length) = (self.along[*from], self.half_length(mark));
             [at - half_length, at + half_length]
         });
@@ -151,12 +151,12 @@ impl Plan<'_> {
 
     fn band(&self, pen: &mut Pen<'_>, mark: &Mark, [from, to]: [f64; 2]) {
         let ([a, b], side) = (mark.lanes, self.lanes.pitch * 0.45);
-        let [least, most] = match a == b && mark.shape == Shape::Cut {
+        let [first_lane, last_lane] = match a == b && mark.shape == Shape::Cut {
             true => [a, a],
             false => [0, self.timeline.lanes.len() - 1],
         };
-        let begin = self.point(from, least, -side);
-        let across = self.lanes.across(least) - side..self.lanes.across(most) + side;
+        let begin = self.point(from, first_lane, -side);
+        let across = self.lanes.across(first_lane) - side..self.lanes.across(last_lane) + side;
         self.lanes
             .band(pen.svg, "band", from..to.max(from + 3.0), across);
         if a != b {
@@ -171,7 +171,7 @@ impl Plan<'_> {
 
     /// Connects the two operations that contradict each other.
     fn clash(&self, pen: &mut Pen<'_>) {
-        let Some((holds, wrong)) = self.timeline.clash else {
+        let Some((correct, wrong)) = self.timeline.clash else {
             return;
         };
         let place = |event: usize| {
@@ -182,13 +182,16 @@ impl Plan<'_> {
             let operation = marks.find(|placed| placed.mark.shape == Shape::Operation)?;
             Some((self.along[operation.from], operation.mark.lanes[0]))
         };
-        let (Some((from, a)), Some((to, b))) = (place(holds), place(wrong)) else {
+        let (Some((from, a)), Some((to, b))) = (place(correct), place(wrong)) else {
             return;
         };
         pen.event(wrong, Tone::Wrong, |pen| {
             // If both operations are on the same lane, route the line alongside that lane.
-            let beside = if a == b { self.lanes.pitch * 0.4 } else { 0.0 };
-            let [begin, end] = [self.point(from, a, beside), self.point(to, b, beside)];
+            let line_offset = if a == b { self.lanes.pitch * 0.4 } else { 0.0 };
+            let [begin, end] = [
+                self.point(from, a, line_offset),
+                self.point(to, b, line_offset),
+            ];
             if a == b {
                 pen.line("clash", self.point(from, a, 0.0), begin);
                 pen.line("clash", end, self.point(to, b, 0.0));

@@ -24,11 +24,11 @@ pub(super) struct Access {
 impl Access {
     /// Returns whether this access was made by the node of `operation` while that operation was in progress.
     pub fn belongs_to(&self, records: &Records<'_>, operation: &Operation) -> bool {
-        let (invocation, Some(done)) = records.pair(operation) else {
+        let (invocation, Some(completion)) = records.pair(operation) else {
             return false;
         };
         let request = &records.table.rows[self.request];
-        let is_during = (invocation.time..=done.time).contains(&time(request.sent_us));
+        let is_during = (invocation.time..=completion.time).contains(&time(request.sent_us));
         is_during && records.table.ends(request)[0] == records.node(operation)
     }
 }
@@ -42,16 +42,16 @@ pub(super) fn all(table: &MessageTable) -> Vec<Vec<Access>> {
             continue;
         };
         let body = |row| Json::Object(table.body(row).parse().unwrap_or_default());
-        let (mut asked, mut answered) = (body(row), body(&table.rows[answer]));
+        let (mut request_body, mut reply_body) = (body(row), body(&table.rows[answer]));
         let is_read = table.kinds[row.kind] == "read";
         let value = match &*table.kinds[table.rows[answer].kind] {
-            "read_ok" => answered["value"].take(),
-            "write_ok" => asked["value"].take(),
-            "cas_ok" => asked["to"].take(),
-            "error" if is_read && answered["code"] == NO_KEY => Json::Null,
+            "read_ok" => reply_body["value"].take(),
+            "write_ok" => request_body["value"].take(),
+            "cas_ok" => request_body["to"].take(),
+            "error" if is_read && reply_body["code"] == NO_KEY => Json::Null,
             _ => continue,
         };
-        let key = (row.dest, asked["key"].to_string());
+        let key = (row.dest, request_body["key"].to_string());
         by_key.entry(key).or_default().push(Access {
             node: row.src,
             request,

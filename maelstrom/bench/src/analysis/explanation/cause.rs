@@ -136,7 +136,7 @@ pub(super) enum Cause {
     /// A poll returned a later offset while the send of an earlier one was still in progress.
     PollOvertookSend { poll: PollStart, send: usize },
     /// A poll returned the messages before and after an offset whose send was still in progress.
-    PollPassedSend { send: usize, offset: i64 },
+    PollSkippedInFlightSend { send: usize, offset: i64 },
     /// A poll's result started before the requested offset, or skipped a message that the node had returned earlier.
     PollFromWrongOffset { poll: PollStart },
     /// The nodes sent each other no messages.
@@ -191,7 +191,7 @@ pub(super) struct Decision {
 pub(super) struct PollStart {
     pub operation: usize,
     pub key: Value,
-    pub asked: i64,
+    pub requested: i64,
     pub first: i64,
 }
 
@@ -255,7 +255,9 @@ impl Cause {
             Cause::NotForwarded { .. } => "not-forwarded",
             Cause::ArrivedLate { .. } => "arrived-late",
             Cause::NeverSent => "never-sent",
-            Cause::PollOvertookSend { .. } | Cause::PollPassedSend { .. } => "poll-overtook-send",
+            Cause::PollOvertookSend { .. } | Cause::PollSkippedInFlightSend { .. } => {
+                "poll-overtook-send"
+            }
             Cause::PollOutOfOrder { .. } => "poll-out-of-order",
             Cause::PrematureError { .. } => "premature-error",
             Cause::PollFromWrongOffset { .. } => "poll-from-wrong-offset",

@@ -54,8 +54,8 @@ impl<'a> Draft<'a> {
         if node.is_empty() {
             return 0;
         }
-        let known = lanes.iter().position(|lane| lane == node);
-        known.unwrap_or_else(|| {
+        let existing_lane = lanes.iter().position(|lane| lane == node);
+        existing_lane.unwrap_or_else(|| {
             lanes.push(node.to_owned());
             lanes.len() - 1
         })
@@ -114,13 +114,19 @@ impl<'a> Draft<'a> {
         event
     }
 
-    /// Adds a message between servers with a standard sentence. `what` describes the content of the message.
-    pub fn delivery(&mut self, message: &MessageRow, tone: Tone, label: &str, what: &str) -> usize {
+    /// Adds a message between servers with a standard sentence. `content` describes what the message carries.
+    pub fn delivery(
+        &mut self,
+        message: &MessageRow,
+        tone: Tone,
+        label: &str,
+        content: &str,
+    ) -> usize {
         let table = self.records.table;
         let [from, to] = table.ends(message);
         let text = match message.received_us {
-            Some(_) => format!("{to} received {what} from {from}."),
-            None => format!("{from} sent {what} to {to}: {}.", table.fate(message)),
+            Some(_) => format!("{to} received {content} from {from}."),
+            None => format!("{from} sent {content} to {to}: {}.", table.fate(message)),
         };
         self.message(message, tone, label, text)
     }
@@ -217,27 +223,27 @@ impl<'a> Draft<'a> {
     }
 
     /// Records which two events contradict each other.
-    pub fn clash(&mut self, holds: usize, wrong: usize) {
-        self.timeline.clash = Some((holds, wrong));
+    pub fn clash(&mut self, correct: usize, wrong: usize) {
+        self.timeline.clash = Some((correct, wrong));
     }
 
     /// Adds the messages between servers that were sent before the last operation, but only if all messages of the run
     /// fit into the explanation. In such a small run, their order usually matters.
     fn add_messages(&mut self) {
         let records = self.records;
-        let shown: Vec<Record> = self.events.iter().map(|event| event.record).collect();
-        let ends = shown.iter().filter_map(|record| match record {
+        let shown_records: Vec<Record> = self.events.iter().map(|event| event.record).collect();
+        let ends = shown_records.iter().filter_map(|record| match record {
             Record::Operation(index) => Some(records.history.get(*index)?.time),
             Record::Message(_) | Record::Fault(_) => None,
         });
         let end = ends.max().unwrap_or_default();
         let messages = records.table.rows.iter().filter(|row| {
-            let is_shown = shown.contains(&Record::Message(row.id));
+            let is_shown = shown_records.contains(&Record::Message(row.id));
             records.table.is_between_servers(row) && !is_shown && row.sent_us >= 0
         });
-        let room = EVENTS_MAX.saturating_sub(shown.len());
-        let mut messages: Vec<&MessageRow> = messages.take(room + 1).collect();
-        if messages.len() > room {
+        let remaining_events = EVENTS_MAX.saturating_sub(shown_records.len());
+        let mut messages: Vec<&MessageRow> = messages.take(remaining_events + 1).collect();
+        if messages.len() > remaining_events {
             messages.clear();
         }
         for message in messages.iter().filter(|row| time(row.sent_us) <= end) {
@@ -263,19 +269,21 @@ impl<'a> Draft<'a> {
                 (at.as_micros(), records.rank(record))
             });
         }
-        let place = |event: usize| order.iter().position(|&at| at == event).unwrap_or(0);
+        let sorted_position = |event: usize| order.iter().position(|&at| at == event).unwrap_or(0);
         match &mut picture {
             Picture::Timeline(timeline) => {
                 for mark in &mut timeline.marks {
-                    mark.event = place(mark.event);
+                    mark.event = sorted_position(mark.event);
                 }
-                timeline.clash = timeline.clash.map(|(a, b)| (place(a), place(b)));
+                timeline.clash = timeline
+                    .clash
+                    .map(|(a, b)| (sorted_position(a), sorted_position(b)));
                 timeline.value = self.subject.member.map(ToString::to_string);
             }
             Picture::Grid(grid) => grid
                 .rows
                 .iter_mut()
-                .for_each(|row| row.event = place(row.event)),
+                .for_each(|row| row.event = sorted_position(row.event)),
             Picture::Cycle(_) => {}
         }
         let events = order.iter().map(|&at| Event {

@@ -28,7 +28,7 @@ pub type Replay<'a> = &'a dyn Fn(Intervention) -> Option<(Results, History)>;
 pub(super) struct Experiments<'a> {
     records: &'a Records<'a>,
     replay: Replay<'a>,
-    done: Vec<(Intervention, Option<(Results, History)>)>,
+    outcomes: Vec<(Intervention, Option<(Results, History)>)>,
 }
 
 impl<'a> Experiments<'a> {
@@ -36,7 +36,7 @@ impl<'a> Experiments<'a> {
         Experiments {
             records,
             replay,
-            done: Vec::new(),
+            outcomes: Vec::new(),
         }
     }
 
@@ -50,9 +50,9 @@ impl<'a> Experiments<'a> {
         if passes(results) {
             return Some(Evidence::ReplayPasses(intervention));
         }
-        let is_cured = !cause.needs_replay()
+        let is_anomaly_gone = !cause.needs_replay()
             && !recurs(&Records::new(results, history, None), records, anomaly);
-        (is_cured && self.without_faults() == Some(Evidence::NeedsFaults))
+        (is_anomaly_gone && self.without_faults() == Some(Evidence::NeedsFaults))
             .then_some(Evidence::ReplayCures(intervention))
     }
 
@@ -70,18 +70,22 @@ impl<'a> Experiments<'a> {
     }
 
     fn outcome(&mut self, intervention: Intervention) -> Option<&(Results, History)> {
-        let is_new = self.done.iter().all(|(known, _)| *known != intervention);
-        let spent = self
-            .done
+        let is_new = self
+            .outcomes
             .iter()
-            .filter(|(known, _)| *known != NO_FAULTS)
+            .all(|(tried, _)| *tried != intervention);
+        let replays_used = self
+            .outcomes
+            .iter()
+            .filter(|(tried, _)| *tried != NO_FAULTS)
             .count();
-        if is_new && (spent < REPLAYS_MAX || intervention == NO_FAULTS) {
-            self.done.push((intervention, (self.replay)(intervention)));
+        if is_new && (replays_used < REPLAYS_MAX || intervention == NO_FAULTS) {
+            self.outcomes
+                .push((intervention, (self.replay)(intervention)));
         }
-        self.done
+        self.outcomes
             .iter()
-            .find(|(known, _)| *known == intervention)?
+            .find(|(tried, _)| *tried == intervention)?
             .1
             .as_ref()
     }
@@ -96,12 +100,12 @@ fn recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomaly<'_>) -
     match anomaly.symptoms.first() {
         Some(Symptom::Missing(missing)) => {
             let node = original.node(missing.read);
-            let mut answers = replay
+            let mut completions = replay
                 .history
                 .clients()
                 .rev()
                 .filter(|op| op.kind == Kind::Ok);
-            let last = answers.find(|op| op.f == "read" && replay.node(op) == node);
+            let last = completions.find(|op| op.f == "read" && replay.node(op) == node);
             last.is_none_or(|read| {
                 !read
                     .value
@@ -124,7 +128,7 @@ fn recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomaly<'_>) -
             error(replay) == error(original)
         }
         _ => {
-            let shown = anomaly.draft.operations();
+            let shown_indices = anomaly.draft.operations();
             let is_same = |a: &Operation, b: &Operation| {
                 (a.process, a.time, &a.value) == (b.process, b.time, &b.value)
             };
@@ -134,9 +138,9 @@ fn recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomaly<'_>) -
                 .filter_map(|found| replay.history.get(*found.operations.last()?));
             wrong_operations.into_iter().any(|wrong| {
                 original
-                    .operations(&shown)
+                    .operations(&shown_indices)
                     .iter()
-                    .any(|shown| is_same(shown, wrong))
+                    .any(|shown_operation| is_same(shown_operation, wrong))
             })
         }
     }

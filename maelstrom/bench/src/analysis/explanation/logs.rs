@@ -33,11 +33,11 @@ impl Results {
             if end == log.lines.len() && log.is_truncated {
                 continue;
             }
-            let own = (0..end).rev().filter(|&position| {
+            let node_lines = (0..end).rev().filter(|&position| {
                 let line = &log.lines[position];
                 line.node == node && !line.text.trim().is_empty() && !repeats_message(&line.text)
             });
-            positions.extend(own.take(LINES_PER_NODE));
+            positions.extend(node_lines.take(LINES_PER_NODE));
         }
         positions.sort();
         self.log_excerpt = positions
@@ -74,30 +74,30 @@ impl Results {
         let nodes = &self.settings().nodes;
         let end_of =
             |operation: &Operation| history.completion(operation).unwrap_or(operation).time;
-        let part = |operation: &Operation| match operation.process {
+        let node_and_end = |operation: &Operation| match operation.process {
             Process::Client(process) => {
                 Some((self.settings().node_of(process)?, end_of(operation)))
             }
             Process::Nemesis => None,
         };
-        let roles: Vec<(&str, Duration)> = if let Some(explanation) = &self.explained {
+        let node_events: Vec<(&str, Duration)> = if let Some(explanation) = &self.explained {
             // The headline names the nodes that matter. Others only appear for comparison.
             let headline = explanation.headline();
-            let named: Vec<&String> = nodes
+            let named_nodes: Vec<&String> = nodes
                 .iter()
                 .filter(|node| parts(&headline).contains(&Part::Word(node)))
                 .collect();
-            let matters = |place: &String| {
-                if named.is_empty() {
+            let is_relevant = |place: &String| {
+                if named_nodes.is_empty() {
                     nodes.contains(place)
                 } else {
-                    named.contains(&place)
+                    named_nodes.contains(&place)
                 }
             };
             let events = explanation
                 .events
                 .iter()
-                .filter(|event| matters(&event.place));
+                .filter(|event| is_relevant(&event.place));
             events
                 .filter_map(|event| match event.record {
                     Record::Operation(index) => Some((&*event.place, end_of(history.get(index)?))),
@@ -112,11 +112,13 @@ impl Results {
             let first_failure = history.clients().find(|op| {
                 matches!(op.kind, Kind::Fail | Kind::Info) && !NEVER_OK.contains(&&*op.f)
             });
-            first_failure.and_then(part).into_iter().collect()
+            first_failure.and_then(node_and_end).into_iter().collect()
         };
         let mut involved: Vec<(String, Duration)> = Vec::new();
-        for (node, at) in roles.into_iter().rev() {
-            if involved.len() < NODES_MAX && involved.iter().all(|(known, _)| known != node) {
+        for (node, at) in node_events.into_iter().rev() {
+            if involved.len() < NODES_MAX
+                && involved.iter().all(|(listed_node, _)| listed_node != node)
+            {
                 involved.push((node.to_owned(), at));
             }
         }

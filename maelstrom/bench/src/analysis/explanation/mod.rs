@@ -103,9 +103,9 @@ impl Explanation {
     /// anomaly.
     pub fn further(results: &Results, history: &History) -> Vec<Explanation> {
         let records = Records::new(results, history, None);
-        let shown = results.explained().map(|explanation| &*explanation.anomaly);
-        let further =
-            anomaly::cycles_and_logs(&records).filter(|anomaly| Some(&*anomaly.name) != shown);
+        let main_anomaly = results.explained().map(|explanation| &*explanation.anomaly);
+        let further = anomaly::cycles_and_logs(&records)
+            .filter(|anomaly| Some(&*anomaly.name) != main_anomaly);
         further
             .map(|anomaly| render::explanation(anomaly, None, None))
             .collect()
@@ -124,13 +124,16 @@ impl Explanation {
 
     /// Returns the kinds of the faults among the events, such as `partition`.
     pub fn faults(&self, history: &History) -> BTreeSet<String> {
-        let shown = self.events.iter().filter_map(|event| match event.record {
+        let fault_entries = self.events.iter().filter_map(|event| match event.record {
             Record::Fault(index) => Some(index),
             Record::Operation(_) | Record::Message(_) => None,
         });
-        let shown: BTreeSet<usize> = shown.collect();
+        let fault_entries: BTreeSet<usize> = fault_entries.collect();
         let faults = fault_intervals(history).into_iter().filter(|fault| {
-            shown.contains(&fault.index) || fault.repair.is_some_and(|index| shown.contains(&index))
+            fault_entries.contains(&fault.index)
+                || fault
+                    .repair
+                    .is_some_and(|index| fault_entries.contains(&index))
         });
         faults.map(|fault| fault.name.into_owned()).collect()
     }
@@ -140,12 +143,12 @@ impl Explanation {
 /// values that reached every node, and values that cannot be traced in the messages.
 pub fn paths(history: &History, table: &MessageTable, values: &[Value]) -> Vec<String> {
     let values: Vec<String> = values.iter().filter_map(element).collect();
-    let learn = || ValueFields::learn(history, table, Facts::Elements, &values);
-    let fields = (!values.is_empty()).then(learn).flatten();
+    let find_fields = || ValueFields::learn(history, table, Facts::Elements, &values);
+    let fields = (!values.is_empty()).then(find_fields).flatten();
     let Some(fields) = fields.filter(ValueFields::are_known) else {
         return Vec::new();
     };
-    let described = values.iter();
-    let described = described.filter_map(|value| fields.spread(value)?.describe(value));
-    described.collect()
+    let descriptions = values.iter();
+    let descriptions = descriptions.filter_map(|value| fields.spread(value)?.describe(value));
+    descriptions.collect()
 }

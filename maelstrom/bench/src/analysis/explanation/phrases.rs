@@ -17,7 +17,7 @@ const LABEL_CHARS_MAX: usize = 22;
 const ELEMENTS_SHOWN: usize = 5;
 
 /// The number of elements that are shown on each side of the element in question.
-const AROUND: usize = 2;
+const CONTEXT_ELEMENTS: usize = 2;
 
 /// The key or set member that an explanation is about. The description of an operation mentions only what it did to
 /// that key, or whether it saw that member.
@@ -43,7 +43,9 @@ impl<'a> KeyAccess<'a> {
         let (found, set) = match (&*invocation.f, parts) {
             ("txn", steps) => {
                 let mut on_key = steps.iter().filter_map(|step| match step.as_seq()? {
-                    [name, of, value] if of == key => Some((name.as_keyword()? == "r", value)),
+                    [name, accessed_key, value] if accessed_key == key => {
+                        Some((name.as_keyword()? == "r", value))
+                    }
                     _ => None,
                 });
                 let first = on_key.clone().next();
@@ -51,9 +53,9 @@ impl<'a> KeyAccess<'a> {
                 let last = on_key.rfind(|(is_read, _)| !is_read);
                 (first.map(|(_, found)| found), last.map(|(_, set)| set))
             }
-            ("read", [of, value]) if of == key => (answer.map(|_| value), None),
-            ("write", [of, value]) if of == key => (None, Some(value)),
-            ("cas", [of, change]) if of == key => {
+            ("read", [accessed_key, value]) if accessed_key == key => (answer.map(|_| value), None),
+            ("write", [accessed_key, value]) if accessed_key == key => (None, Some(value)),
+            ("cas", [accessed_key, change]) if accessed_key == key => {
                 (change.as_seq()?.first(), change.as_seq()?.last())
             }
             _ => return None,
@@ -93,7 +95,10 @@ pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
     };
     let at = list.iter().position(|other| Some(other) == element);
     let at = at.unwrap_or(list.len() - 1);
-    let (from, to) = (at.saturating_sub(AROUND), list.len().min(at + AROUND + 1));
+    let (from, to) = (
+        at.saturating_sub(CONTEXT_ELEMENTS),
+        list.len().min(at + CONTEXT_ELEMENTS + 1),
+    );
     let shown: Vec<String> = list[from..to].iter().map(Value::words).collect();
     let before = if from > 0 { "… " } else { "" };
     let after = if to < list.len() { " …" } else { "" };
@@ -110,33 +115,34 @@ pub(super) fn describe_operation(
     let (invocation, completion) = records.pair(operation);
     let answer = records.answer(operation);
     let (f, value) = (&*invocation.f, &answer.unwrap_or(invocation).value);
-    let (end, done) = match completion.map(|done| done.kind) {
+    let (outcome_suffix, ack_suffix) = match completion.map(|entry| entry.kind) {
         Some(Kind::Ok) => ("", ", and it was acknowledged"),
         Some(Kind::Fail) => (", which was refused", ", which was refused"),
         _ => (", with an unknown outcome", ", with an unknown outcome"),
     };
-    let at = |before_node: &str| records.place(operation, before_node);
-    let used = subject.key;
-    let used = used.and_then(|key| Some((key, KeyAccess::of(records, operation, key)?)));
-    let (label, did) = match (f, answer, used) {
-        (_, _, Some((key, used))) => {
-            let (label, did) = used.words(key);
-            (label, format!("{did}{}{end}", at(" on ")))
+    let at = |preposition: &str| records.place(operation, preposition);
+    let key_access = subject.key;
+    let key_access =
+        key_access.and_then(|key| Some((key, KeyAccess::of(records, operation, key)?)));
+    let (label, action) = match (f, answer, key_access) {
+        (_, _, Some((key, key_access))) => {
+            let (label, action) = key_access.words(key);
+            (label, format!("{action}{}{outcome_suffix}", at(" on ")))
         }
         ("broadcast", ..) => (
             format!("{f} {value}"),
-            format!("sent {value}{}{done}", at(" to ")),
+            format!("sent {value}{}{ack_suffix}", at(" to ")),
         ),
         ("add", ..) => (
             format!("{f} {value}"),
-            format!("added {value}{}{done}", at(" on ")),
+            format!("added {value}{}{ack_suffix}", at(" on ")),
         ),
         ("echo", ..) => {
             let sent = &invocation.value;
-            let came = completion.map(echoed).unwrap_or_default();
+            let echo_text = completion.map(echoed).unwrap_or_default();
             (
-                format!("echo {came}"),
-                format!("sent {sent}{}, and the answer was {came}", at(" to ")),
+                format!("echo {echo_text}"),
+                format!("sent {sent}{}, and the answer was {echo_text}", at(" to ")),
             )
         }
         ("generate", Some(_), _) => {
@@ -149,13 +155,13 @@ pub(super) fn describe_operation(
         ("leader", Some(_), _) => {
             let field = |name: &str| value.get(name).map(Value::words).unwrap_or_default();
             let (leader, term, node) = (field("leader"), field("term"), at(" from "));
-            let who = if node.ends_with(&format!(" {leader}")) {
+            let leader_name = if node.ends_with(&format!(" {leader}")) {
                 "it"
             } else {
                 &leader
             };
-            let heard = format!("heard{node} that {who} leads in term {term}");
-            (format!("{leader} leads, term {term}"), heard)
+            let leader_phrase = format!("heard{node} that {leader_name} leads in term {term}");
+            (format!("{leader} leads, term {term}"), leader_phrase)
         }
         ("read", Some(_), _) if value.as_int().is_some() => (
             format!("read {value}"),
@@ -163,27 +169,33 @@ pub(super) fn describe_operation(
         ),
         ("read", Some(_), _) if subject.member.is_some() => {
             let member = subject.member.unwrap_or(&Value::Nil);
-            let (label, is) = match value.as_seq().unwrap_or_default().contains(member) {
+            let (label, presence) = match value.as_seq().unwrap_or_default().contains(member) {
                 true => (format!("read: {member} there"), "there"),
                 false => (format!("read: no {member}"), "missing"),
             };
-            (label, format!("read{}: {member} is {is}", at(" from ")))
+            (
+                label,
+                format!("read{}: {member} is {presence}", at(" from ")),
+            )
         }
         _ => {
-            let (asked, result) = (request(invocation), result(invocation, completion));
-            let did = format!("asked{}: {asked} → {result}", at(" "));
+            let (request_text, result) = (request(invocation), result(invocation, completion));
+            let action = format!("asked{}: {request_text} → {result}", at(" "));
             let mut fields = ["job", "order", "product"].iter();
             let subject = fields.find_map(|name| invocation.value.get(name));
             let label = subject.map(|subject| format!("{f} {}", subject.words()));
-            (label.or_else(|| steps(value)).unwrap_or(asked), did)
+            (
+                label.or_else(|| steps(value)).unwrap_or(request_text),
+                action,
+            )
         }
     };
-    let is_observation = match used {
-        Some((_, used)) => used.set.is_none(),
+    let is_observation = match key_access {
+        Some((_, key_access)) => key_access.set.is_none(),
         None => ["read", "generate", "leader"].contains(&f),
     };
     let at = answer.filter(|_| is_observation).unwrap_or(invocation).time;
-    let text = format!("{} {did}.", records.client(operation));
+    let text = format!("{} {action}.", records.client(operation));
     (at, [shortened(&label, LABEL_CHARS_MAX), text])
 }
 
@@ -202,7 +214,7 @@ pub(super) fn echoed(completion: &Operation) -> String {
 /// `elements_max` elements.
 pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usize) -> String {
     let register = value.as_seq().filter(|_| workload == "lin-kv");
-    let after_f = |text: String| match text.strip_prefix(f) {
+    let strip_function_name = |text: String| match text.strip_prefix(f) {
         Some(rest) if rest.starts_with(' ') || rest.is_empty() => rest.trim_start().to_owned(),
         _ => text,
     };
@@ -219,7 +231,7 @@ pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usiz
                 _ => format!("key {key}: {}", value.words()),
             }
         }
-        _ => all_steps(value, elements_max).map_or_else(|| value.words(), after_f),
+        _ => all_steps(value, elements_max).map_or_else(|| value.words(), strip_function_name),
     }
 }
 
@@ -272,14 +284,14 @@ fn request(invocation: &Operation) -> String {
 
 /// Describes the outcome and the latency of a request.
 fn result(invocation: &Operation, completion: Option<&Operation>) -> String {
-    let Some(done) = completion else {
+    let Some(reply) = completion else {
         return "no reply".to_owned();
     };
-    let value = &done.value;
+    let value = &reply.value;
     let field = |name: &&str| value.get(name);
     let mut names = ["worker", "jobs", "status", "stock", "sold"].iter();
     let main_field = names.find_map(field);
-    let result = match (done.kind, &*invocation.f, main_field) {
+    let result = match (reply.kind, &*invocation.f, main_field) {
         (Kind::Fail, ..) => "refused".to_owned(),
         (Kind::Info | Kind::Invoke, ..) => "unknown outcome".to_owned(),
         (_, "job", Some(worker)) => format!("run by {}", worker.words()),
@@ -292,10 +304,10 @@ fn result(invocation: &Operation, completion: Option<&Operation>) -> String {
         _ if value == &invocation.value || value.as_map().is_some() => "ok".to_owned(),
         _ => steps(value).unwrap_or_else(|| value.words()),
     };
-    let error = done.error.as_deref().map(Value::words);
+    let error = reply.error.as_deref().map(Value::words);
     let error = error.map(|error| format!(", {}", shortened(&error, VALUE_CHARS_MAX)));
-    let took = done.time.saturating_sub(invocation.time);
-    let after = (took.as_millis() > 0).then(|| format!(", after {}", interval(took)));
+    let latency = reply.time.saturating_sub(invocation.time);
+    let after = (latency.as_millis() > 0).then(|| format!(", after {}", interval(latency)));
     let result = Some(shortened(&result, VALUE_CHARS_MAX));
     [result, error, after].into_iter().flatten().collect()
 }

@@ -37,7 +37,7 @@ const READS_SEARCHED: usize = 1000;
 pub(super) struct Sighting<'a> {
     pub read: &'a Operation,
     pub node: String,
-    pub has: bool,
+    pub has_element: bool,
 }
 
 impl<'a> Records<'a> {
@@ -112,7 +112,7 @@ impl<'a> Records<'a> {
         let sightings = reads.take(READS_SEARCHED).map(|read| Sighting {
             read,
             node: self.node(read),
-            has: read.value.as_seq().unwrap_or_default().contains(element),
+            has_element: read.value.as_seq().unwrap_or_default().contains(element),
         });
         sightings.collect()
     }
@@ -120,7 +120,8 @@ impl<'a> Records<'a> {
     /// Capitalizes a sentence, unless it begins with the name of a node or service.
     pub fn capitalized(&self, text: &str) -> String {
         let word = text.split([' ', ',']).next().unwrap_or_default();
-        let named_by = |op: &Operation| op.value.get("node").and_then(Value::as_str) == Some(word);
+        let mentions_word =
+            |op: &Operation| op.value.get("node").and_then(Value::as_str) == Some(word);
         let is_name = NAMES.contains(&word)
             || self
                 .results
@@ -129,7 +130,7 @@ impl<'a> Records<'a> {
                 .iter()
                 .any(|node| node == word)
             || self.endpoint(word).is_some()
-            || (self.table.rows.is_empty() && self.history.clients().any(named_by));
+            || (self.table.rows.is_empty() && self.history.clients().any(mentions_word));
         let mut letters = text.chars();
         match letters.next() {
             Some(first) if !is_name => first.to_uppercase().chain(letters).collect(),
@@ -155,7 +156,9 @@ impl<'a> Records<'a> {
 
     /// Returns the completion of an operation if it succeeded.
     pub fn answer(&self, operation: &Operation) -> Option<&'a Operation> {
-        self.pair(operation).1.filter(|done| done.kind == Kind::Ok)
+        self.pair(operation)
+            .1
+            .filter(|completion| completion.kind == Kind::Ok)
     }
 
     /// Returns the name of the node that an operation was sent to, or the client's name if that node is unknown.
@@ -167,13 +170,16 @@ impl<'a> Records<'a> {
     /// Returns the node that an operation was sent to. The sources, in order of preference, are the messages, the
     /// operation's value, and the assignment of clients to nodes.
     pub fn known_node(&self, operation: &Operation) -> Option<String> {
-        let asked = self.ends(operation).map(|[_, node]| node);
-        let named = operation.value.get("node").and_then(Value::as_str);
-        let assigned = match operation.process {
+        let from_messages = self.ends(operation).map(|[_, node]| node);
+        let from_value = operation.value.get("node").and_then(Value::as_str);
+        let from_assignment = match operation.process {
             Process::Client(process) => self.results.settings().node_of(process),
             Process::Nemesis => None,
         };
-        asked.or(named).or(assigned).map(str::to_owned)
+        from_messages
+            .or(from_value)
+            .or(from_assignment)
+            .map(str::to_owned)
     }
 
     /// Returns the names of the client and the node of an operation, if the messages show them.
@@ -196,30 +202,34 @@ impl<'a> Records<'a> {
         &self,
         operation: &Operation,
         action: &str,
-        before_node: &str,
+        preposition: &str,
     ) -> String {
-        let (client, place) = (self.client(operation), self.place(operation, before_node));
+        let (client, place) = (self.client(operation), self.place(operation, preposition));
         format!("{client} {action}{place}")
     }
 
     /// Returns `preposition` followed by the node of an operation, or an empty string if the node is unknown.
-    pub fn place(&self, operation: &Operation, before_node: &str) -> String {
+    pub fn place(&self, operation: &Operation, preposition: &str) -> String {
         let node = self.known_node(operation);
-        node.map_or_else(String::new, |node| format!("{before_node}{node}"))
+        node.map_or_else(String::new, |node| format!("{preposition}{node}"))
     }
 
     /// Returns the nodes of `operations` followed by `node_verb`, as in `n1 and n2 had`. If the nodes are unknown, uses
     /// the clients and `client_verb` instead, as in `client 3 found`.
-    pub fn who(&self, operations: &[&Operation], [of_nodes, of_clients]: [&str; 2]) -> String {
+    pub fn who(&self, operations: &[&Operation], [node_verb, client_verb]: [&str; 2]) -> String {
         let mut names: Vec<String> = Vec::new();
         for name in operations.iter().map(|operation| self.node(operation)) {
             if !names.contains(&name) {
                 names.push(name);
             }
         }
-        let is_known = self.knows_nodes(operations);
-        let did = if is_known { of_nodes } else { of_clients };
-        format!("{} {did}", list(names))
+        let are_nodes_known = self.knows_nodes(operations);
+        let verb = if are_nodes_known {
+            node_verb
+        } else {
+            client_verb
+        };
+        format!("{} {verb}", list(names))
     }
 
     /// Returns whether the nodes of all these operations are known.

@@ -38,6 +38,9 @@ impl Results {
     /// Adds the states that nodes reported, sorted by time, to the picture of the explanation.
     #[doc(hidden)]
     pub fn show_states(&mut self, states: &StateLog) {
-        self.explained = self.explained.take().map(|it| it.with_state_log(states));
+        self.explained = self
+            .explained
+            .take()
+            .map(|explanation| explanation.with_state_log(states));
     }
 }

@@ -44,13 +44,13 @@ impl<'a> ValueFields<'a> {
 impl<'a> Spread<'a> {
     /// Follows the messages in `rows`, which carry the value.
     fn new(table: &'a MessageTable, origins: &BTreeMap<usize, i64>, rows: &[usize]) -> Spread<'a> {
-        let given = origins.iter().map(|(&node, &at_us)| (node, at_us, None));
-        let brought = rows.iter().filter_map(|&row| {
+        let from_clients = origins.iter().map(|(&node, &at_us)| (node, at_us, None));
+        let from_servers = rows.iter().filter_map(|&row| {
             let message = &table.rows[row];
             Some((message.dest, message.received_us?, Some(row)))
         });
         let mut received = BTreeMap::new();
-        for (node, at_us, row) in given.chain(brought) {
+        for (node, at_us, row) in from_clients.chain(from_servers) {
             let receipt = Receipt { at_us, row };
             let first = received.entry(node).or_insert(receipt);
             *first = receipt.min(*first);
@@ -88,11 +88,11 @@ impl<'a> Spread<'a> {
     /// reached every node.
     pub fn describe(&self, value: &str) -> Option<String> {
         let table = self.table;
-        let is_missed = |end: &usize| {
+        let is_unreached = |end: &usize| {
             let is_node = role(&table.endpoints[*end]) == EndpointRole::Node;
             is_node && !self.received.contains_key(end)
         };
-        let missed: Vec<usize> = table.order().into_iter().filter(is_missed).collect();
+        let unreached: Vec<usize> = table.order().into_iter().filter(is_unreached).collect();
         let mut receipts: Vec<_> = self.received.iter().collect();
         receipts.sort_by_key(|(_, receipt)| (receipt.at_us, receipt.row));
         let steps = receipts.iter().take(STEPS_MAX).map(|(node, receipt)| {
@@ -103,18 +103,18 @@ impl<'a> Spread<'a> {
         });
         let steps: Vec<String> = steps.collect();
         let mut text = format!("The path of value {value}: {}", steps.join(", "));
-        if let Some(more @ 1..) = receipts.len().checked_sub(STEPS_MAX) {
-            text += &format!(", and to {more} more nodes");
+        if let Some(remaining @ 1..) = receipts.len().checked_sub(STEPS_MAX) {
+            text += &format!(", and to {remaining} more nodes");
         }
         let mut by_reason: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for &node in &missed {
+        for &node in &unreached {
             let nodes = by_reason.entry(self.attempts(node)).or_default();
             nodes.push(table.endpoints[node].clone());
         }
         for (reason, nodes) in by_reason {
-            text += &format!(". {} never got it: {reason}", first_of(nodes));
+            text += &format!(". {} never got it: {reason}", abbreviated_list(nodes));
         }
-        (!missed.is_empty()).then_some(text + ".")
+        (!unreached.is_empty()).then_some(text + ".")
     }
 
     /// Returns a clause that explains why the value did not reach `node`.
@@ -124,7 +124,7 @@ impl<'a> Spread<'a> {
 }
 
 /// Names a few nodes, and counts the others: `n0, n1, n2 and 21 other nodes`.
-fn first_of(mut nodes: Vec<String>) -> String {
+fn abbreviated_list(mut nodes: Vec<String>) -> String {
     if nodes.len() > NAMES_MAX + 1 {
         let others = nodes.split_off(NAMES_MAX).len();
         nodes.push(format!("{others} other nodes"));

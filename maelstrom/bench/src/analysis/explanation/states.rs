@@ -18,7 +18,9 @@ impl Explanation {
     pub(crate) fn with_state_log(mut self, states: &StateLog) -> Explanation {
         if let Picture::Timeline(timeline) = &mut self.picture {
             match (timeline.value.clone(), timeline.clash) {
-                (Some(value), Some((_, wrong))) => add_membership(timeline, states, wrong, &value),
+                (Some(value), Some((_, wrong_event))) => {
+                    add_membership(timeline, states, wrong_event, &value)
+                }
                 _ if self.anomaly == "not-linearizable" => add_roles(timeline, states),
                 _ => {}
             }
@@ -31,10 +33,11 @@ impl Explanation {
 fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, value: &str) {
     let marks = timeline.marks.iter_mut();
     for mark in marks.filter(|mark| mark.event == event && mark.shape == Shape::Operation) {
-        let reported = last_state(states, &timeline.lanes[mark.lanes[0]], mark.from);
-        let membership = reported.and_then(|reported| membership(&reported, value));
+        let reported_state = last_state(states, &timeline.lanes[mark.lanes[0]], mark.from);
+        let membership =
+            reported_state.and_then(|reported_state| membership(&reported_state, value));
         mark.beside
-            .extend(membership.map(|has| format!("state: {has}")));
+            .extend(membership.map(|description| format!("state: {description}")));
     }
 }
 
@@ -44,19 +47,19 @@ fn add_roles(timeline: &mut Timeline, states: &StateLog) {
     let mut last: BTreeMap<usize, (Duration, usize)> = BTreeMap::new();
     for (number, mark) in timeline.marks.iter().enumerate() {
         if mark.shape == Shape::Operation {
-            let known = last.entry(mark.lanes[0]).or_default();
-            *known = (*known).max((mark.from, number));
+            let latest = last.entry(mark.lanes[0]).or_default();
+            *latest = (*latest).max((mark.from, number));
         }
     }
     let roles = last.into_iter().filter_map(|(lane, (at, number))| {
-        let reported = last_state(states, &timeline.lanes[lane], at)?;
-        let leads = LEADING.contains(&reported["role"].as_str()?);
-        Some(((at, number), leads, role(&reported)?))
+        let reported_state = last_state(states, &timeline.lanes[lane], at)?;
+        let is_leader = LEADING.contains(&reported_state["role"].as_str()?);
+        Some(((at, number), is_leader, role(&reported_state)?))
     });
     let mut roles: Vec<_> = roles.collect();
     roles.sort();
-    let leaders = roles.iter().filter(|(_, leads, _)| *leads).count();
-    if leaders == 1 && roles.last().is_some_and(|(_, leads, _)| *leads) {
+    let leaders = roles.iter().filter(|(_, is_leader, _)| *is_leader).count();
+    if leaders == 1 && roles.last().is_some_and(|(_, is_leader, _)| *is_leader) {
         return;
     }
     for ((_, number), _, role) in roles {
@@ -70,9 +73,9 @@ fn last_state(states: &StateLog, node: &str, at: Duration) -> Option<Json> {
 }
 
 /// Describes whether the field `has` of a state contains `value`.
-fn membership(reported: &Json, value: &str) -> Option<String> {
+fn membership(reported_state: &Json, value: &str) -> Option<String> {
     let member: Json = serde_json::from_str(value).ok()?;
-    let verb = match reported["has"].as_array()?.contains(&member) {
+    let verb = match reported_state["has"].as_array()?.contains(&member) {
         true => "has",
         false => "lacks",
     };
@@ -80,9 +83,9 @@ fn membership(reported: &Json, value: &str) -> Option<String> {
 }
 
 /// Formats the role and the term of a state, as in `leader, term 2`.
-fn role(reported: &Json) -> Option<String> {
-    let role = reported["role"].as_str()?;
-    let term = reported.get("term").filter(|term| !term.is_null());
+fn role(reported_state: &Json) -> Option<String> {
+    let role = reported_state["role"].as_str()?;
+    let term = reported_state.get("term").filter(|term| !term.is_null());
     Some(term.map_or_else(|| role.to_owned(), |term| format!("{role}, term {term}")))
 }
 
@@ -93,7 +96,7 @@ mod tests {
     use crate::workload::{Broadcast, LinKv};
 
     /// Returns the state annotations in the picture, each prefixed with its node.
-    fn shown(explanation: Explanation, states: &[(i64, &str, &str)]) -> Vec<String> {
+    fn annotations(explanation: Explanation, states: &[(i64, &str, &str)]) -> Vec<String> {
         let states = states.iter().map(|&(at_us, node, state)| NodeState {
             at_us,
             node: node.to_owned(),
@@ -103,12 +106,12 @@ mod tests {
         let Picture::Timeline(timeline) = explanation.picture else {
             panic!("the nodes of this explanation have lanes");
         };
-        let reported = timeline.marks.iter().flat_map(|mark| {
+        let labels = timeline.marks.iter().flat_map(|mark| {
             let states = mark.beside.iter();
             let states = states.filter_map(|text| text.strip_prefix("state: "));
             states.map(|state| format!("{}: {state}", timeline.lanes[mark.lanes[0]]))
         });
-        reported.collect()
+        labels.collect()
     }
 
     #[test]
@@ -119,10 +122,10 @@ mod tests {
             (9, "n2", r#"{"has":[7]}"#),
             (9, "n1", r#"{"has":[7,8]}"#),
         ];
-        assert_eq!(shown(lost(), &states), ["n2: lacks 8"]);
-        assert_eq!(shown(lost(), &states[..1]), ["n2: has 8"]);
-        assert_eq!(shown(lost(), &[(9, "n2", "{\"last\":8}")]), [""; 0]);
-        assert_eq!(shown(lost(), &[]), [""; 0]);
+        assert_eq!(annotations(lost(), &states), ["n2: lacks 8"]);
+        assert_eq!(annotations(lost(), &states[..1]), ["n2: has 8"]);
+        assert_eq!(annotations(lost(), &[(9, "n2", "{\"last\":8}")]), [""; 0]);
+        assert_eq!(annotations(lost(), &[]), [""; 0]);
     }
 
     #[test]
@@ -141,10 +144,10 @@ mod tests {
         ];
         let stale = || explain_run(&LinKv, history, &[]);
         assert_eq!(
-            shown(stale(), &states),
+            annotations(stale(), &states),
             ["n0: leader, term 2", "n1: leader, term 1"]
         );
-        let alone = [(0, "n0", r#"{"role":"follower"}"#), states[1]];
-        assert_eq!(shown(stale(), &alone), [""; 0]);
+        let single_leader = [(0, "n0", r#"{"role":"follower"}"#), states[1]];
+        assert_eq!(annotations(stale(), &single_leader), [""; 0]);
     }
 }

@@ -34,7 +34,10 @@ impl Serialize for MessageColumns<'_> {
         let (rows, names) = (|| self.rows.iter(), fates());
         let fate = |row: &MessageRow| {
             let name = row.fate.map_or("unknown", Fate::name);
-            names.iter().position(|known| *known == name).unwrap_or(0)
+            names
+                .iter()
+                .position(|recorded| *recorded == name)
+                .unwrap_or(0)
         };
         // Each message's time in flight, and the row of the operation that caused it. Both are -1 if unknown.
         let duration = rows().map(|row| row.ended_us.map_or(-1, |at| at - row.sent_us));
@@ -97,7 +100,7 @@ impl Serialize for OperationColumns<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let pairs = self.pairs.iter();
         let invocations = pairs.clone().map(|(invocation, _)| *invocation);
-        let until_end = |measure: fn(&Operation, &Operation) -> i64| {
+        let completion_column = |measure: fn(&Operation, &Operation) -> i64| {
             let ends = pairs.clone();
             Column(ends.map(move |(start, end)| end.map_or(-1, |end| measure(start, end))))
         };
@@ -120,10 +123,10 @@ impl Serialize for OperationColumns<'_> {
         columns.serialize_entry("i", &Column(differences(indices)))?;
         columns.serialize_entry("t", &Column(differences(times)))?;
         // Each operation's duration, in microseconds and in history entries. Both are -1 if it never completed.
-        columns.serialize_entry("l", &until_end(duration))?;
+        columns.serialize_entry("l", &completion_column(duration))?;
         columns.serialize_entry(
             "e",
-            &until_end(|start, end| (end.index - start.index) as i64),
+            &completion_column(|start, end| (end.index - start.index) as i64),
         )?;
         columns.serialize_entry("p", &Column(processes))?;
         columns.serialize_entry("f", &Column(invocations.map(function)))?;
@@ -200,10 +203,10 @@ impl Display for Summary<'_> {
 
 /// Returns the names of the message fates, which the `f` column indexes into.
 pub fn fates() -> Vec<&'static str> {
-    let known = Fate::ALL.iter().filter(|fate| **fate != Fate::Duplicated);
+    let recorded = Fate::ALL.iter().filter(|fate| **fate != Fate::Duplicated);
     ["unknown"]
         .into_iter()
-        .chain(known.map(|fate| fate.name()))
+        .chain(recorded.map(|fate| fate.name()))
         .collect()
 }
 

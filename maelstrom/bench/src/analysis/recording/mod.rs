@@ -211,8 +211,8 @@ impl<'a> Recording<'a> {
                 return Cow::Borrowed(body);
             }
             let kept = &body[..floor_char_boundary(body, bytes_max)];
-            let cut = if kept.len() < body.len() { "…" } else { "" };
-            Cow::Owned(kept.replace('\n', " ") + cut)
+            let ellipsis = if kept.len() < body.len() { "…" } else { "" };
+            Cow::Owned(kept.replace('\n', " ") + ellipsis)
         };
         Recording {
             columns,
@@ -338,11 +338,11 @@ fn event_json(event: &Event) -> Json {
 
 /// Returns a fault as JSON for the page. For a partition, this includes the blocked senders of each receiver.
 fn fault_with_cuts(fault: &FaultInterval) -> Json {
-    let mut shown = shown_fault(fault);
+    let mut fields = shown_fault(fault);
     if !fault.blocked.is_empty() {
-        shown["blocked"] = json!(fault.blocked);
+        fields["blocked"] = json!(fault.blocked);
     }
-    shown
+    fields
 }
 
 /// The data for a run's timeline page, serialized with the field names that its scripts expect.

@@ -10,9 +10,9 @@ use serde::Serialize;
 
 /// Compresses the output of `write` with gzip, and encodes it as base64.
 fn packed(write: impl FnOnce(&mut BufWriter<GzEncoder<Vec<u8>>>) -> io::Result<()>) -> String {
-    let mut packer = BufWriter::new(GzEncoder::new(Vec::new(), Compression::fast()));
-    let written = write(&mut packer);
-    let packed = written.and_then(|()| packer.into_inner()?.finish());
+    let mut encoder = BufWriter::new(GzEncoder::new(Vec::new(), Compression::fast()));
+    let write_result = write(&mut encoder);
+    let packed = write_result.and_then(|()| encoder.into_inner()?.finish());
     base64(&packed.expect("writing to memory cannot fail"))
 }
 

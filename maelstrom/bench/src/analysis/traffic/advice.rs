@@ -74,10 +74,10 @@ fn broadcast(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
         return acknowledgements(traffic.share(traffic.replies));
     };
     let slowest = spread.slowest.as_ref();
-    let too_long = || long_path(slowest?, max_latency_ms?);
+    let long_path_advice = || long_path(slowest?, max_latency_ms?);
     match largest_waste(traffic, spread) {
         Some(waste) if waste.step == "star" => Some(waste),
-        waste => too_long()
+        waste => long_path_advice()
             .or_else(|| wait_at_every_hop(slowest?))
             .or(waste)
             .or_else(|| double_wait(slowest?)),
@@ -124,9 +124,9 @@ fn wait_at_every_hop(path: &Path) -> Option<Advice> {
 fn largest_waste(traffic: &Traffic, spread: &ValueStats) -> Option<Advice> {
     let costs = &spread.costs;
     let share = |messages: f64| messages / traffic.messages as f64;
-    let spent_on = |messages: f64, what: &str| {
+    let spent_on = |messages: f64, purpose: &str| {
         format!(
-            "{} of the messages are spent on {what}.",
+            "{} of the messages are spent on {purpose}.",
             percent(share(messages))
         )
     };

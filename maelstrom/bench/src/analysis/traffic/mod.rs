@@ -107,7 +107,7 @@ impl Traffic {
                 .count()
         };
         let types = by_type(table, &messages);
-        let retried = retried(table, &messages);
+        let retried_requests = retried_requests(table, &messages);
         let is_needless = |earlier: &&&MessageRow| {
             let reply = earlier.answer.map(|reply| &table.rows[reply]);
             !is_dropped(earlier) && !reply.is_some_and(is_dropped)
@@ -124,8 +124,8 @@ impl Traffic {
             types,
             replies: count(&|message| message.is_reply),
             errors: count(&|message| message.kind == "error"),
-            retries: retried.len(),
-            needless_retries: retried.iter().filter(is_needless).count(),
+            retries: retried_requests.len(),
+            needless_retries: retried_requests.iter().filter(is_needless).count(),
             dropped: count(&|message| is_dropped(message.row)),
             with_services: count(&|message| service(table, message.row).is_some()),
             busiest: busiest(table, &messages),
@@ -189,13 +189,13 @@ fn by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCount> {
 ///
 /// Message types that never get a reply are excluded, because a heartbeat is not a retry. Requests to services are also
 /// excluded, because two operations often read the same key at once.
-fn retried<'a>(table: &MessageTable, messages: &[Message<'a>]) -> Vec<&'a MessageRow> {
+fn retried_requests<'a>(table: &MessageTable, messages: &[Message<'a>]) -> Vec<&'a MessageRow> {
     let mut is_answered = vec![false; table.kinds.len()];
     for Message { row, .. } in messages {
         is_answered[row.kind] |= row.answer.is_some();
     }
     let mut last_attempts = foldhash::HashMap::default();
-    let mut retried = Vec::new();
+    let mut retried_requests = Vec::new();
     for &Message { row, is_reply, .. } in messages {
         if is_reply || !is_answered[row.kind] || service(table, row).is_some() {
             continue;
@@ -208,11 +208,11 @@ fn retried<'a>(table: &MessageTable, messages: &[Message<'a>]) -> Vec<&'a Messag
         if let Some(earlier) = last_attempts.insert(attempt, row) {
             let answered_us = earlier.answer.and_then(|at| table.rows[at].received_us);
             if answered_us.is_none_or(|answered_us| answered_us > row.sent_us) {
-                retried.push(earlier);
+                retried_requests.push(earlier);
             }
         }
     }
-    retried
+    retried_requests
 }
 
 fn busiest(table: &MessageTable, messages: &[Message<'_>]) -> Option<NodeCount> {

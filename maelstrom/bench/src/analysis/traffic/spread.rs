@@ -114,7 +114,7 @@ impl Path {
 #[derive(Clone, Copy)]
 struct Receipt<'a> {
     at_us: i64,
-    by: Option<&'a MessageRow>,
+    message: Option<&'a MessageRow>,
 }
 
 /// The first receipt of each value at each node.
@@ -138,7 +138,13 @@ impl ValueStats {
             .iter()
             .map(|(&value, origin)| {
                 let at_us = origin.at_us;
-                ((origin.node, value), Receipt { at_us, by: None })
+                (
+                    (origin.node, value),
+                    Receipt {
+                        at_us,
+                        message: None,
+                    },
+                )
             })
             .collect();
         let nodes = nodes(table);
@@ -146,10 +152,10 @@ impl ValueStats {
         let mut spread =
             ValueStats::deliver(messages, &observed.carried, tree_links, &mut receipts);
 
-        let has = |node: usize, value: i64| {
+        let has_value = |node: usize, value: i64| {
             receipts.contains_key(&(node, value)) || observed.was_seen(node, value)
         };
-        let is_incomplete = |&&value: &&i64| nodes.iter().any(|&node| !has(node, value));
+        let is_incomplete = |&&value: &&i64| nodes.iter().any(|&node| !has_value(node, value));
         let times = || origins.values().map(|origin| origin.at_us);
         let span_us = times().max().unwrap_or(0) - times().min().unwrap_or(0);
         spread.has_retries = has_retries(messages, &observed.carried);
@@ -158,7 +164,7 @@ impl ValueStats {
         spread.incomplete = origins.keys().filter(is_incomplete).count();
         spread.slowest = receipts
             .iter()
-            .filter(|(_, receipt)| receipt.by.is_some())
+            .filter(|(_, receipt)| receipt.message.is_some())
             .map(|(&(node, value), receipt)| (receipt.at_us - origins[&value].at_us, value, node))
             .max()
             .and_then(|(_, value, node)| path(table, &receipts, value, node));
@@ -202,26 +208,30 @@ impl ValueStats {
             {
                 spread.costs.repeated += 1.0;
             }
-            let part = 1.0 / values.len() as f64;
+            let weight = 1.0 / values.len() as f64;
             for &value in values {
                 if !delivered.insert((row.src, row.dest, value)) {
                     spread.resent += 1;
-                    spread.costs.resent += part;
+                    spread.costs.resent += weight;
                 } else if let Entry::Vacant(receipt) = receipts.entry((row.dest, value)) {
-                    let by = Some(row);
-                    receipt.insert(Receipt { at_us, by });
-                    spread.costs.useful += part;
+                    let message = Some(row);
+                    receipt.insert(Receipt { at_us, message });
+                    spread.costs.useful += weight;
                 } else {
                     spread.duplicates += 1;
-                    spread.costs.duplicates += part;
+                    spread.costs.duplicates += weight;
                 }
             }
         }
-        let mut loads: Vec<usize> = by_link.into_values().collect();
-        loads.sort();
-        spread.links = loads.len();
+        let mut messages_per_link: Vec<usize> = by_link.into_values().collect();
+        messages_per_link.sort();
+        spread.links = messages_per_link.len();
         spread.tree_links = tree_links;
-        spread.costs.spare_links = loads.iter().rev().skip(tree_links).sum::<usize>() as f64;
+        spread.costs.spare_links = messages_per_link
+            .iter()
+            .rev()
+            .skip(tree_links)
+            .sum::<usize>() as f64;
         spread.costs.add_replies(bare_replies);
         spread
     }
@@ -260,9 +270,9 @@ fn has_retries(messages: &[Message<'_>], carried: &[Vec<i64>]) -> bool {
         .any(|(Message { row, .. }, values)| {
             let mut sent = values.iter().map(|&value| (row.src, row.dest, value));
             if is_dropped(row) {
-                !sent.all(|it| dropped.insert(it))
+                !sent.all(|delivery| dropped.insert(delivery))
             } else {
-                sent.any(|it| dropped.contains(&it))
+                sent.any(|delivery| dropped.contains(&delivery))
             }
         })
 }
@@ -273,19 +283,19 @@ fn path(table: &MessageTable, receipts: &Receipts<'_>, value: i64, node: usize) 
     let milliseconds = |micros: i64| micros as f64 / 1000.0;
     let mut hops = Vec::new();
     let mut receipt = receipts[&(node, value)];
-    while let Some(row) = receipt.by {
-        let before = *receipts.get(&(row.src, value))?;
-        if before.at_us > row.sent_us || hops.len() > table.endpoints.len() {
+    while let Some(row) = receipt.message {
+        let previous = *receipts.get(&(row.src, value))?;
+        if previous.at_us > row.sent_us || hops.len() > table.endpoints.len() {
             return None;
         }
         let [from, to] = table.ends(row).map(str::to_owned);
         hops.push(Hop {
             from,
             to,
-            waiting_ms: milliseconds(row.sent_us - before.at_us),
+            waiting_ms: milliseconds(row.sent_us - previous.at_us),
             network_ms: milliseconds(receipt.at_us - row.sent_us),
         });
-        receipt = before;
+        receipt = previous;
     }
     hops.reverse();
     Some(Path { value, hops })

@@ -17,14 +17,20 @@ struct Log {
 }
 
 impl Log {
-    /// Logs a message that arrives after `took_ms`, or is dropped. Returns its `msg_id`.
-    fn send(&mut self, at_ms: i64, ends: [&str; 2], mut body: Json, took_ms: Option<i64>) -> u64 {
+    /// Logs a message that arrives after `latency_ms`, or is dropped. Returns its `msg_id`.
+    fn send(
+        &mut self,
+        at_ms: i64,
+        ends: [&str; 2],
+        mut body: Json,
+        latency_ms: Option<i64>,
+    ) -> u64 {
         self.last_id += 1;
         let id = self.last_id;
         body["msg_id"] = json!(id);
         let sent = json!([at_ms * 1000, id, ends[0], ends[1], null, body]);
-        let fate = match took_ms {
-            Some(took_ms) => json!([(at_ms + took_ms) * 1000, id]),
+        let fate = match latency_ms {
+            Some(latency_ms) => json!([(at_ms + latency_ms) * 1000, id]),
             None => json!([at_ms * 1000, id, "partitioned"]),
         };
         self.lines
@@ -83,7 +89,7 @@ fn gossip(value: i64) -> Json {
     json!({ "type": "gossip", "value": value, "epoch": 0 })
 }
 
-fn step(traffic: &Traffic, limit_ms: Option<f64>) -> Option<&'static str> {
+fn advised_step(traffic: &Traffic, limit_ms: Option<f64>) -> Option<&'static str> {
     advise(traffic, "broadcast", limit_ms).map(|advice| advice.step)
 }
 
@@ -99,11 +105,11 @@ fn flooding_a_mesh_is_advised_to_use_a_star() {
         (spread.deliveries, spread.duplicates, spread.resent),
         (360, 240, 0)
     );
-    assert_eq!(step(&traffic, None), Some("star"));
+    assert_eq!(advised_step(&traffic, None), Some("star"));
 }
 
 #[test]
-fn tree_is_advised_to_batch_unless_its_hops_alone_miss_the_limit() {
+fn tree_is_advised_to_batch_unless_network_delay_alone_exceeds_the_limit() {
     let traffic = flood(&LINE, gossip).traffic("broadcast");
     let path = traffic.values.as_ref().unwrap().slowest.as_ref().unwrap();
     assert_eq!(
@@ -111,8 +117,8 @@ fn tree_is_advised_to_batch_unless_its_hops_alone_miss_the_limit() {
         (3, 300.0, 0.0)
     );
     assert_eq!(traffic.busiest.as_ref().unwrap().node, "n1");
-    assert_eq!(step(&traffic, Some(600.0)), Some("batches"));
-    assert_eq!(step(&traffic, Some(250.0)), Some("star"));
+    assert_eq!(advised_step(&traffic, Some(600.0)), Some("batches"));
+    assert_eq!(advised_step(&traffic, Some(250.0)), Some("star"));
 }
 
 #[test]
@@ -169,17 +175,17 @@ fn advice_for_batches_targets_the_remaining_waste() {
     let path = spread.slowest.as_ref().unwrap();
     assert_eq!(spread.per_message(), 10.0);
     assert_eq!((path.network_ms(), path.waiting_ms()), (200.0, 350.0));
-    assert_eq!(step(&acknowledged, None), Some("rounds"));
+    assert_eq!(advised_step(&acknowledged, None), Some("rounds"));
     assert_eq!(
-        step(&batches(|batch| 10 * batch, false), None),
+        advised_step(&batches(|batch| 10 * batch, false), None),
         Some("timed")
     );
 }
 
 #[test]
 fn periodic_gossip_of_all_values_is_not_advised_to_retry() {
-    assert_eq!(step(&batches(|_| 0, true), None), Some("rounds"));
-    assert_eq!(step(&batches(|_| 0, false), None), Some("timed"));
+    assert_eq!(advised_step(&batches(|_| 0, true), None), Some("rounds"));
+    assert_eq!(advised_step(&batches(|_| 0, false), None), Some("timed"));
 }
 
 /// Simulates rounds of batches. In each round, a client sends two values to each of five nodes. `batches_of` takes a
@@ -215,7 +221,7 @@ fn batches_to_every_node_are_advised_to_use_a_star() {
         (spread.links, spread.tree_links, spread.duplicates),
         (20, 8, 0)
     );
-    assert_eq!(step(&traffic, None), Some("star"));
+    assert_eq!(advised_step(&traffic, None), Some("star"));
 }
 
 #[test]
@@ -226,11 +232,11 @@ fn star_whose_batches_repeat_known_values_is_not_advised_to_use_a_star() {
             .collect(),
         // A leaf sends the hub's last batch back to the hub, together with its own new values.
         _ => {
-            let known = (first - 10).max(0)..first;
-            let known = known.filter(|value| value % 10 / 2 != node);
+            let previous_batch = (first - 10).max(0)..first;
+            let previous_batch = previous_batch.filter(|value| value % 10 / 2 != node);
             vec![(
                 0,
-                known
+                previous_batch
                     .chain([first + 2 * node, first + 2 * node + 1])
                     .collect(),
             )]
@@ -244,7 +250,7 @@ fn star_whose_batches_repeat_known_values_is_not_advised_to_use_a_star() {
 }
 
 #[test]
-fn zero_that_go_omits_from_a_message_is_not_lost() {
+fn zero_omitted_by_go_omitempty_does_not_count_as_lost() {
     let body = |value| match value {
         0 => json!({ "type": "gossip" }),
         _ => gossip(value),
@@ -254,15 +260,15 @@ fn zero_that_go_omits_from_a_message_is_not_lost() {
 }
 
 #[test]
-fn lost_value_is_advised_to_retry_unless_the_node_retries() {
+fn lost_value_gets_retry_advice_unless_the_node_already_retries() {
     let mut log = flood(&LINE, gossip);
     log.add(9500, "n0", VALUES);
     log.send(9500, ["n0", "n1"], gossip(VALUES), None);
     let traffic = log.traffic("broadcast");
     assert_eq!(traffic.values.as_ref().unwrap().incomplete, 1);
-    assert_eq!(step(&traffic, None), Some("retry"));
+    assert_eq!(advised_step(&traffic, None), Some("retry"));
     log.send(9600, ["n0", "n1"], gossip(VALUES), None);
-    assert_eq!(step(&log.traffic("broadcast"), None), None);
+    assert_eq!(advised_step(&log.traffic("broadcast"), None), None);
 }
 
 #[test]

@@ -39,7 +39,7 @@ impl Values {
         let mut fields =
             ValueFields::of_set(table, table.rows.len()).ok_or(Untraceable::LongMessages)?;
         let origins: BTreeMap<i64, Origin> = fields
-            .given()
+            .client_values()
             .iter()
             .filter_map(|(value, nodes)| {
                 let (&node, &at_us) = nodes.first_key_value()?;
@@ -65,7 +65,7 @@ impl Values {
             carried: messages.iter().map(carried_by).collect(),
             sightings: by_node_and_value(sightings),
         };
-        if !fields.are_known() || !values.explain_sightings(messages) {
+        if !fields.are_known() || !values.are_sightings_explained(messages) {
             return Err(Untraceable::NotInMessages);
         }
         Ok(Some(values))
@@ -76,7 +76,7 @@ impl Values {
         self.sightings.contains_key(&(node, value))
     }
 
-    fn explain_sightings(&self, messages: &[Message<'_>]) -> bool {
+    fn are_sightings_explained(&self, messages: &[Message<'_>]) -> bool {
         let mut unexplained = self.sightings.clone();
         // Ignore the value 0. Go's `omitempty` leaves it out of a message, but the receiver still decodes the missing
         // field as 0.

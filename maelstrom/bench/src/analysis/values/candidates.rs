@@ -10,7 +10,7 @@ const TUPLE_MAX: usize = 5;
 
 /// A callback that takes a field's path and a value in that field. Both are borrowed to avoid allocations, because a
 /// run's messages hold millions of values.
-type Found<'a> = &'a mut dyn FnMut(&str, &str);
+type Visitor<'a> = &'a mut dyn FnMut(&str, &str);
 
 impl ValueFields<'_> {
     /// Returns the candidate values in a message that satisfy `is_wanted`, each with its field.
@@ -29,22 +29,22 @@ impl ValueFields<'_> {
         values
     }
 
-    fn collect(&self, value: &Json, path: &str, found: Found<'_>) {
+    fn collect(&self, value: &Json, path: &str, visit: Visitor<'_>) {
         let is_element = self.facts == Facts::Elements;
         if !is_element {
-            collect_entries(value, path, found);
+            collect_entries(value, path, visit);
         }
         match value {
             Json::Object(entries) => {
                 for (name, value) in entries {
                     if is_element {
-                        found(&format!("{path}{{}}"), name);
+                        visit(&format!("{path}{{}}"), name);
                     }
                     // If a map's keys are values or node names, all its entries count as one field.
-                    let is_key =
-                        self.given.contains_key(name) || self.table.endpoints.contains(name);
+                    let is_key = self.client_values.contains_key(name)
+                        || self.table.endpoints.contains(name);
                     let step = if is_key { "*" } else { name };
-                    self.collect(value, &format!("{path}.{step}"), found);
+                    self.collect(value, &format!("{path}.{step}"), visit);
                 }
             }
             // A short list within a list is a tuple, whose positions are different fields.
@@ -52,17 +52,17 @@ impl ValueFields<'_> {
                 if is_element && path.ends_with("[]") && items.len() <= TUPLE_MAX =>
             {
                 for (position, item) in items.iter().enumerate() {
-                    self.collect(item, &format!("{path}.{position}"), found);
+                    self.collect(item, &format!("{path}.{position}"), visit);
                 }
             }
             Json::Array(items) => {
                 let path = format!("{path}[]");
                 let items = items.iter();
-                items.for_each(|item| self.collect(item, &path, found));
+                items.for_each(|item| self.collect(item, &path, visit));
             }
             scalar if is_element => {
                 if let Some(text) = text(scalar) {
-                    found(path, &text);
+                    visit(path, &text);
                 }
             }
             _ => {}
@@ -71,7 +71,7 @@ impl ValueFields<'_> {
 }
 
 /// Reports every pair of children of `value` that could be a key and its value, with the pair's field path.
-fn collect_entries(value: &Json, path: &str, found: Found<'_>) {
+fn collect_entries(value: &Json, path: &str, visit: Visitor<'_>) {
     let parts: Vec<(String, &Json)> = match value {
         Json::Object(entries) => entries.keys().cloned().zip(entries.values()).collect(),
         Json::Array(items) if items.len() <= TUPLE_MAX => {
@@ -81,23 +81,23 @@ fn collect_entries(value: &Json, path: &str, found: Found<'_>) {
     };
     for (name, part) in &parts {
         let others = parts.iter().filter(|(other, _)| other != name);
-        let beside = others.filter_map(|(other, key)| {
+        let keys_from_other_fields = others.filter_map(|(other, key)| {
             text(key).map(|key| (format!("{path}.{other}.{name}"), key))
         });
-        let named = value
+        let key_from_field_name = value
             .is_object()
             .then(|| (format!("{path}{{}}"), name.clone()));
         // Treat each element of a list as a separate value.
         let values = part
             .as_array()
             .map_or(std::slice::from_ref(*part), Vec::as_slice);
-        for (field, mut entry) in beside.chain(named) {
+        for (field, mut entry) in keys_from_other_fields.chain(key_from_field_name) {
             entry.push(SEPARATOR);
             let key_length = entry.len();
             for value in values {
                 entry.truncate(key_length);
                 if append_text(value, &mut entry) {
-                    found(&field, &entry);
+                    visit(&field, &entry);
                 }
             }
         }

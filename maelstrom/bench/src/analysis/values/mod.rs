@@ -19,7 +19,7 @@ use crate::trace::MessageTable;
 use encoding::SEPARATOR;
 pub use encoding::{element, entry};
 pub(super) use reads::{Sightings, is_reply};
-use requests::{Origins, given};
+use requests::{Origins, client_values};
 
 /// The number of messages of each type from which the contents of a field are sampled.
 const SAMPLED_MESSAGES: usize = 40;
@@ -54,7 +54,7 @@ pub struct ValueFields<'a> {
     facts: Facts,
     pub(super) table: &'a MessageTable,
     /// Every value that clients sent, as text.
-    given: BTreeMap<String, Origins>,
+    client_values: BTreeMap<String, Origins>,
     /// The rows and fields in which the traced values occur, in the order of sending.
     occurrences: Occurrences,
     /// The values for which all occurrences have been recorded.
@@ -73,24 +73,24 @@ impl<'a> ValueFields<'a> {
         facts: Facts,
         values: &[String],
     ) -> Option<ValueFields<'a>> {
-        let given = given(history, table, facts, table.rows.len());
-        ValueFields::learn_until(table, table.rows.len(), facts, given, values)
+        let client_values = client_values(history, table, facts, table.rows.len());
+        ValueFields::learn_until(table, table.rows.len(), facts, client_values, values)
     }
 
     /// Finds the fields that hold set elements in the rows before `end`, without using a history. Returns `None` in the
     /// same case as [`learn`](ValueFields::learn).
     pub(super) fn of_set(table: &'a MessageTable, end: usize) -> Option<ValueFields<'a>> {
-        let given = given(&History::default(), table, Facts::Elements, end);
-        let step = given.len().div_ceil(SET_SAMPLE).max(1);
-        let sample: Vec<String> = given.keys().step_by(step).cloned().collect();
-        ValueFields::learn_until(table, end, Facts::Elements, given, &sample)
+        let client_values = client_values(&History::default(), table, Facts::Elements, end);
+        let step = client_values.len().div_ceil(SET_SAMPLE).max(1);
+        let sample: Vec<String> = client_values.keys().step_by(step).cloned().collect();
+        ValueFields::learn_until(table, end, Facts::Elements, client_values, &sample)
     }
 
     fn learn_until(
         table: &'a MessageTable,
         end: usize,
         facts: Facts,
-        given: BTreeMap<String, Origins>,
+        client_values: BTreeMap<String, Origins>,
         values: &[String],
     ) -> Option<ValueFields<'a>> {
         let traffic: Vec<usize> = (0..end)
@@ -103,14 +103,14 @@ impl<'a> ValueFields<'a> {
         let mut fields = ValueFields {
             facts,
             table,
-            given,
+            client_values,
             occurrences: BTreeMap::new(),
             followed: BTreeSet::new(),
             trusted: BTreeSet::new(),
             is_silent: traffic.is_empty(),
         };
-        let step = fields.given.len().div_ceil(REFERENCE_VALUES).max(1);
-        let references = fields.given.keys().step_by(step);
+        let step = fields.client_values.len().div_ceil(REFERENCE_VALUES).max(1);
+        let references = fields.client_values.keys().step_by(step);
         let values: BTreeSet<String> = values.iter().chain(references).cloned().collect();
         let candidates = fields_of(&fields.find_occurrences(&traffic, &values));
         let (probes, refuted) = fields.sample(&traffic, &candidates);
@@ -136,17 +136,17 @@ impl<'a> ValueFields<'a> {
 
     /// Returns the nodes that clients sent a value to, each with the time at which it arrived.
     pub(super) fn origins(&self, value: &str) -> Option<&Origins> {
-        self.given.get(value)
+        self.client_values.get(value)
     }
 
     /// Returns every value that clients sent, with the nodes that received it.
-    pub(super) fn given(&self) -> &BTreeMap<String, Origins> {
-        &self.given
+    pub(super) fn client_values(&self) -> &BTreeMap<String, Origins> {
+        &self.client_values
     }
 
     /// Returns the values that a message between servers carries.
     pub(super) fn carried_by(&self, row: usize) -> impl Iterator<Item = String> {
-        self.values(row, |text| self.given.contains_key(text))
+        self.values(row, |text| self.client_values.contains_key(text))
             .into_iter()
             .filter(|(field, _)| self.trusted.contains(field))
             .map(|(_, text)| text)
@@ -216,7 +216,7 @@ impl<'a> ValueFields<'a> {
             let values = of_kind.iter().step_by(step);
             let values = values.flat_map(|&row| self.values(row, |_| true));
             for (field, text) in values.filter(|(field, _)| fields.contains(field)) {
-                if !self.given.contains_key(&text) {
+                if !self.client_values.contains_key(&text) {
                     refuted.insert(field);
                 } else if probes.len() < PROBES_MAX {
                     probes.insert(text);
@@ -230,17 +230,17 @@ impl<'a> ValueFields<'a> {
     fn refuted(&self) -> Option<Field> {
         let rows = &self.table.rows;
         for text in self.occurrences.keys() {
-            let mut known = self.given.get(text).cloned().unwrap_or_default();
+            let mut first_receipts = self.client_values.get(text).cloned().unwrap_or_default();
             for (row, field) in self.carried(text) {
                 let message = &rows[row];
-                if known
+                if first_receipts
                     .get(&message.src)
                     .is_none_or(|&at| at > message.sent_us)
                 {
                     return Some(field.clone());
                 }
                 if let Some(at) = message.received_us {
-                    let first = known.entry(message.dest).or_insert(at);
+                    let first = first_receipts.entry(message.dest).or_insert(at);
                     *first = at.min(*first);
                 }
             }
@@ -251,8 +251,8 @@ impl<'a> ValueFields<'a> {
 
 /// Returns the fields in which values occur.
 fn fields_of(occurrences: &Occurrences) -> BTreeSet<Field> {
-    let all = occurrences.values().flatten();
-    all.map(|(_, field)| field.clone()).collect()
+    let entries = occurrences.values().flatten();
+    entries.map(|(_, field)| field.clone()).collect()
 }
 
 #[cfg(test)]
@@ -270,7 +270,7 @@ mod tests {
     ];
 
     /// Returns the paths of the trusted fields, and the rows that carry `wanted`.
-    fn learned(
+    fn trusted_paths_and_rows(
         operations: &str,
         log: &[&str],
         facts: Facts,
@@ -285,7 +285,7 @@ mod tests {
     }
 
     fn fields_of(log: &[&str], value: i64) -> Vec<String> {
-        learned(OPERATIONS, log, Facts::Elements, &value.to_string()).0
+        trusted_paths_and_rows(OPERATIONS, log, Facts::Elements, &value.to_string()).0
     }
 
     #[test]
@@ -307,7 +307,7 @@ mod tests {
         ];
         let operations = "0 invoke write [3 7]\n1 invoke cas [4 [7 8]]";
         let wanted = entry(&3.into(), &7.into()).unwrap();
-        let (paths, rows) = learned(operations, &log, Facts::Entries, &wanted);
+        let (paths, rows) = trusted_paths_and_rows(operations, &log, Facts::Entries, &wanted);
         assert_eq!(rows, [2, 3]);
         assert_eq!(paths, [".entry.key.value", ".all{}"]);
     }

@@ -24,13 +24,13 @@ pub(in crate::analysis) fn is_reply(table: &MessageTable, row: &MessageRow) -> b
         .next()
         .unwrap_or_default();
     let body = table.body(row);
-    let names_request = || {
+    let has_in_reply_to = || {
         let body: Json = body.parse().unwrap_or_default();
         let id = &body["in_reply_to"];
         // Go writes 0 or null for a field that is not set.
         !id.is_null() && *id != 0
     };
-    ["ok", "ack"].contains(&last_word) || (body.contains("\"in_reply_to\"") && names_request())
+    ["ok", "ack"].contains(&last_word) || (body.contains("\"in_reply_to\"") && has_in_reply_to())
 }
 
 impl ValueFields<'_> {
@@ -45,11 +45,11 @@ impl ValueFields<'_> {
                 continue;
             }
             let body = table.data(row);
-            let shown = body
+            let read_values = body
                 .get("messages")
                 .or(body.get("value"))
                 .and_then(Json::as_array);
-            for value in shown.into_iter().flatten().filter_map(text) {
+            for value in read_values.into_iter().flatten().filter_map(text) {
                 if self
                     .origins(&value)
                     .is_some_and(|nodes| !nodes.contains_key(&row.src))
@@ -73,12 +73,12 @@ impl ValueFields<'_> {
         // For each field, the sightings that it accounts for, each with the arrival time of the first message that
         // delivered the value.
         let mut explained: BTreeMap<&Field, BTreeMap<(&str, usize), i64>> = BTreeMap::new();
-        let mut held: BTreeMap<&Field, BTreeSet<&str>> = BTreeMap::new();
+        let mut values_by_field: BTreeMap<&Field, BTreeSet<&str>> = BTreeMap::new();
         for value in &self.followed {
             for (row, field) in self.carried(value) {
                 let message = &self.table.rows[row];
                 if field.1.contains(['[', '{']) && !is_reply(self.table, message) {
-                    held.entry(field).or_default().insert(value);
+                    values_by_field.entry(field).or_default().insert(value);
                 }
                 let seen_at = sightings
                     .get(value)
@@ -95,7 +95,7 @@ impl ValueFields<'_> {
         // Anti-entropy delivers nothing new unless messages are lost, so its field may account for no sighting. Such a
         // field is still confirmed if it eventually holds most of the values, which a list of counters does not.
         // Replies are excluded, because they list values only to acknowledge them.
-        let mut confirmed: BTreeSet<Field> = held
+        let mut confirmed: BTreeSet<Field> = values_by_field
             .into_iter()
             .filter(|(_, values)| 2 * values.len() > self.followed.len())
             .map(|(field, _)| field.clone())
@@ -105,9 +105,9 @@ impl ValueFields<'_> {
             .iter()
             .max_by_key(|(_, arrivals)| (arrivals.len(), Reverse(arrivals.values().sum::<i64>())))
         {
-            let taken = explained.remove(best).unwrap_or_default();
+            let covered = explained.remove(best).unwrap_or_default();
             explained.retain(|_, arrivals| {
-                arrivals.retain(|sighting, _| !taken.contains_key(sighting));
+                arrivals.retain(|sighting, _| !covered.contains_key(sighting));
                 !arrivals.is_empty()
             });
             confirmed.insert(best.clone());

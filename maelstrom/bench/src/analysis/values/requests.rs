@@ -12,13 +12,13 @@ use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 pub(in crate::analysis) type Origins = BTreeMap<usize, i64>;
 
 /// Returns the elements or entries that a request adds or sets.
-fn added(facts: Facts, request: &Operation) -> Vec<String> {
+fn added_values(facts: Facts, request: &Operation) -> Vec<String> {
     let (f, value) = (&*request.f, &request.value);
     let entry_of = |step: &Value| match step.as_seq()? {
         [name, key, value] if name.as_keyword() != Some("r") => entry(key, value),
         _ => None,
     };
-    let one = match (f, value.as_seq()) {
+    let single_value = match (f, value.as_seq()) {
         _ if facts == Facts::Elements => element(value),
         ("txn" | "send", Some(steps)) => return steps.iter().filter_map(entry_of).collect(),
         ("write", Some([key, value])) => entry(key, value),
@@ -27,7 +27,7 @@ fn added(facts: Facts, request: &Operation) -> Vec<String> {
             .and_then(|change| entry(key, change.last()?)),
         _ => None,
     };
-    one.into_iter().collect()
+    single_value.into_iter().collect()
 }
 
 /// Returns the element that a client's request adds to a set. This is the fallback for messages that are not linked to
@@ -42,25 +42,25 @@ fn added_by_message(table: &MessageTable, row: &MessageRow) -> Option<String> {
 }
 
 /// Returns the values that clients sent in the rows before `end`, with the nodes that received them.
-pub(super) fn given(
+pub(super) fn client_values(
     history: &History,
     table: &MessageTable,
     facts: Facts,
     end: usize,
 ) -> BTreeMap<String, Origins> {
-    let mut given: BTreeMap<String, Origins> = BTreeMap::new();
+    let mut client_values: BTreeMap<String, Origins> = BTreeMap::new();
     for row in &table.rows[..end] {
         let is_request = role(&table.endpoints[row.src]) == EndpointRole::Client;
         let Some(at) = row.received_us.filter(|_| is_request) else {
             continue;
         };
         let values = match row.operation.and_then(|index| history.get(index)) {
-            Some(request) if request.kind == Kind::Invoke => added(facts, request),
+            Some(request) if request.kind == Kind::Invoke => added_values(facts, request),
             None if facts == Facts::Elements => Vec::from_iter(added_by_message(table, row)),
             _ => Vec::new(),
         };
         for value in values {
-            let first = given
+            let first = client_values
                 .entry(value)
                 .or_default()
                 .entry(row.dest)
@@ -68,5 +68,5 @@ pub(super) fn given(
             *first = at.min(*first);
         }
     }
-    given
+    client_values
 }

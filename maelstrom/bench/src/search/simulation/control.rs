@@ -15,23 +15,27 @@ pub struct NetworkControl {
 impl NetworkControl {
     /// Partitions `left` from `right` in both directions, until the returned guard is dropped.
     pub fn cut(&self, left: &[usize], right: &[usize]) -> Cut {
-        let both = left
+        let links = left
             .iter()
             .flat_map(|&a| right.iter().flat_map(move |&b| [(a, b), (b, a)]));
-        self.cut_links(both)
+        self.cut_links(links)
     }
 
     /// Drops messages from `senders` to `receivers`, until the returned guard is dropped.
-    pub fn cut_one_way(&self, deaf: &[usize], mute: &[usize]) -> Cut {
-        self.cut_links(deaf.iter().flat_map(|&a| mute.iter().map(move |&b| (a, b))))
+    pub fn cut_one_way(&self, receivers: &[usize], senders: &[usize]) -> Cut {
+        self.cut_links(
+            receivers
+                .iter()
+                .flat_map(|&a| senders.iter().map(move |&b| (a, b))),
+        )
     }
 
     fn cut_links(&self, links: impl Iterator<Item = (usize, usize)>) -> Cut {
         let mut blocked = BTreeMap::new();
-        for (deaf, mute) in links {
+        for (receiver, sender) in links {
             let endpoint = |node: usize| EndpointId(node as u32);
-            let senders: &mut BTreeSet<_> = blocked.entry(endpoint(deaf)).or_default();
-            senders.insert(endpoint(mute));
+            let senders: &mut BTreeSet<_> = blocked.entry(endpoint(receiver)).or_default();
+            senders.insert(endpoint(sender));
         }
         Cut::new(self.faults.clone(), blocked)
     }

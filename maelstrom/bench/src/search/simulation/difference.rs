@@ -34,7 +34,12 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
     }
     let count = tables[0].rows.len().max(tables[1].rows.len());
     let differing = (0..count)
-        .map(|index| (index, tables.each_ref().map(|table| Sent::at(table, index))))
+        .map(|index| {
+            (
+                index,
+                tables.each_ref().map(|table| SentMessage::at(table, index)),
+            )
+        })
         .find(|(_, [first, replay])| first != replay);
     let Some((index, [first, replay])) = differing else {
         // The logs differ but the tables match, so the difference is in the truncated part of a very long body.
@@ -58,15 +63,15 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
 
 /// The parts of a message that the sender controls. Its fate is omitted, because the seed determines it.
 #[derive(PartialEq)]
-struct Sent<'a> {
+struct SentMessage<'a> {
     at_us: i64,
     ends: [&'a str; 2],
     body: &'a str,
 }
 
-impl Sent<'_> {
-    fn at(table: &MessageTable, index: usize) -> Option<Sent<'_>> {
-        table.rows.get(index).map(|row: &MessageRow| Sent {
+impl SentMessage<'_> {
+    fn at(table: &MessageTable, index: usize) -> Option<SentMessage<'_>> {
+        table.rows.get(index).map(|row: &MessageRow| SentMessage {
             at_us: row.sent_us,
             ends: table.ends(row),
             body: table.body(row),

@@ -14,7 +14,7 @@ use crate::trace::fault_intervals;
 
 /// The numbers of successful writes that an excerpt includes before each witness. These writes establish state, such as
 /// the value that a compare-and-set expects.
-const CONTEXTS: [usize; 3] = [0, 2, 4];
+const CONTEXT_SIZES: [usize; 3] = [0, 2, 4];
 
 /// The number of extra trials with different random numbers, shared round-robin among the excerpts. The number is
 /// limited because, if no excerpt can fail, these trials waste budget that delta debugging needs.
@@ -28,8 +28,8 @@ const MARGIN: Duration = Duration::from_millis(500);
 /// The part of a run that shows its failure. Operations and faults are identified by their index in the run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Witnesses {
-    /// For each of the [`CONTEXTS`], the witnesses and the writes before them. `None` marks an operation that cannot be
-    /// pinned.
+    /// For each of the [`CONTEXT_SIZES`], the witnesses and the writes before them. `None` marks an operation that
+    /// cannot be pinned.
     stages: Vec<BTreeMap<usize, Option<PinnedOperation>>>,
     /// The faults that were active between the first witness and the last, with their times.
     faults: BTreeMap<usize, RangeInclusive<Duration>>,
@@ -48,7 +48,7 @@ impl Witnesses {
     /// Finds the operations that `entries` refer to, in the history of a run with `threads` client threads.
     pub fn of(history: &History, entries: &[usize], threads: usize) -> Witnesses {
         let mut witnesses = Witnesses {
-            stages: vec![BTreeMap::new(); CONTEXTS.len()],
+            stages: vec![BTreeMap::new(); CONTEXT_SIZES.len()],
             faults: BTreeMap::new(),
         };
         let (mut times, mut writes) = (BTreeSet::new(), Vec::new());
@@ -56,14 +56,16 @@ impl Witnesses {
             let is_listed = |entry: &Operation| entries.contains(&entry.index);
             if is_listed(invocation) || completion.is_some_and(is_listed) {
                 times.extend([invocation.time, completion.unwrap_or(invocation).time]);
-                for (stage, context) in witnesses.stages.iter_mut().zip(CONTEXTS) {
+                for (stage, context) in witnesses.stages.iter_mut().zip(CONTEXT_SIZES) {
                     let before = writes.iter().rev().take(context).copied();
                     for (position, invocation) in before.chain([(position, invocation)]) {
                         stage.insert(position, PinnedOperation::of(invocation, threads));
                     }
                 }
             }
-            if completion.is_some_and(|done| done.kind == Kind::Ok && done.f != "read") {
+            if completion
+                .is_some_and(|completed| completed.kind == Kind::Ok && completed.f != "read")
+            {
                 writes.push((position, invocation));
             }
         }
@@ -72,8 +74,8 @@ impl Witnesses {
             // Number the faults by their distinct start entries, because a fault on several nodes has several
             // intervals.
             let starts: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
-            let during = faults.iter().filter(|fault| fault.is_between(from, to));
-            witnesses.faults = during
+            let active_faults = faults.iter().filter(|fault| fault.is_between(from, to));
+            witnesses.faults = active_faults
                 .map(|fault| (starts.range(..fault.index).count(), fault.from..=fault.to))
                 .collect();
         }
@@ -102,23 +104,27 @@ impl Witnesses {
         ];
         faults.dedup();
 
-        let exact = stages.iter().flat_map(|operations| {
+        let first_attempts = stages.iter().flat_map(|operations| {
             faults.iter().map(|faults| Excerpt {
                 operations: operations.clone(),
                 faults: faults.clone(),
                 is_retry: false,
             })
         });
-        let moved = |operation: &PinnedOperation| match last {
+        let move_from_fault = |operation: &PinnedOperation| match last {
             Some((_, interval)) => operation.away_from(interval, MARGIN),
             None => operation.clone(),
         };
-        let retries = exact.clone().cycle().take(RETRIES).map(|excerpt| Excerpt {
-            operations: excerpt.operations.iter().map(moved).collect(),
-            is_retry: true,
-            ..excerpt
-        });
-        exact.chain(retries).collect()
+        let retries = first_attempts
+            .clone()
+            .cycle()
+            .take(RETRIES)
+            .map(|excerpt| Excerpt {
+                operations: excerpt.operations.iter().map(move_from_fault).collect(),
+                is_retry: true,
+                ..excerpt
+            });
+        first_attempts.chain(retries).collect()
     }
 }
 
@@ -144,7 +150,7 @@ mod tests {
             0 invoke read nil\n0 ok read 1"
         ));
         let excerpts = Witnesses::of(&history, &[9, 19], 1).excerpts(100);
-        let shown = |excerpt: &Excerpt| {
+        let describe = |excerpt: &Excerpt| {
             let operations = excerpt
                 .operations
                 .iter()
@@ -152,7 +158,12 @@ mod tests {
             format!("{}{:?}", String::from_iter(operations), excerpt.faults)
         };
         assert_eq!(
-            Vec::from_iter(excerpts.iter().filter(|it| !it.is_retry).map(shown)),
+            Vec::from_iter(
+                excerpts
+                    .iter()
+                    .filter(|candidate| !candidate.is_retry)
+                    .map(describe)
+            ),
             [
                 "80 0 write 3; 180 0 read nil; {2}",
                 "80 0 write 3; 180 0 read nil; {1, 2}",
@@ -160,7 +171,7 @@ mod tests {
                 "40 0 write 1; 80 0 write 3; 180 0 read nil; {1, 2}",
             ]
         );
-        assert_eq!(shown(&excerpts[4]), "0 0 write 3; 680 0 read nil; {2}");
+        assert_eq!(describe(&excerpts[4]), "0 0 write 3; 680 0 read nil; {2}");
     }
 
     #[test]

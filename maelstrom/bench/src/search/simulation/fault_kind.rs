@@ -136,7 +136,7 @@ pub(super) struct ScheduledFault {
 impl ScheduledFault {
     pub(super) fn schedule(&self) -> Schedule {
         // Round to whole percentages and milliseconds, so that the printed values are exact.
-        let percents = |max: f64| (1.0 + self.severity * (max - 1.0)).round() / 100.0;
+        let probability = |max: f64| (1.0 + self.severity * (max - 1.0)).round() / 100.0;
         let millis = |max: f64| (10.0 + self.severity * (max - 10.0)).round();
         let target = match self.severity < 0.5 {
             true => Target::One,
@@ -145,11 +145,11 @@ impl ScheduledFault {
         let fault: Box<dyn Fault> = match self.kind {
             FaultKind::Partition => Box::new(Partition::any()),
             FaultKind::OneWay => Box::new(Partition::one_way()),
-            FaultKind::Loss => Box::new(Loss::of(percents(20.0))),
-            FaultKind::Duplication => Box::new(Duplication::of(percents(30.0))),
+            FaultKind::Loss => Box::new(Loss::of(probability(20.0))),
+            FaultKind::Duplication => Box::new(Duplication::of(probability(30.0))),
             FaultKind::Delays => {
                 let delay_max = ms(millis(1000.0) as u64);
-                Box::new(Delays::of(percents(30.0), delay_max))
+                Box::new(Delays::of(probability(30.0), delay_max))
             }
             FaultKind::Kill => Box::new(Kill::of(target)),
             FaultKind::Pause => Box::new(Pause::of(target)),

@@ -133,10 +133,12 @@ impl Load {
                 *node < nodes,
                 "a client of n{node}, in a cluster of {nodes} nodes"
             );
-            let own = (*node..).step_by(nodes);
-            let free = own.take_while(|&thread| thread < threads.len());
-            let free = free.into_iter().find(|&thread| threads[thread].is_empty());
-            let thread = free.unwrap_or_else(|| {
+            let node_threads = (*node..).step_by(nodes);
+            let existing_threads = node_threads.take_while(|&thread| thread < threads.len());
+            let idle_thread = existing_threads
+                .into_iter()
+                .find(|&thread| threads[thread].is_empty());
+            let thread = idle_thread.unwrap_or_else(|| {
                 threads.resize(threads.len() + nodes, Vec::new());
                 threads.len() - nodes + node
             });

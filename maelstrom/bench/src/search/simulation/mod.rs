@@ -100,7 +100,7 @@ use crate::steering;
 use crate::workload::Settings;
 
 use explore::Order;
-use run::Started;
+use run::StartedRun;
 use script::Script;
 
 /// Returns a duration in milliseconds.
@@ -208,9 +208,9 @@ impl<L> Builder<L> {
     pub fn nodes<M: IntoNode + 'static>(
         self,
         count: usize,
-        make: impl Fn(&Context) -> M + Clone + 'static,
+        make_node: impl Fn(&Context) -> M + Clone + 'static,
     ) -> Self {
-        self.node_count(count).simulated(make)
+        self.node_count(count).simulated(make_node)
     }
 
     /// Sets the number of nodes.
@@ -221,9 +221,9 @@ impl<L> Builder<L> {
     /// Runs these Rust nodes in virtual time.
     pub fn simulated<M: IntoNode + 'static>(
         mut self,
-        make: impl Fn(&Context) -> M + Clone + 'static,
+        make_node: impl Fn(&Context) -> M + Clone + 'static,
     ) -> Self {
-        self.factory = Some(NodeFactory::new(make));
+        self.factory = Some(NodeFactory::new(make_node));
         self.program = None;
         self
     }
@@ -368,8 +368,8 @@ impl<L> Builder<L> {
         if load.has_clients() {
             return Ok(());
         }
-        let checked = load.workload.validate(&self.settings(load));
-        checked.map_err(anyhow::Error::msg)
+        let validation = load.workload.validate(&self.settings(load));
+        validation.map_err(anyhow::Error::msg)
     }
 
     fn settings(&self, load: &Load) -> Settings {
@@ -428,7 +428,7 @@ impl<L> Builder<L> {
         tally::announce(self.seed, &description);
         if let Err(problem) = self.validate(&load) {
             if reduced_run::is_probing() {
-                reduced_run::leave();
+                reduced_run::end_probe();
             }
             panic!("{problem:#}");
         }
@@ -450,7 +450,7 @@ impl<L> Builder<L> {
             ..Plan::new(load.workload, settings, self.seed)
         };
         self.reduction.filter(&mut plan);
-        let mut started = Started::new(&plan, description);
+        let mut started = StartedRun::new(&plan, description);
         if self.recording == Recording::All {
             started.log_messages(&mut plan);
         }

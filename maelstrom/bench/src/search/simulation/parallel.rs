@@ -48,16 +48,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_job_before_a_break_is_performed_and_an_endless_list_ends() {
-        let done = Mutex::new(BTreeSet::new());
+    fn break_stops_an_infinite_iterator_after_all_earlier_jobs_have_run() {
+        let finished_jobs = Mutex::new(BTreeSet::new());
         on_all_cores(0u64.., |job| {
-            assert!(done.lock().unwrap().insert(job), "{job} ran twice");
+            assert!(finished_jobs.lock().unwrap().insert(job), "{job} ran twice");
             if job >= 100 {
                 ControlFlow::Break(())
             } else {
                 ControlFlow::Continue(())
             }
         });
-        assert!(done.into_inner().unwrap().into_iter().take(101).eq(0..=100));
+        assert!(
+            finished_jobs
+                .into_inner()
+                .unwrap()
+                .into_iter()
+                .take(101)
+                .eq(0..=100)
+        );
     }
 }

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use super::excerpt::Witnesses;
 use super::reduction::Reduction;
-use super::smaller_attack::PlayedAttack;
+use super::smaller_attack::RecordedAttack;
 use super::{Run, explain};
 use crate::check::log::ErrorType;
 use crate::check::{Analysis, Availability, Verdict};
@@ -23,7 +23,7 @@ use crate::decisions::DecisionCounts;
 
 /// The shrinker's summary of a reduced run.
 #[derive(Clone, Debug)]
-pub(super) struct Observed {
+pub(super) struct TrialSummary {
     /// The kinds of failure: the names of the anomalies that the workload's checker found, or `aborted`. Empty if the
     /// run is valid.
     pub(super) failures: BTreeSet<String>,
@@ -32,7 +32,7 @@ pub(super) struct Observed {
     /// The operations and faults that show the failure.
     pub(super) witnesses: Witnesses,
     /// The adversary's moves, if the run failed and had an adversary.
-    pub(super) attack: Option<PlayedAttack>,
+    pub(super) attack: Option<RecordedAttack>,
     pub(super) decisions: DecisionCounts,
     pub(super) operations: usize,
     pub(super) nodes: usize,
@@ -51,7 +51,7 @@ pub(super) struct Observed {
 struct ActiveReduction {
     reduction: Reduction,
     /// The number of runs that the scenario began.
-    begun: u64,
+    runs_started: u64,
     /// Whether this is a probe, which only observes the reduced run and then ends the scenario.
     is_probe: bool,
     /// Whether the run will appear in a report.
@@ -71,8 +71,8 @@ struct ProbeIsOver;
 pub(super) fn next_reduction() -> Option<Reduction> {
     ACTIVE.with_borrow_mut(|active| {
         let active = active.as_mut()?;
-        let number = active.begun;
-        active.begun += 1;
+        let number = active.runs_started;
+        active.runs_started += 1;
         (number == active.reduction.run).then(|| active.reduction.clone())
     })
 }
@@ -98,27 +98,27 @@ pub(super) fn observe(run: Run, has_scripts: bool) -> Run {
             .expect("a reduced run has an active reduction");
         active.finished = Some((run, has_scripts));
     });
-    leave()
+    end_probe()
 }
 
 /// Ends the scenario of a probe.
-pub(super) fn leave() -> ! {
+pub(super) fn end_probe() -> ! {
     // `resume_unwind` does not call the panic hook, so nothing is printed.
     resume_unwind(Box::new(ProbeIsOver))
 }
 
 /// Calls a scenario in which one run is reduced.
 pub(super) fn with_reduction<T>(reduction: Reduction, scenario: impl FnOnce() -> T) -> T {
-    enter(reduction, false, false);
+    activate(reduction, false, false);
     let result = catch_unwind(AssertUnwindSafe(scenario));
     ACTIVE.take();
     result.unwrap_or_else(|panic| resume_unwind(panic))
 }
 
-fn enter(reduction: Reduction, is_probe: bool, is_reported: bool) {
+fn activate(reduction: Reduction, is_probe: bool, is_reported: bool) {
     ACTIVE.set(Some(ActiveReduction {
         reduction,
-        begun: 0,
+        runs_started: 0,
         is_probe,
         is_reported,
         finished: None,
@@ -126,25 +126,25 @@ fn enter(reduction: Reduction, is_probe: bool, is_reported: bool) {
 }
 
 /// Observes one reduced run of a scenario. Returns `None` if the scenario ended before it.
-pub(super) fn probe(reduction: Reduction, scenario: &dyn Fn()) -> Option<Observed> {
+pub(super) fn probe(reduction: Reduction, scenario: &dyn Fn()) -> Option<TrialSummary> {
     let (run, has_scripts) = capture(reduction, false, scenario)?;
-    Some(Observed::of(&run, has_scripts))
+    Some(TrialSummary::of(&run, has_scripts))
 }
 
 /// Performs one reduced run of a scenario for a report. If it fails, tests the cause with replays.
 pub(super) fn explained(reduction: &Reduction, scenario: &dyn Fn()) -> Option<Run> {
     let (mut run, _) = capture(reduction.clone(), true, scenario)?;
-    explain::test_cause(&mut run, reduction, |changed| {
-        Some(capture(changed, true, scenario)?.0)
+    explain::test_cause(&mut run, reduction, |modified_reduction| {
+        Some(capture(modified_reduction, true, scenario)?.0)
     });
     Some(run)
 }
 
 /// Returns one reduced run of a scenario, and whether it had scripts.
 fn capture(reduction: Reduction, is_reported: bool, scenario: &dyn Fn()) -> Option<(Run, bool)> {
-    enter(reduction, true, is_reported);
-    let ended: Result<(), Box<dyn Any + Send>> = catch_unwind(AssertUnwindSafe(scenario));
-    drop(ended);
+    activate(reduction, true, is_reported);
+    let outcome: Result<(), Box<dyn Any + Send>> = catch_unwind(AssertUnwindSafe(scenario));
+    drop(outcome);
     super::tally::take();
     ACTIVE.take()?.finished
 }
@@ -161,28 +161,28 @@ pub(super) fn write_page(run: &Run, command: &str) -> String {
     }
 }
 
-impl Observed {
+impl TrialSummary {
     /// Returns the size of the run, as a measure of how hard it is to read.
     pub(super) fn size(&self) -> usize {
-        let moves = self.attack.as_ref().map_or(0, PlayedAttack::move_count);
+        let moves = self.attack.as_ref().map_or(0, RecordedAttack::move_count);
         2 * self.operations + moves + self.nodes
     }
 
-    pub(super) fn of(run: &Run, has_scripts: bool) -> Observed {
+    pub(super) fn of(run: &Run, has_scripts: bool) -> TrialSummary {
         let settings = run.settings();
         let failures = failures(run);
         let (mut faults, mut witnesses, mut attack) = Default::default();
         if !failures.is_empty() {
             let explanation = explain::explanation_of(run);
             faults = explanation.faults(run.history());
-            attack = PlayedAttack::of(run, &explanation.operations());
+            attack = RecordedAttack::of(run, &explanation.operations());
             witnesses = Witnesses::of(
                 run.history(),
                 &explanation.operations(),
                 settings.concurrency,
             );
         }
-        Observed {
+        TrialSummary {
             failures,
             faults,
             witnesses,

@@ -54,9 +54,9 @@ pub struct Reduction {
 }
 
 impl Reduction {
-    /// Lowers the number of nodes, the number of clients and the time limit to this reduction's bounds. Faults still end
-    /// at the same time, so a shorter run has a shorter fault-free tail. If only an adversary's moves are left, the rate
-    /// becomes 0, and the main phase ends with its last round.
+    /// Lowers the number of nodes, the number of clients and the time limit to this reduction's bounds. Faults still
+    /// end at the same time, so a shorter run has a shorter fault-free tail. If only an adversary's moves are left, the
+    /// rate becomes 0, and the main phase ends with its last round.
     pub fn bound(&self, settings: &mut Settings, fault_free_tail: &mut Duration) {
         if let Some(nodes) = self.nodes {
             settings.nodes.truncate(nodes);
@@ -146,20 +146,21 @@ impl FromStr for Reduction {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Reduction, String> {
-        let wrong = || format!("expected a token such as 0,n3,c2,t1500,o3.7-9,f,m12, not {text:?}");
+        let invalid_token =
+            || format!("expected a token such as 0,n3,c2,t1500,o3.7-9,f,m12, not {text:?}");
         let mut sections = text.split(';');
         let mut parts = sections.next().unwrap_or_default().split(',');
         let run = parts.next().unwrap_or_default();
         let mut reduction = Reduction {
-            run: run.parse().map_err(|_| wrong())?,
+            run: run.parse().map_err(|_| invalid_token())?,
             pinned: sections.map(str::parse).collect::<Result<_, _>>()?,
             ..Reduction::default()
         };
         for part in parts {
-            let (name, value) = part.split_at_checked(1).ok_or_else(wrong)?;
-            let bound = || value.parse::<u64>().map_err(|_| wrong());
-            let count = || value.parse::<NonZeroUsize>().map_err(|_| wrong());
-            let kept = || indices(value).map(Kept::Only).ok_or_else(wrong);
+            let (name, value) = part.split_at_checked(1).ok_or_else(invalid_token)?;
+            let bound = || value.parse::<u64>().map_err(|_| invalid_token());
+            let count = || value.parse::<NonZeroUsize>().map_err(|_| invalid_token());
+            let kept = || indices(value).map(Kept::Only).ok_or_else(invalid_token);
             match name {
                 "n" => reduction.nodes = Some(count()?.get()),
                 "c" => reduction.clients = Some(count()?.get()),
@@ -170,7 +171,7 @@ impl FromStr for Reduction {
                 "s" => reduction.commands = kept()?,
                 "a" => reduction.moves = kept()?,
                 "v" => reduction.variation = bound()?,
-                _ => return Err(wrong()),
+                _ => return Err(invalid_token()),
             }
         }
         Ok(reduction)
@@ -209,7 +210,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn token_is_read_as_it_was_written() {
+    fn token_round_trips() {
         for token in [
             "0",
             "1,n3,t1500,o3.7-9,f",
@@ -225,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_tokens_are_refused() {
+    fn malformed_tokens_are_rejected() {
         for text in [
             "",
             "x",
@@ -238,8 +239,8 @@ mod tests {
             "0,c0",
             "0,o0-99999999999",
         ] {
-            let refused = text.parse::<Reduction>();
-            assert!(refused.is_err_and(|problem| problem.contains("expected a token")));
+            let result = text.parse::<Reduction>();
+            assert!(result.is_err_and(|problem| problem.contains("expected a token")));
         }
     }
 }

@@ -30,29 +30,29 @@ pub struct Run {
     /// The messages, if all of them are recorded.
     pub(super) messages: Option<TextLog>,
     /// Whether the clients were scripted.
-    pub(super) has_own_operations: bool,
+    pub(super) has_scripted_clients: bool,
 }
 
 /// The parameters of a run, saved before it starts.
-pub(super) struct Started {
+pub(super) struct StartedRun {
     seed: Seed,
     description: String,
     settings: Settings,
     workload: AnyWorkload,
     messages: Option<TextLog>,
-    has_own_operations: bool,
+    has_scripted_clients: bool,
 }
 
-impl Started {
+impl StartedRun {
     /// Saves the parameters of a plan.
-    pub(super) fn new(plan: &Plan, description: String) -> Started {
-        Started {
+    pub(super) fn new(plan: &Plan, description: String) -> StartedRun {
+        StartedRun {
             seed: plan.seed,
             description,
             settings: plan.settings.clone(),
             workload: plan.workload.clone(),
             messages: None,
-            has_own_operations: plan.generator.is_some(),
+            has_scripted_clients: plan.generator.is_some(),
         }
     }
 
@@ -76,7 +76,7 @@ impl Started {
             results,
             virtual_time,
             messages: self.messages,
-            has_own_operations: self.has_own_operations,
+            has_scripted_clients: self.has_scripted_clients,
         }
     }
 }
@@ -105,7 +105,7 @@ impl Run {
     /// Performs a plan on any host and checks the outcome. All messages are kept in memory.
     #[doc(hidden)]
     pub fn perform(mut plan: Plan, mut host: impl Host, description: String) -> Run {
-        let mut started = Started::new(&plan, description);
+        let mut started = StartedRun::new(&plan, description);
         started.log_messages(&mut plan);
         let outcome = runner::run(plan, &mut host, &mut NoopObserver);
         let virtual_time = host.now();
@@ -150,8 +150,8 @@ impl Run {
         self.assert_ended();
         let analysis = self.results.workload();
         let succeeded = self.history().iter().filter(|op| op.kind == Kind::Ok);
-        let is_short = self.has_own_operations || succeeded.take(2).count() < 2;
-        if analysis.verdict() == Verdict::Unknown && is_short {
+        let may_be_unknown = self.has_scripted_clients || succeeded.take(2).count() < 2;
+        if analysis.verdict() == Verdict::Unknown && may_be_unknown {
             return;
         }
         self.assert_verdict(analysis.verdict(), analysis.explanation());
@@ -166,7 +166,7 @@ impl Run {
         }
     }
 
-    fn assert_verdict(&self, verdict: Verdict, why: Option<String>) {
+    fn assert_verdict(&self, verdict: Verdict, explanation: Option<String>) {
         let finding = match verdict {
             Verdict::Valid => return,
             Verdict::Invalid => "the run is invalid",
@@ -176,7 +176,7 @@ impl Run {
             "seed {}: {}\n{finding}: {}",
             self.seed,
             self.description,
-            why.unwrap_or_default()
+            explanation.unwrap_or_default()
         );
     }
 

@@ -15,8 +15,8 @@ use serde_json::{Value as Json, json};
 use super::explore::{self, Explored};
 use super::seeds::message;
 use super::shard::{Shard, ShardResult};
-use super::shrink::Smallest;
-use super::tally::{Last, Totals};
+use super::shrink::SmallestRun;
+use super::tally::{LastRun, Totals};
 use crate::progress;
 use crate::seed::Seed;
 
@@ -32,22 +32,22 @@ pub(super) struct Scenario {
     command: String,
     /// The heading in the report: the package name, followed by the name of the test binary if the two differ.
     heading: String,
-    reports: bool,
-    begun: Instant,
+    is_reporting: bool,
+    started_at: Instant,
 }
 
 /// A seed for which the scenario panicked.
 pub(super) struct Failure {
     pub(super) seed: Seed,
     /// The seed's last run, if there was one.
-    pub(super) last_run: Option<Last>,
+    pub(super) last_run: Option<LastRun>,
     /// The number of runs that the scenario performed before it panicked.
     pub(super) runs: u64,
     pub(super) panic: Box<dyn Any + Send>,
     /// Whether replaying the seed produces the same run.
     pub(super) is_repeatable: bool,
     /// The smallest run that fails in the same way, if the failure was shrunk.
-    pub(super) smallest: Option<Smallest>,
+    pub(super) smallest: Option<SmallestRun>,
 }
 
 impl Scenario {
@@ -81,8 +81,8 @@ impl Scenario {
             name,
             command,
             heading,
-            reports: std::env::var_os("EDDY_SIM_REPORT").is_some(),
-            begun: Instant::now(),
+            is_reporting: std::env::var_os("EDDY_SIM_REPORT").is_some(),
+            started_at: Instant::now(),
         }
     }
 
@@ -92,14 +92,14 @@ impl Scenario {
     }
 
     /// Returns the command that reruns this test with `env_assignment`, such as `EDDY_SEED=7`, which selects the run.
-    pub(super) fn replay_of(&self, what: &str) -> String {
+    pub(super) fn replay_of(&self, env_assignment: &str) -> String {
         let Scenario { name, command, .. } = self;
         let separator = if command.starts_with("cargo ") {
             "-- "
         } else {
             ""
         };
-        format!("{what} {command} {name} {separator}--exact --nocapture")
+        format!("{env_assignment} {command} {name} {separator}--exact --nocapture")
     }
 
     /// Exits the process because a seed hangs and its thread cannot be stopped.
@@ -114,10 +114,10 @@ impl Scenario {
 
     /// Returns a progress bar that counts seeds. It is hidden if there is no terminal.
     pub(super) fn progress_bar(&self, seeds: u64) -> ProgressBar {
-        if self.reports {
+        if self.is_reporting {
             self.begin();
         }
-        let bar = progress::bar(seeds, "seeds", !self.reports);
+        let bar = progress::bar(seeds, "seeds", !self.is_reporting);
         bar.set_message(self.name.clone());
         bar
     }
@@ -184,7 +184,7 @@ impl Scenario {
 
     fn conclude(&self, conclusion: Conclusion) {
         let (amount, effects) = (conclusion.amount, conclusion.effects);
-        let (name, wall) = (&self.name, self.begun.elapsed().as_secs_f64());
+        let (name, wall) = (&self.name, self.started_at.elapsed().as_secs_f64());
         let (failure, paragraph) = conclusion.failure.unzip();
         let verdict = if failure.is_none() { "ok" } else { "FAILED" };
         let result = ShardResult {
@@ -199,7 +199,7 @@ impl Scenario {
         if let Err(error) = result.append() {
             panic!("{error:#}");
         }
-        if self.reports {
+        if self.is_reporting {
             self.begin();
             write_stderr(&format!(
                 "  {verdict:<6} {amount} {wall:>7.1} s wall   {name}{effects}\n"
@@ -210,7 +210,7 @@ impl Scenario {
         };
         let indented = lines.iter().map(|line| format!("\n         {line}"));
         let text: String = indented.collect();
-        match self.reports {
+        match self.is_reporting {
             true => write_stderr(&format!("{text}\n\n")),
             false => eprintln!("{text}"),
         }
@@ -237,7 +237,7 @@ fn paragraph(failure: &Failure, replay: &str) -> Vec<String> {
     let (headline, message) = (format!("seed {}", failure.seed), message(&*failure.panic));
     if !message.starts_with(&headline) {
         lines.push(match &failure.last_run {
-            Some(Last { description, .. }) => format!("{headline}: {description}"),
+            Some(LastRun { description, .. }) => format!("{headline}: {description}"),
             None => headline,
         });
     }
@@ -287,7 +287,7 @@ mod tests {
     use super::*;
 
     fn failure(message: &'static str) -> Failure {
-        let last_run = Last {
+        let last_run = LastRun {
             description: "echo, 3 nodes".to_owned(),
             fingerprint: None,
         };
@@ -303,11 +303,11 @@ mod tests {
 
     #[test]
     fn failure_begins_with_the_seed_and_the_options_and_ends_with_the_replay() {
-        let asserted = failure("too slow");
+        let assertion_failure = failure("too slow");
         let expected = ["seed 7: echo, 3 nodes", "too slow", "replay: …"];
-        assert_eq!(paragraph(&asserted, "…"), expected);
-        let judged = failure("seed 7: echo, 3 nodes\ninvalid");
-        assert_eq!(paragraph(&judged, "…")[0], "seed 7: echo, 3 nodes");
+        assert_eq!(paragraph(&assertion_failure, "…"), expected);
+        let checker_failure = failure("seed 7: echo, 3 nodes\ninvalid");
+        assert_eq!(paragraph(&checker_failure, "…")[0], "seed 7: echo, 3 nodes");
     }
 
     #[test]

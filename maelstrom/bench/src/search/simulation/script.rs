@@ -42,7 +42,7 @@ impl Script {
         self.0.borrow().operations.len()
     }
 
-    /// Makes each thread wait for [`tell`](Script::tell) before it starts an operation.
+    /// Makes each thread wait for [`release`](Script::release) before it starts an operation.
     pub(super) fn control(&self) {
         self.0.borrow_mut().is_controlled = true;
     }
@@ -58,7 +58,7 @@ impl Script {
     }
 
     /// Lets a thread that is ready begin its next operation.
-    pub(super) fn tell(&self, thread: usize) {
+    pub(super) fn release(&self, thread: usize) {
         self.0.borrow_mut().released = Some(thread);
     }
 
@@ -86,7 +86,7 @@ impl Script {
     }
 
     /// Removes and returns the client history entries that were added since the last call.
-    pub(super) fn take_news(&self) -> Vec<Operation> {
+    pub(super) fn take_new_entries(&self) -> Vec<Operation> {
         std::mem::take(&mut self.0.borrow_mut().new_entries)
     }
 }
@@ -133,6 +133,6 @@ impl Generator for Script {
 }
 
 /// Returns whether a history entry completes an operation.
-pub(super) fn ends(operation: &Operation) -> bool {
+pub(super) fn is_completion(operation: &Operation) -> bool {
     operation.kind != Kind::Invoke
 }

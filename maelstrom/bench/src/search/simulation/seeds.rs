@@ -20,7 +20,7 @@ use super::reduced_run;
 use super::reduction::Reduction;
 use super::scenario::{Failure, Scenario};
 use super::shard::Shard;
-use super::shrink::{self, Smallest};
+use super::shrink::{self, SmallestRun};
 use super::tally::{self, Totals};
 use super::watchdog::Watchdog;
 use crate::seed::Seed;
@@ -98,16 +98,20 @@ fn is_repeatable(failure: &Failure, scenario: &impl Fn(Seed)) -> bool {
     let (Some(run), Some(fingerprint)) = (failure.runs.checked_sub(1), fingerprint) else {
         return true;
     };
-    let whole = Reduction {
+    let unreduced = Reduction {
         run,
         ..Reduction::default()
     };
-    let repeated = reduced_run::probe(whole, &|| scenario(failure.seed));
-    repeated.is_some_and(|repeated| repeated.fingerprint == fingerprint)
+    let replay_summary = reduced_run::probe(unreduced, &|| scenario(failure.seed));
+    replay_summary.is_some_and(|replay_summary| replay_summary.fingerprint == fingerprint)
 }
 
 /// Returns the smallest run that fails like a seed's last run, if the scenario failed because of that run's verdict.
-fn smallest(failure: &Failure, reporter: &Scenario, scenario: &impl Fn(Seed)) -> Option<Smallest> {
+fn smallest(
+    failure: &Failure,
+    reporter: &Scenario,
+    scenario: &impl Fn(Seed),
+) -> Option<SmallestRun> {
     let run = failure.runs.checked_sub(1)?;
     let seed = failure.seed;
     let replay = reporter.replay(seed);
@@ -123,7 +127,7 @@ fn run_all(
 ) -> (Totals, Option<Failure>) {
     const UNPOISONED: &str = "the lock is not held while a scenario runs";
     let bar = reporter.progress_bar(seeds.len() as u64);
-    let ended = Mutex::new((Totals::default(), None::<Failure>));
+    let totals_and_failure = Mutex::new((Totals::default(), None::<Failure>));
     let watchdog = Watchdog::default();
     let work = |seed| {
         watchdog.begin(seed);
@@ -131,7 +135,7 @@ fn run_all(
         watchdog.end(seed);
         bar.inc(1);
         let (tally, last_run) = tally::take();
-        let (total, failure) = &mut *ended.lock().expect(UNPOISONED);
+        let (total, failure) = &mut *totals_and_failure.lock().expect(UNPOISONED);
         total.add(&tally);
         let Err(panic) = outcome else {
             return ControlFlow::Continue(());
@@ -148,17 +152,17 @@ fn run_all(
         }
         ControlFlow::Break(())
     };
-    let (is_over, over) = channel();
+    let (done_sender, done_receiver) = channel();
     std::thread::scope(|scope| {
         scope.spawn(|| {
-            if let Some(seed) = watchdog.watch(over) {
+            if let Some(seed) = watchdog.watch(done_receiver) {
                 reporter.give_up(Seed(seed));
             }
         });
         on_all_cores(seeds.iter().copied(), work);
-        drop(is_over);
+        drop(done_sender);
     });
-    ended.into_inner().expect(UNPOISONED)
+    totals_and_failure.into_inner().expect(UNPOISONED)
 }
 
 /// Returns the message of a panic.

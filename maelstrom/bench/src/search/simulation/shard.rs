@@ -167,10 +167,10 @@ mod tests {
             count: 4,
         };
         let names = ["a", "b", "c", "d", "e", "f", "g", "h"];
-        let own = names
+        let in_first_shard = names
             .iter()
             .filter(|name| first.seeds(name, 1).next().is_some());
-        assert!((1..=4).contains(&own.count()));
+        assert!((1..=4).contains(&in_first_shard.count()));
     }
 
     #[test]

@@ -19,7 +19,7 @@ mod search;
 use anyhow::Result;
 
 use super::Run;
-use super::reduced_run::{self, Observed, probe, with_reduction};
+use super::reduced_run::{self, TrialSummary, probe, with_reduction};
 use super::reduction::Reduction;
 use crate::host::Interrupted;
 use search::search;
@@ -28,7 +28,7 @@ use search::search;
 const DEFAULT_BUDGET: u64 = 60;
 
 /// The smallest run that was found to fail in the same way as another.
-pub(super) struct Smallest {
+pub(super) struct SmallestRun {
     /// How many runs the search took.
     pub(super) trials: u64,
     /// A one-line description of the run.
@@ -58,7 +58,7 @@ pub(super) fn smallest(
     budget: u64,
     replay: &str,
     scenario: &dyn Fn(),
-) -> Option<Smallest> {
+) -> Option<SmallestRun> {
     let Shrunk { reduction, trials } = search_scenario(run, budget, scenario)?;
     let command = format!("EDDY_SHRUNK='{reduction}' {replay}");
     let mut smallest = reduced_run::explained(&reduction, scenario)?;
@@ -66,7 +66,7 @@ pub(super) fn smallest(
     smallest
         .results
         .quote_log(&smallest.outcome.history, &smallest.outcome.log);
-    Some(Smallest {
+    Some(SmallestRun {
         trials,
         description: smallest.description().to_owned(),
         explanation: [explanation.headline()]
@@ -122,8 +122,8 @@ pub fn shrink_beside(
     let scenario = || drop(perform());
     let reduction = search_scenario(0, budget, &scenario)?.reduction;
     let mut smallest = with_reduction(reduction.clone(), &perform);
-    super::explain::test_cause(&mut smallest, &reduction, |changed| {
-        Some(with_reduction(changed, &perform))
+    super::explain::test_cause(&mut smallest, &reduction, |modified_reduction| {
+        Some(with_reduction(modified_reduction, &perform))
     });
     Some([smallest, with_reduction(reduction, other)])
 }
@@ -148,7 +148,7 @@ pub fn shrink_replays(
     replay: &dyn Fn(&Reduction) -> Result<Run>,
 ) -> Option<Shrunk> {
     search(start, budget, &|reduction| match replay(reduction) {
-        Ok(run) => Ok(Some(Observed::of(&run, false))),
+        Ok(run) => Ok(Some(TrialSummary::of(&run, false))),
         Err(error) if error.is::<Interrupted>() => Err(Interrupted),
         Err(_) => Ok(None),
     })
@@ -156,11 +156,11 @@ pub fn shrink_replays(
 
 /// Shrinks the scenario's run with index `run`.
 fn search_scenario(run: u64, budget: u64, scenario: &dyn Fn()) -> Option<Shrunk> {
-    let whole = Reduction {
+    let unreduced = Reduction {
         run,
         ..Reduction::default()
     };
-    search(whole, budget, &|reduction| {
+    search(unreduced, budget, &|reduction| {
         Ok(probe(reduction.clone(), scenario))
     })
 }

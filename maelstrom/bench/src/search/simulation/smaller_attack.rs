@@ -20,19 +20,19 @@ const WINDOW_MAX: usize = 7;
 
 /// The attack in a failing run.
 #[derive(Clone, Debug)]
-pub(super) struct PlayedAttack {
+pub(super) struct RecordedAttack {
     moves: BTreeSet<MoveId>,
     /// The moves that sent the witnesses, which are the operations that demonstrate the failure.
     witnesses: BTreeSet<MoveId>,
     /// The moves that sent any operation.
-    senders: BTreeSet<MoveId>,
+    request_moves: BTreeSet<MoveId>,
     /// The round in which the last witness completed. Witnesses in the final phase are ignored.
-    failed_in: u64,
+    failure_round: u64,
 }
 
-impl PlayedAttack {
+impl RecordedAttack {
     /// Returns the attack of a run, if it had an adversary. `entries` are the history entries that show the failure.
-    pub fn of(run: &Run, entries: &[usize]) -> Option<PlayedAttack> {
+    pub fn of(run: &Run, entries: &[usize]) -> Option<RecordedAttack> {
         let (history, moves) = (run.history(), &run.outcome.moves);
         let invocations = entries.iter().filter_map(|index| {
             let entry = history.get(*index)?;
@@ -44,14 +44,14 @@ impl PlayedAttack {
             .map(|invocation| history.completion(invocation).unwrap_or(invocation).time)
             .max()
             .unwrap_or(history.end());
-        let begun = moves.made.iter().filter(|(_, at)| **at <= ended_at);
-        Some(PlayedAttack {
-            failed_in: begun.map(|(id, _)| id.round()).max()?,
+        let earlier_moves = moves.made.iter().filter(|(_, at)| **at <= ended_at);
+        Some(RecordedAttack {
+            failure_round: earlier_moves.map(|(id, _)| id.round()).max()?,
             moves: moves.made.keys().copied().collect(),
             witnesses: invocations
                 .filter_map(|invocation| moves.operations.get(&invocation.index).copied())
                 .collect(),
-            senders: moves.operations.values().copied().collect(),
+            request_moves: moves.operations.values().copied().collect(),
         })
     }
 
@@ -65,7 +65,7 @@ impl PlayedAttack {
 
     /// Returns the attack up to `extra` rounds after the failure. The run is unchanged up to that point.
     pub fn until_failure(&self, extra: u64) -> Kept {
-        self.keep(|id| id.round() <= self.failed_in + extra)
+        self.keep(|id| id.round() <= self.failure_round + extra)
     }
 
     /// Returns a random part of the attack.
@@ -77,38 +77,43 @@ impl PlayedAttack {
             ..6 if is_long => self.window(&rounds, rng),
             0 => self.window(&rounds, rng),
             1 | 2 | 6 => {
-                let left_out = rounds.choose(rng).copied();
-                let others = rounds.iter().copied().filter(|it| Some(*it) != left_out);
+                let omitted = rounds.choose(rng).copied();
+                let others = rounds
+                    .iter()
+                    .copied()
+                    .filter(|number| Some(*number) != omitted);
                 others.collect()
             }
             _ => rounds.clone(),
         };
-        let share = if kept_rounds.len() < rounds.len() {
+        let fraction = if kept_rounds.len() < rounds.len() {
             [0.0, 0.0, 0.3].choose(rng)
         } else {
             [0.0, 0.2, 0.4, 0.8].choose(rng)
         };
-        let mut left_out = self.optional_moves(*share.expect("there are shares"), rng);
+        let mut omitted = self.optional_moves(*fraction.expect("there are shares"), rng);
         if kept_rounds.len() == rounds.len() {
-            left_out.extend(self.one_group(rng));
+            omitted.extend(self.one_group(rng));
         }
         self.keep(|id| {
-            (id.round() == 0 || kept_rounds.contains(&id.round())) && !left_out.contains(&id)
+            (id.round() == 0 || kept_rounds.contains(&id.round())) && !omitted.contains(&id)
         })
     }
 
     /// Returns a few consecutive rounds that end at the failure or soon after it.
     fn window(&self, rounds: &[u64], rng: &mut ChaCha8Rng) -> Vec<u64> {
         let after = *[0, 0, 1, 2].choose(rng).expect("there are choices");
-        let end = rounds.partition_point(|round| *round <= self.failed_in) + after;
+        let end = rounds.partition_point(|round| *round <= self.failure_round) + after;
         let end = end.min(rounds.len());
         let length = after + rng.random_range(1..=WINDOW_MAX);
         rounds[end.saturating_sub(length)..end].to_vec()
     }
 
     /// Samples a fraction of the optional moves. A move is optional unless it starts a round or sends a witness.
-    fn optional_moves(&self, share: f64, rng: &mut ChaCha8Rng) -> BTreeSet<MoveId> {
-        self.optional().filter(|_| rng.random_bool(share)).collect()
+    fn optional_moves(&self, fraction: f64, rng: &mut ChaCha8Rng) -> BTreeSet<MoveId> {
+        self.optional()
+            .filter(|_| rng.random_bool(fraction))
+            .collect()
     }
 
     fn optional(&self) -> impl Iterator<Item = MoveId> {
@@ -123,12 +128,12 @@ impl PlayedAttack {
             return Vec::new();
         };
         let grouping = rng.random_range(0..3);
-        let belongs = |id: &MoveId| match grouping {
+        let is_in_group = |id: &MoveId| match grouping {
             0 => *id == chosen,
             1 => id.has_kind_of(chosen),
-            _ => *id == chosen || id.round() == chosen.round() && self.senders.contains(id),
+            _ => *id == chosen || id.round() == chosen.round() && self.request_moves.contains(id),
         };
-        self.optional().filter(belongs).collect()
+        self.optional().filter(is_in_group).collect()
     }
 
     fn keep(&self, is_kept: impl Fn(MoveId) -> bool) -> Kept {

@@ -45,15 +45,15 @@ const SAMPLED_OFTEN: usize = 5;
 /// The cluster sizes for runs with the adversary. Repeated sizes are more likely to be chosen. Three nodes reach rare
 /// states with the fewest messages, but some bugs need five. The size that the swarm originally sampled is also a
 /// candidate, with weight one.
-const ATTACKED_SIZES: [usize; 7] = [3, 3, 3, 3, 3, 5, 5];
+const ADVERSARY_CLUSTER_SIZES: [usize; 7] = [3, 3, 3, 3, 3, 5, 5];
 
 /// The maximum mean latency under the adversary. With higher latency, a round ends before its messages take effect.
-const ATTACKED_LATENCY_MAX: Duration = ms(25);
+const ADVERSARY_LATENCY_MAX: Duration = ms(25);
 
 /// The share of the adversary's runs in which it is the only client. The workload's own writes tend to overwrite the
 /// evidence of rare bugs. The remaining runs still include the workload, because the adversary does not use every kind
 /// of operation.
-const QUIET_SHARE: f64 = 0.8;
+const ADVERSARY_ONLY_SHARE: f64 = 0.8;
 
 /// The ranges from which configurations are sampled.
 #[derive(Clone, Debug)]
@@ -177,31 +177,34 @@ impl Swarm {
                 .concurrency(nodes * clients_per_node),
         };
         if rng.random_bool(self.adversary_share) {
-            self.attacked(configuration, &mut rng)
+            self.with_adversary(configuration, &mut rng)
         } else {
             configuration
         }
     }
 
     /// Returns a configuration in which the adversary replaces the kinds of fault that it injects itself.
-    fn attacked(&self, mut sampled: Configuration, rng: &mut ChaCha8Rng) -> Configuration {
-        let mut sizes = [&ATTACKED_SIZES[..], &[sampled.nodes]].concat();
+    fn with_adversary(&self, mut sampled: Configuration, rng: &mut ChaCha8Rng) -> Configuration {
+        let mut sizes = [&ADVERSARY_CLUSTER_SIZES[..], &[sampled.nodes]].concat();
         sizes.retain(|size| self.nodes.contains(size));
         let nodes = *sizes.choose(rng).expect("the sampled size is in range");
         let clients = nodes * sampled.clients_per_node();
         let mut load = sampled.load.concurrency(clients);
         let probe = load.workload.probe(Access::Read(0), "n0", &load.settings);
-        if !probe.is_empty() && rng.random_bool(QUIET_SHARE) {
+        if !probe.is_empty() && rng.random_bool(ADVERSARY_ONLY_SHARE) {
             load = load.rate(0.0).fault_free_tail(Duration::ZERO);
         }
-        let kills = sampled.faults.iter().any(|it| it.kind == FaultKind::Kill);
+        let has_kills = sampled
+            .faults
+            .iter()
+            .any(|fault| fault.kind == FaultKind::Kill);
         sampled
             .faults
-            .retain(|it| !it.kind.is_made_by_adversary() && it.kind != FaultKind::Kill);
+            .retain(|fault| !fault.kind.is_made_by_adversary() && fault.kind != FaultKind::Kill);
         Configuration {
             nodes,
-            latency: sample_latency(self.latency_max.min(ATTACKED_LATENCY_MAX), rng),
-            adversary: Some(if kills {
+            latency: sample_latency(self.latency_max.min(ADVERSARY_LATENCY_MAX), rng),
+            adversary: Some(if has_kills {
                 Adversary::new().with_kills()
             } else {
                 Adversary::new()
@@ -373,11 +376,11 @@ mod tests {
     #[test]
     fn excluding_a_kind_does_not_change_the_others() {
         let all = Swarm::of(GSet);
-        let some = all.clone().without(&[FaultKind::Loss]);
+        let without_loss = all.clone().without(&[FaultKind::Loss]);
         for seed in 0..50 {
             let mut expected = faults(&all, seed);
             expected.retain(|fault| !fault.starts_with("loss"));
-            assert_eq!(faults(&some, seed), expected);
+            assert_eq!(faults(&without_loss, seed), expected);
         }
     }
 

@@ -33,15 +33,15 @@ pub struct Totals {
 
 /// A record of the runs that the current thread has executed for its current seed.
 #[derive(Default)]
-struct Latest {
+struct SeedRecord {
     tally: Totals,
     /// The last run.
-    run: Option<Last>,
+    run: Option<LastRun>,
 }
 
 /// The last run of a seed.
 #[derive(Clone, Debug)]
-pub(super) struct Last {
+pub(super) struct LastRun {
     /// The description of the run.
     pub(super) description: String,
     /// A hash of the run, for comparison with a replay. `None` if the run did not finish.
@@ -49,7 +49,7 @@ pub(super) struct Last {
 }
 
 thread_local! {
-    static LATEST: RefCell<Latest> = RefCell::default();
+    static CURRENT_SEED: RefCell<SeedRecord> = RefCell::default();
 }
 
 /// Saves the description of the current thread's new run for the failure report. Prints it immediately if a single seed
@@ -60,8 +60,8 @@ pub(super) fn announce(seed: Seed, description: &str) {
     }
     let description = description.to_owned();
     let fingerprint = None;
-    LATEST.with_borrow_mut(|latest| {
-        latest.run = Some(Last {
+    CURRENT_SEED.with_borrow_mut(|latest| {
+        latest.run = Some(LastRun {
             description,
             fingerprint,
         });
@@ -70,7 +70,7 @@ pub(super) fn announce(seed: Seed, description: &str) {
 
 /// Counts a run of the current thread.
 pub(super) fn count(run: &Run) {
-    LATEST.with_borrow_mut(|latest| {
+    CURRENT_SEED.with_borrow_mut(|latest| {
         latest.tally.add(&Totals::of(run));
         if let Some(last) = &mut latest.run {
             last.fingerprint = Some(run.fingerprint());
@@ -79,8 +79,8 @@ pub(super) fn count(run: &Run) {
 }
 
 /// Takes the current thread's totals since the previous call, and its last run.
-pub(super) fn take() -> (Totals, Option<Last>) {
-    let Latest { tally, run } = LATEST.take();
+pub(super) fn take() -> (Totals, Option<LastRun>) {
+    let SeedRecord { tally, run } = CURRENT_SEED.take();
     (tally, run)
 }
 

@@ -24,17 +24,17 @@ pub(super) struct Watchdog(Mutex<BTreeMap<u64, u32>>);
 impl Watchdog {
     /// Starts watching a seed.
     pub(super) fn begin(&self, seed: u64) {
-        self.begun().insert(seed, 0);
+        self.running_seeds().insert(seed, 0);
     }
 
     /// Stops watching a seed that finished or panicked.
     pub(super) fn end(&self, seed: u64) {
-        self.begun().remove(&seed);
+        self.running_seeds().remove(&seed);
     }
 
     /// Waits until a seed is stuck and returns it. Returns `None` once the sender of `done` is dropped.
-    pub(super) fn watch(&self, over: Receiver<()>) -> Option<u64> {
-        while over.recv_timeout(CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+    pub(super) fn watch(&self, done: Receiver<()>) -> Option<u64> {
+        while done.recv_timeout(CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
             if let Some(seed) = self.check() {
                 return Some(seed);
             }
@@ -44,13 +44,15 @@ impl Watchdog {
 
     /// Counts a check. Returns a seed that has run for too long.
     fn check(&self) -> Option<u64> {
-        let mut begun = self.begun();
-        begun.values_mut().for_each(|checks| *checks += 1);
-        let stuck = begun.iter().find(|(_, checks)| **checks > MAX_CHECKS);
+        let mut running_seeds = self.running_seeds();
+        running_seeds.values_mut().for_each(|checks| *checks += 1);
+        let stuck = running_seeds
+            .iter()
+            .find(|(_, checks)| **checks > MAX_CHECKS);
         stuck.map(|(seed, _)| *seed)
     }
 
-    fn begun(&self) -> MutexGuard<'_, BTreeMap<u64, u32>> {
+    fn running_seeds(&self) -> MutexGuard<'_, BTreeMap<u64, u32>> {
         self.0.lock().expect("watching does not panic")
     }
 }

@@ -89,25 +89,28 @@ impl<'a> Cycle<'a> {
     /// Returns the two halves of the headline: what is wrong, and why. `reasons` has one clause per dependency.
     fn claim(&self, records: &Records<'_>, reasons: &[String]) -> (String, String) {
         let (count, links) = (self.operations.len(), self.links);
-        let how_many = ["Two", "Three", "Four", "Five", "Six"][count - 2];
+        let count_word = ["Two", "Three", "Four", "Five", "Six"][count - 2];
         let places: BTreeSet<String> = self.operations.iter().map(|op| records.node(op)).collect();
-        let is_known = records.knows_nodes(&self.operations);
-        let of = if is_known { "on" } else { "of" };
-        let subject = format!("{how_many} transactions {of} {}", list(places));
-        let contradict = format!("{subject} contradict each other");
+        let are_nodes_known = records.knows_nodes(&self.operations);
+        let preposition = if are_nodes_known { "on" } else { "of" };
+        let subject = format!("{count_word} transactions {preposition} {}", list(places));
+        let contradiction_claim = format!("{subject} contradict each other");
         let [first, second] = reasons else {
             let order = (1..count).map(|number| format!("T{number} comes before T{}", number + 1));
             let order = order.collect::<Vec<_>>().join(", ");
-            return (contradict, format!("{order}, but T{count} comes before T1"));
+            return (
+                contradiction_claim,
+                format!("{order}, but T{count} comes before T1"),
+            );
         };
         if let Some(writer) = fractured_read_writer(links) {
             let (seen, missed, reader) = (&links[writer], &links[1 - writer], 1 - writer);
-            let showed = records.who(&[self.operations[reader]], ["exposed", "saw"]);
+            let reader_phrase = records.who(&[self.operations[reader]], ["exposed", "saw"]);
             let [version, key, next, other] =
                 [&seen.version, &seen.key, &missed.next, &missed.key].map(words);
             let (writer, reader) = (writer + 1, reader + 1);
             return (
-                format!("{showed} only a part of transaction T{writer}"),
+                format!("{reader_phrase} only a part of transaction T{writer}"),
                 format!(
                     "T{reader} saw its write of value {version} to key {key}, but not its write of value {next} to key {other}"
                 ),
@@ -128,7 +131,7 @@ impl<'a> Cycle<'a> {
                 format!("{subject} each read what the other one wrote"),
                 format!("{first}, and {second}"),
             ),
-            _ => (contradict, format!("{first}, but {second}")),
+            _ => (contradiction_claim, format!("{first}, but {second}")),
         }
     }
 
@@ -151,13 +154,13 @@ impl<'a> Cycle<'a> {
         for (number, (operation, link)) in self.operations.iter().zip(self.links).enumerate() {
             let (first, second) = (name(number), name(number + 1));
             let [sentence, reason] = reason(link, &first, &second);
-            let but = if number + 1 == count { "But " } else { "" };
+            let prefix = if number + 1 == count { "But " } else { "" };
             let proof = proof(records, link).map(|read| {
                 let (client, index) = (records.client(read), read.index);
                 format!(" ({client} read them in this order, operation {index})")
             });
             let proof = proof.unwrap_or_default();
-            let text = format!("{but}{first} comes before {second}: {sentence}{proof}.");
+            let text = format!("{prefix}{first} comes before {second}: {sentence}{proof}.");
             let begin = records.pair(operation).0.time;
             let record = Record::Operation(operation.index);
             draft.event(begin, &records.node(operation), text, record);
@@ -185,8 +188,9 @@ impl<'a> Cycle<'a> {
         };
         [(first, second, a, b), (second, first, b, a)]
             .into_iter()
-            .filter(|(link, back, ..)| {
-                link.relation == "rw" && ["realtime", "process", "rw"].contains(&back.relation)
+            .filter(|(link, reverse_link, ..)| {
+                link.relation == "rw"
+                    && ["realtime", "process", "rw"].contains(&reverse_link.relation)
             })
             .filter_map(|(link, _, reader, writer)| {
                 Some(Symptom::MissedWrite(MissedWrite {
@@ -208,17 +212,21 @@ impl<'a> Cycle<'a> {
         let other = other.steps.map(|(_, second)| second);
         let steps = self.operations[transaction].value.as_seq();
         let steps = steps.unwrap_or_default();
-        let mut shown: Vec<usize> = (0..steps.len()).collect();
-        shown.sort_by_key(|step| ![own, other].contains(&Some(*step)));
-        shown.truncate(PARTS_MAX);
-        shown.sort();
-        let parts = shown.into_iter().map(|step| {
-            let misses = link.relation == "rw" && own == Some(step);
+        let mut shown_steps: Vec<usize> = (0..steps.len()).collect();
+        shown_steps.sort_by_key(|step| ![own, other].contains(&Some(*step)));
+        shown_steps.truncate(PARTS_MAX);
+        shown_steps.sort();
+        let parts = shown_steps.into_iter().map(|step| {
+            let is_missed_write = link.relation == "rw" && own == Some(step);
             let events = [(own, transaction), (other, before)].into_iter();
             let events = events.filter(|(proof, _)| *proof == Some(step));
             Part {
                 text: shortened(&step_in_words(&steps[step], ELEMENTS_SHOWN), PART_CHARS_MAX),
-                unseen: link.next.as_ref().filter(|_| misses).map(Value::words),
+                unseen: link
+                    .next
+                    .as_ref()
+                    .filter(|_| is_missed_write)
+                    .map(Value::words),
                 events: events.map(|(_, event)| event).collect(),
             }
         });

@@ -20,17 +20,24 @@ const LISTS_MAX: usize = 60;
 const UPDATES_MAX: usize = 3;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
-    let found = &records.contradictions;
-    let of = |flaw: Flaw| found.iter().filter(move |found| found.flaw == flaw);
+    let contradictions = &records.contradictions;
+    let with_flaw = |flaw: Flaw| {
+        contradictions
+            .iter()
+            .filter(move |contradiction| contradiction.flaw == flaw)
+    };
     let mut keys = BTreeSet::new();
-    let disordered_keys = of(Flaw::Disordered).filter(|found| keys.insert(found.key.clone()));
+    let disordered_keys =
+        with_flaw(Flaw::Disordered).filter(|contradiction| keys.insert(contradiction.key.clone()));
     let disordered_keys = disordered_keys.take(KEYS_MAX);
     let mut examples: Vec<Anomaly<'a>> = disordered_keys
-        .filter_map(|found| describe_order_conflict(records, found))
+        .filter_map(|contradiction| describe_order_conflict(records, contradiction))
         .collect();
     if examples.is_empty() {
-        examples
-            .extend(of(Flaw::Overwritten).find_map(|found| describe_overwrites(records, found)));
+        examples.extend(
+            with_flaw(Flaw::Overwritten)
+                .find_map(|contradiction| describe_overwrites(records, contradiction)),
+        );
     }
     examples
 }
@@ -45,14 +52,14 @@ fn elements(list: &Value) -> &[Value] {
 /// Describes the two shortest reads of a key whose lists contradict each other.
 fn describe_order_conflict<'a>(
     records: &'a Records<'a>,
-    found: &'a Contradiction,
+    contradiction: &'a Contradiction,
 ) -> Option<Anomaly<'a>> {
-    let key = found.key.as_ref()?;
-    let answers = records.history.clients().filter(|op| op.kind == Kind::Ok);
-    let reads = answers.flat_map(|read| {
+    let key = contradiction.key.as_ref()?;
+    let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
+    let reads = completions.flat_map(|read| {
         let steps = read.value.as_seq().unwrap_or_default().iter();
         steps.filter_map(move |step| match step.as_seq()? {
-            [_, of, list @ Value::Vector(_)] if of == key => Some((read, list)),
+            [_, step_key, list @ Value::Vector(_)] if step_key == key => Some((read, list)),
             _ => None,
         })
     });
@@ -76,12 +83,12 @@ fn describe_order_conflict<'a>(
     let is_lost = !later.any(|(_, list)| elements(list).contains(diverging[0]));
 
     let (mut draft, name) = (Draft::new(records), key.words());
-    let appends = diverging.map(|element| appended(records, key, element));
+    let appends = diverging.map(|element| find_append(records, key, element));
     for (append, element) in appends.iter().zip(diverging) {
         if let Some(append) = append {
             let (label, at) = (format!("append {}", element.words()), append.time);
-            let did = format!("appended {} to key {name}", element.words());
-            let text = records.describe_action(append, &did, " on ") + ".";
+            let action = format!("appended {} to key {name}", element.words());
+            let text = records.describe_action(append, &action, " on ") + ".";
             draft.operation(append, at, Tone::Plain, [label, text]);
         }
     }
@@ -94,21 +101,27 @@ fn describe_order_conflict<'a>(
             new: diverging[0],
         })
     });
-    let disordered = (!is_lost).then_some(Symptom::Disordered {
+    let order_symptom = (!is_lost).then_some(Symptom::Disordered {
         key,
         reads: [first, second],
         elements: diverging,
     });
     let [x, y] = [(x, diverging[0]), (y, diverging[1])].map(|(list, at)| excerpt(list, Some(at)));
     let events = [(first, &x, Tone::Holds), (second, &y, Tone::Wrong)].map(|(read, list, tone)| {
-        let did = records.describe_action(read, &format!("read [{list}] from key {name}"), " on ");
-        draft.operation(read, read.time, tone, [format!("read {list}"), did + "."])
+        let action =
+            records.describe_action(read, &format!("read [{list}] from key {name}"), " on ");
+        draft.operation(
+            read,
+            read.time,
+            tone,
+            [format!("read {list}"), action + "."],
+        )
     });
     draft.clash(events[0], events[1]);
-    let is_known = records.knows_nodes(&[first, second]);
+    let are_nodes_known = records.knows_nodes(&[first, second]);
     let [a, b] = [first, second].map(|read| records.node(read));
     let lost = diverging[0].words();
-    let claim = match (is_lost, is_known) {
+    let claim = match (is_lost, are_nodes_known) {
         (false, true) => format!("{a} returned [{x}] for key {name}, but {b} returned [{y}]"),
         (false, false) => format!("{a} read [{x}] from key {name}, but {b} read [{y}]"),
         (true, true) => {
@@ -121,13 +134,13 @@ fn describe_order_conflict<'a>(
         }
     };
     Some(Anomaly {
-        symptoms: missed_write.into_iter().chain(disordered).collect(),
-        ..Anomaly::new(&found.anomaly, claim, draft)
+        symptoms: missed_write.into_iter().chain(order_symptom).collect(),
+        ..Anomaly::new(&contradiction.anomaly, claim, draft)
     })
 }
 
 /// Returns the transaction that appended or wrote `element` to `key`.
-fn appended<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Option<&'a Operation> {
+fn find_append<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Option<&'a Operation> {
     let mut invocations = records
         .history
         .clients()
@@ -135,7 +148,7 @@ fn appended<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Option<&
     invocations.find(|op| {
         let mut steps = op.value.as_seq().unwrap_or_default().iter();
         steps.any(|step| {
-            matches!(step.as_seq(), Some([name, of, value]) if name.as_keyword() != Some("r") && of == key && value == element)
+            matches!(step.as_seq(), Some([name, step_key, value]) if name.as_keyword() != Some("r") && step_key == key && value == element)
         })
     })
 }
@@ -143,10 +156,10 @@ fn appended<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Option<&
 /// Describes transactions that read the same version of a key and then overwrote it.
 fn describe_overwrites<'a>(
     records: &'a Records<'a>,
-    found: &'a Contradiction,
+    contradiction: &'a Contradiction,
 ) -> Option<Anomaly<'a>> {
-    let (key, version) = (found.key.as_ref()?, found.values.first()?);
-    let mut operations = records.operations(&found.operations);
+    let (key, version) = (contradiction.key.as_ref()?, contradiction.values.first()?);
+    let mut operations = records.operations(&contradiction.operations);
     operations.truncate(UPDATES_MAX);
     let both: [&Operation; 2] = *operations.first_chunk()?;
     let mut draft = Draft::new(records);
@@ -167,6 +180,6 @@ fn describe_overwrites<'a>(
     Some(Anomaly {
         detail: Some("neither transaction saw what the other wrote".to_owned()),
         symptoms: vec![Symptom::MissedWrite(missed_write)],
-        ..Anomaly::new(&found.anomaly, claim, draft)
+        ..Anomaly::new(&contradiction.anomaly, claim, draft)
     })
 }

@@ -21,35 +21,35 @@ const OPERATIONS_MAX: usize = EVENTS_MAX - 2;
 
 /// Describes the first contradiction by listing its operations.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
-    let found = records.contradictions.first()?;
-    let entries = records.operations(&found.operations);
+    let contradiction = records.contradictions.first()?;
+    let entries = records.operations(&contradiction.operations);
     let mut operations: Vec<&Operation> =
         entries.iter().map(|entry| records.pair(entry).0).collect();
     operations.dedup_by_key(|operation| operation.index);
     let mut draft = Draft::new(records);
-    let clash = match &*found.anomaly {
-        "duplicate-id" => duplicate(records, found.values.first()?, &operations),
+    let conflict = match &*contradiction.anomaly {
+        "duplicate-id" => duplicate(records, contradiction.values.first()?, &operations),
         "two-leaders-in-a-term" => two_leaders(records, &operations),
         "split-brain" => split_brain(&mut draft, &entries),
         "term-went-back" => term_went_back(records, &operations),
         _ => None,
     };
-    if let Some(Clash {
+    if let Some(Conflict {
         operations,
         claim,
         detail,
         symptom,
-    }) = clash
+    }) = conflict
     {
         let events = operations.map(|operation| draft.add_operation(operation, Tone::Wrong));
         draft.clash(events[0], events[1]);
         return Some(Anomaly {
             detail,
             symptoms: Vec::from_iter(symptom),
-            ..Anomaly::new(&found.anomaly, claim, draft)
+            ..Anomaly::new(&contradiction.anomaly, claim, draft)
         });
     }
-    let mut claim = claim(&found.text);
+    let mut claim = claim(&contradiction.text);
     if let Some(echo) = operations
         .first()
         .copied()
@@ -68,7 +68,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let has_events = !draft.events.is_empty();
     has_events.then(|| Anomaly {
         symptoms: entries.into_iter().filter_map(refused_write).collect(),
-        ..Anomaly::new(&found.anomaly, claim, draft)
+        ..Anomaly::new(&contradiction.anomaly, claim, draft)
     })
 }
 
@@ -94,15 +94,15 @@ pub(in crate::analysis::explanation) fn first_operations<'a>(
     for fault in records.faults.iter().take(EVENTS_MAX / 2) {
         draft.fault(fault, None);
     }
-    let room = EVENTS_MAX - draft.events.len();
-    for (invocation, _) in records.history.pairs().take(room) {
+    let remaining_events = EVENTS_MAX - draft.events.len();
+    for (invocation, _) in records.history.pairs().take(remaining_events) {
         draft.add_operation(invocation, Tone::Plain);
     }
     draft
 }
 
 /// Two replies that cannot both be correct.
-struct Clash<'a> {
+struct Conflict<'a> {
     operations: [&'a Operation; 2],
     claim: String,
     detail: Option<String>,
@@ -114,25 +114,35 @@ fn duplicate<'a>(
     records: &Records<'_>,
     id: &Value,
     receivers: &[&'a Operation],
-) -> Option<Clash<'a>> {
+) -> Option<Conflict<'a>> {
     let first = *receivers.first()?;
     let id = shortened(&id.words(), VALUE_CHARS_MAX);
     // A collision between two nodes is more informative than a repetition on one node.
     let mut others = receivers.iter();
     let other = others.find(|op| records.node(op) != records.node(first));
-    let both = [first, *other.or(receivers.get(1))?];
-    let who = |did| records.who(&both, did);
+    let pair = [first, *other.or(receivers.get(1))?];
+    let subject_phrase = |verbs| records.who(&pair, verbs);
     let claim = match other {
-        Some(_) => format!("{} the id {id}", who(["both handed out", "both got"])),
-        None => format!("{} the id {id} twice", who(["handed out", "got"])),
+        Some(_) => format!(
+            "{} the id {id}",
+            subject_phrase(["both handed out", "both got"])
+        ),
+        None => format!(
+            "{} the id {id} twice",
+            subject_phrase(["handed out", "got"])
+        ),
     };
-    let [from, to] = both.map(|op| records.answer(op).map_or(op.time, |done| done.time));
+    let [from, to] = pair.map(|op| {
+        records
+            .answer(op)
+            .map_or(op.time, |completion| completion.time)
+    });
     let after = interval(to.saturating_sub(from));
-    Some(Clash {
-        operations: both,
+    Some(Conflict {
+        operations: pair,
         claim,
         detail: Some(format!("the replies were {after} apart")),
-        symptom: Some(Symptom::SameId(both)),
+        symptom: Some(Symptom::SameId(pair)),
     })
 }
 
@@ -144,7 +154,7 @@ fn leader_reply(records: &Records<'_>, operation: &Operation) -> Option<[String;
 }
 
 /// Describes two nodes that were leaders in the same term.
-fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
+fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Conflict<'a>> {
     let operations = *replies.first_chunk()?;
     let [first, second] = operations.map(|reply| leader_reply(records, reply));
     let ([a, first, term], [b, second, _]) = (first?, second?);
@@ -154,7 +164,7 @@ fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<C
         _ => format!("according to {a} and {b}"),
     };
     let claim = format!("{first} and {second} were both leaders in term {term}");
-    Some(Clash {
+    Some(Conflict {
         operations,
         claim,
         detail: Some(detail),
@@ -163,7 +173,7 @@ fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<C
 }
 
 /// Describes two overlapping periods of leadership. Each lasts from a node's first claim to its last.
-fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
+fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<Conflict<'a>> {
     let records = draft.records;
     let [a_first, a_last, b_first, b_last] = *replies.first_chunk()?;
     let ([a, _, first], [b, _, second]) = (
@@ -188,7 +198,7 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
     let ms = a_end.min(b_end).saturating_sub(from).as_secs_f64() * 1000.0;
     let detail = format!("in terms {first} and {second}, for at least {ms:.0} ms");
     let claim = format!("{a} and {b} led at the same time");
-    Some(Clash {
+    Some(Conflict {
         operations: [a_first, b_first],
         claim,
         detail: Some(detail),
@@ -197,12 +207,12 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
 }
 
 /// Describes a node that reported a lower term than before.
-fn term_went_back<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Clash<'a>> {
+fn term_went_back<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Conflict<'a>> {
     let operations = *replies.first_chunk()?;
     let [old, new] = operations.map(|reply| leader_reply(records, reply));
     let ([node, _, old], [_, _, new]) = (old?, new?);
     let claim = format!("{node} went back from term {old} to term {new}");
-    Some(Clash {
+    Some(Conflict {
         operations,
         claim,
         detail: None,
@@ -219,9 +229,9 @@ fn claim(text: &str) -> String {
     let mut pieces = example.unwrap_or(first).trim().split(" (");
     let mut claim = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
-        let begins = |word: &&str| piece.starts_with(word);
+        let is_prefix = |word: &&str| piece.starts_with(word);
         let mut nouns = ["operation ", "op ", "process ", "client "].iter();
-        let is_reference = nouns.any(begins);
+        let is_reference = nouns.any(is_prefix);
         match piece.split_once(')').filter(|_| is_reference) {
             Some((_, after)) => claim.push_str(after),
             None => claim = format!("{claim} ({piece}"),

@@ -22,7 +22,7 @@ const OFFSETS_MAX: usize = 9;
 const OPERATIONS_MAX: usize = 6;
 
 /// The checker's name for an offset that holds several messages.
-const CLASH: &str = "inconsistent-offsets";
+const INCONSISTENT_OFFSETS: &str = "inconsistent-offsets";
 
 /// The anomalies that a faulty poll alone can produce.
 const POLL_ANOMALIES: [&str; 7] = [
@@ -36,22 +36,24 @@ const POLL_ANOMALIES: [&str; 7] = [
 ];
 
 /// The maximum number of duplicate offsets to examine when looking for the clearest explanation.
-const CLASHES_MAX: usize = 8;
+const DUPLICATE_OFFSETS_MAX: usize = 8;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
-    let mut found = records.contradictions.iter();
-    let clash = found.find(|found| found.anomaly == CLASH);
-    let keys = clash.iter().flat_map(|_| keys(records));
-    let clashes = keys.flat_map(|key| {
+    let mut contradictions = records.contradictions.iter();
+    let inconsistency =
+        contradictions.find(|contradiction| contradiction.anomaly == INCONSISTENT_OFFSETS);
+    let keys = inconsistency.iter().flat_map(|_| keys(records));
+    let duplicates = keys.flat_map(|key| {
         let mut latest = BTreeMap::new();
         let sends = View::of_key(records, key)
             .into_iter()
-            .filter(|it| it.is_send);
-        sends.filter_map(move |it| Some((key, [latest.insert(it.range(), it.clone())?, it])))
+            .filter(|view| view.is_send);
+        sends
+            .filter_map(move |view| Some((key, [latest.insert(view.range(), view.clone())?, view])))
     });
-    let clashes = clashes.take(CLASHES_MAX);
+    let duplicates = duplicates.take(DUPLICATE_OFFSETS_MAX);
     let same_offsets =
-        clashes.map(|(key, pair)| describe_same_offset(records, key, pair.each_ref()));
+        duplicates.map(|(key, pair)| describe_same_offset(records, key, pair.each_ref()));
     // Put the example with the grid first. The first example is shown if no cause is found, and a grid is more
     // informative.
     find_all(records).take(1).chain(same_offsets).collect()
@@ -78,33 +80,36 @@ fn describe_same_offset<'a>(
         draft.operation(send.operation, send.operation.time, Tone::Wrong, words)
     });
     draft.clash(a, b);
-    let (gave, key) = (records.who(&sends, ["assigned", "got"]), key.words());
-    let claim = format!("{gave} offset {offset} of key {key} twice");
+    let (assignment_phrase, key) = (records.who(&sends, ["assigned", "got"]), key.words());
+    let claim = format!("{assignment_phrase} offset {offset} of key {key} twice");
     Anomaly {
         symptoms: vec![Symptom::MissedWrite(missed_write)],
-        ..Anomaly::new(CLASH, claim, draft)
+        ..Anomaly::new(INCONSISTENT_OFFSETS, claim, draft)
     }
 }
 
 /// Describes each anomaly of a log, most important first.
 pub(super) fn find_all<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
     let is_log = records.results.workload_as::<LogAnalysis>().is_some();
-    let found = records.contradictions.iter().filter(move |_| is_log);
-    found.filter_map(|found| describe_in_grid(records, found))
+    let contradictions = records.contradictions.iter().filter(move |_| is_log);
+    contradictions.filter_map(|contradiction| describe_in_grid(records, contradiction))
 }
 
-fn describe_in_grid<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> Option<Anomaly<'a>> {
-    let key = found.key.as_ref()?;
+fn describe_in_grid<'a>(
+    records: &'a Records<'a>,
+    contradiction: &'a Contradiction,
+) -> Option<Anomaly<'a>> {
+    let key = contradiction.key.as_ref()?;
     let views: Vec<View<'_>> = View::of_key(records, key);
     let messages = views.iter().flat_map(|view| &view.messages);
-    let own = messages.filter(|(_, message)| found.values.contains(message));
-    let offsets: BTreeSet<i64> = own.map(|(offset, _)| *offset).collect();
+    let affected = messages.filter(|(_, message)| contradiction.values.contains(message));
+    let offsets: BTreeSet<i64> = affected.map(|(offset, _)| *offset).collect();
     if offsets.is_empty() {
         return None;
     }
     let subject = Subject {
         records,
-        found,
+        contradiction,
         offsets,
     };
     let chosen = subject.choose(&views);
@@ -112,7 +117,7 @@ fn describe_in_grid<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> O
     let seen = chosen.iter().flat_map(|view| &view.messages);
     let mut columns: Vec<i64> = seen.map(|(offset, _)| *offset).collect();
     let offsets = &subject.offsets;
-    columns.sort_by_key(|at| (offsets.iter().map(|own| own.abs_diff(*at)).min(), *at));
+    columns.sort_by_key(|at| (offsets.iter().map(|offset| offset.abs_diff(*at)).min(), *at));
     columns.dedup();
     columns.truncate(OFFSETS_MAX);
     columns.sort();
@@ -139,19 +144,19 @@ fn describe_in_grid<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> O
     draft.picture = Some(picture);
     let mut symptoms =
         Vec::from_iter(refused.map(|(operation, value)| Symptom::Refused { operation, value }));
-    if POLL_ANOMALIES.contains(&&*found.anomaly) {
+    if POLL_ANOMALIES.contains(&&*contradiction.anomaly) {
         symptoms.push(Symptom::BadPolls {
             key,
-            proof: &found.operations,
+            proof: &contradiction.operations,
         });
         // The poll that proves the anomaly should have returned the message of a send that had already completed.
-        let poll = views
-            .iter()
-            .rfind(|view| !view.is_send && found.operations.contains(&view.operation.index));
+        let poll = views.iter().rfind(|view| {
+            !view.is_send && contradiction.operations.contains(&view.operation.index)
+        });
         let missed = poll.and_then(|poll| {
             let mut sends = views
                 .iter()
-                .filter(|view| view.is_send && found.values.contains(view.messages[0].1));
+                .filter(|view| view.is_send && contradiction.values.contains(view.messages[0].1));
             let began = records.pair(poll.operation).0.index;
             let send = sends.find(|send| {
                 send.operation.index < began && !poll.messages.contains(&send.messages[0])
@@ -170,14 +175,14 @@ fn describe_in_grid<'a>(records: &'a Records<'a>, found: &'a Contradiction) -> O
     Some(Anomaly {
         detail: Some(detail),
         symptoms,
-        ..Anomaly::new(&found.anomaly, claim, draft)
+        ..Anomaly::new(&contradiction.anomaly, claim, draft)
     })
 }
 
 /// The messages that the explanation is about.
 struct Subject<'a> {
     records: &'a Records<'a>,
-    found: &'a Contradiction,
+    contradiction: &'a Contradiction,
     /// The offsets at which operations observed these messages.
     offsets: BTreeSet<i64>,
 }
@@ -185,23 +190,27 @@ struct Subject<'a> {
 impl<'a> Subject<'a> {
     /// Returns the operations that prove the anomaly, and others that observed the same offsets.
     fn choose<'v, 'h>(&self, views: &'v [View<'h>]) -> Vec<&'v View<'h>> {
-        let proves = |view: &View<'_>| self.found.operations.contains(&view.operation.index);
-        let touches = |view: &View<'_>| {
+        let is_in_proof = |view: &View<'_>| {
+            self.contradiction
+                .operations
+                .contains(&view.operation.index)
+        };
+        let is_relevant = |view: &View<'_>| {
             let mut messages = view.messages.iter();
-            let is_seen = messages.any(|(_, message)| self.found.values.contains(message));
-            is_seen || self.offsets.iter().any(|offset| view.passes(*offset))
+            let is_seen = messages.any(|(_, message)| self.contradiction.values.contains(message));
+            is_seen || self.offsets.iter().any(|offset| view.spans(*offset))
         };
         // If no poll reached the message, also include the poll with the highest offset, to show where polls stop.
         let polls = views.iter();
-        let polls = polls.filter(|view| !view.is_send && self.found.anomaly == "unseen");
+        let polls = polls.filter(|view| !view.is_send && self.contradiction.anomaly == "unseen");
         let longest = polls.max_by_key(|view| view.range().1);
-        let (proof, others): (Vec<_>, Vec<_>) = views.iter().partition(|view| proves(view));
-        let others = others.into_iter().filter(|view| touches(view));
+        let (proof, others): (Vec<_>, Vec<_>) = views.iter().partition(|view| is_in_proof(view));
+        let others = others.into_iter().filter(|view| is_relevant(view));
         let mut chosen: Vec<&View<'_>> = Vec::new();
         for view in proof.into_iter().chain(others).chain(longest) {
             // A poll with the same messages as an operation that is already chosen adds nothing.
-            let is_known = chosen.iter().any(|other| other.messages == view.messages);
-            if chosen.len() < OPERATIONS_MAX && (!is_known || view.is_send) {
+            let is_redundant = chosen.iter().any(|other| other.messages == view.messages);
+            if chosen.len() < OPERATIONS_MAX && (!is_redundant || view.is_send) {
                 chosen.push(view);
             }
         }
@@ -219,7 +228,9 @@ impl<'a> Subject<'a> {
         refused.find_map(|op| {
             let mut steps = op.value.as_seq().unwrap_or_default().iter();
             steps.find_map(|step| match step.as_seq()? {
-                [_, of, message] if of == key && self.found.values.contains(message) => {
+                [_, step_key, message]
+                    if step_key == key && self.contradiction.values.contains(message) =>
+                {
                     Some((op, message))
                 }
                 _ => None,
@@ -240,12 +251,12 @@ impl<'a> Subject<'a> {
     /// Returns the grid cell for what an operation observed at an offset.
     fn cell(&self, view: &View<'_>, offset: i64) -> Cell {
         let message = view.messages.iter().find(|(at, _)| *at == offset);
-        let is_passed = self.offsets.contains(&offset) && view.passes(offset);
+        let is_skipped = self.offsets.contains(&offset) && view.spans(offset);
         let tone = match message {
-            Some((_, message)) if !self.found.values.contains(message) => Tone::Plain,
+            Some((_, message)) if !self.contradiction.values.contains(message) => Tone::Plain,
             Some(_) if view.is_send => Tone::Holds,
             Some(_) => Tone::Wrong,
-            None if is_passed => Tone::Missing,
+            None if is_skipped => Tone::Missing,
             None => return Cell::default(),
         };
         Cell {
@@ -258,25 +269,25 @@ impl<'a> Subject<'a> {
         let (records, operation) = (self.records, view.operation);
         let seen = self.offsets.iter().filter_map(|offset| {
             let Cell { text, tone } = self.cell(view, *offset);
-            let what = if tone == Tone::Missing {
+            let content = if tone == Tone::Missing {
                 "nothing"
             } else {
                 &text
             };
-            (tone != Tone::Plain).then(|| format!("{what} at offset {offset}"))
+            (tone != Tone::Plain).then(|| format!("{content} at offset {offset}"))
         });
-        let key = self.found.key.as_ref().map(Value::words);
+        let key = self.contradiction.key.as_ref().map(Value::words);
         let key = key.unwrap_or_default();
         let text = if view.is_send {
             view.sent(records, &key)
         } else {
-            let did = records.describe_action(operation, &format!("polled key {key}"), " from ");
+            let action = records.describe_action(operation, &format!("polled key {key}"), " from ");
             let (first, last) = view.range();
             let range = (first != last).then(|| format!("offsets {first} to {last}"));
             let seen = Some(list(seen)).filter(|seen| !seen.is_empty());
             let range = range.or_else(|| seen.is_none().then(|| format!("offset {first}")));
-            let what: Vec<String> = range.into_iter().chain(seen).collect();
-            format!("{did}: {}.", what.join(", with "))
+            let content: Vec<String> = range.into_iter().chain(seen).collect();
+            format!("{action}: {}.", content.join(", with "))
         };
         let record = Record::Operation(operation.index);
         Event {
@@ -289,62 +300,74 @@ impl<'a> Subject<'a> {
 
     /// Returns the two halves of the headline: what is wrong, and the details.
     fn claim(&self, chosen: &[&View<'_>]) -> (String, String) {
-        let (records, found) = (self.records, self.found);
-        let key = found.key.as_ref().map(Value::words).unwrap_or_default();
-        let messages = list(found.values.iter().map(Value::words));
+        let (records, contradiction) = (self.records, self.contradiction);
+        let key = contradiction
+            .key
+            .as_ref()
+            .map(Value::words)
+            .unwrap_or_default();
+        let messages = list(contradiction.values.iter().map(Value::words));
         let offsets = list(self.offsets.iter().map(i64::to_string));
-        let of = |is_send: bool| -> Vec<&Operation> {
+        let operations_of = |is_send: bool| -> Vec<&Operation> {
             let views = chosen.iter().filter(|view| view.is_send == is_send);
             views.map(|view| view.operation).collect()
         };
-        let (sends, polls) = (of(true), of(false));
+        let (sends, polls) = (operations_of(true), operations_of(false));
         // If no send is shown, name the nodes of the polls instead.
-        let sent =
-            |did: [&str; 2]| records.who(if sends.is_empty() { &polls } else { &sends }, did);
+        let describe_senders =
+            |action: [&str; 2]| records.who(if sends.is_empty() { &polls } else { &sends }, action);
         // Blame only the last operation of the proof. Other polls are shown for comparison, and may be correct.
-        let last = records.operations(found.operations.last().copied().as_slice());
-        let polled = |did| records.who(&last, did);
-        let (noun, pronoun) = if found.values.len() == 1 {
+        let last = records.operations(contradiction.operations.last().copied().as_slice());
+        let describe_pollers = |action| records.who(&last, action);
+        let (noun, pronoun) = if contradiction.values.len() == 1 {
             ("message", "it")
         } else {
             ("messages", "them")
         };
         let message = format!("{noun} {messages} of key {key}");
         let acknowledged = || {
-            let had = sent([
+            let acknowledgment_phrase = describe_senders([
                 &format!("had acknowledged {pronoun}"),
                 &format!("had {pronoun} acknowledged"),
             ]);
             let plural = if self.offsets.len() == 1 { "" } else { "s" };
-            format!("{had} at offset{plural} {offsets}")
+            format!("{acknowledgment_phrase} at offset{plural} {offsets}")
         };
-        match &*found.anomaly {
+        match &*contradiction.anomaly {
             "lost-write" => (
                 format!("no poll returned {message}"),
                 format!("{}, and polls returned later offsets", acknowledged()),
             ),
             "unreached" => {
-                let first = found.values.first().map(Value::words).unwrap_or_default();
-                let has_no = polled(["never returned", "never polled"]);
+                let first = contradiction
+                    .values
+                    .first()
+                    .map(Value::words)
+                    .unwrap_or_default();
+                let poll_phrase = describe_pollers(["never returned", "never polled"]);
                 let cause = "it was acknowledged, and other polls returned it".to_owned();
-                (format!("{has_no} message {first} of key {key}"), cause)
+                (format!("{poll_phrase} message {first} of key {key}"), cause)
             }
             "unseen" => {
-                let all = match last_is_never_polled(records) {
+                let suffix = match last_is_never_polled(records) {
                     true => ", and no poll returned the last message of any key",
                     false => "",
                 };
-                (format!("no poll returned {message}"), acknowledged() + all)
+                (
+                    format!("no poll returned {message}"),
+                    acknowledged() + suffix,
+                )
             }
-            CLASH => {
-                let gave = sent(["assigned", "got"]);
-                let claim = format!("{gave} offset {offsets} of key {key} more than once");
+            INCONSISTENT_OFFSETS => {
+                let assignment_phrase = describe_senders(["assigned", "got"]);
+                let claim =
+                    format!("{assignment_phrase} offset {offsets} of key {key} more than once");
                 (claim, format!("messages {messages}"))
             }
             "duplicate" => (format!("{message} has several offsets"), offsets),
             "poll-skip" | "int-poll-skip" => {
-                let left_out = polled(["skipped", "missed"]);
-                let claim = format!("{left_out} messages of key {key} in a poll");
+                let skip_phrase = describe_pollers(["skipped", "missed"]);
+                let claim = format!("{skip_phrase} messages of key {key} in a poll");
                 (claim, format!("the gap is next to messages {messages}"))
             }
             "nonmonotonic-poll" | "int-nonmonotonic-poll" => {
@@ -352,20 +375,23 @@ impl<'a> Subject<'a> {
                 (
                     format!(
                         "{} messages of key {key} out of order",
-                        polled(["returned", "polled"])
+                        describe_pollers(["returned", "polled"])
                     ),
                     cause,
                 )
             }
             "nonmonotonic-send" | "int-nonmonotonic-send" => {
                 let cause = format!("a client sent messages {messages} in this order");
-                let gave = sent(["assigned", "got"]);
-                (format!("{gave} decreasing offsets for key {key}"), cause)
+                let assignment_phrase = describe_senders(["assigned", "got"]);
+                (
+                    format!("{assignment_phrase} decreasing offsets for key {key}"),
+                    cause,
+                )
             }
             _ => {
                 let cause = "its send had failed, or had not begun".to_owned();
                 (
-                    format!("{} {message}", polled(["returned", "polled"])),
+                    format!("{} {message}", describe_pollers(["returned", "polled"])),
                     cause,
                 )
             }

@@ -25,16 +25,17 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         let last = sightings
             .iter()
             .filter(|sighting| nodes.insert(&sighting.node));
-        let misses = last.filter(|last| !last.has && records.pair(last.read).0.index > lost.known);
+        let misses =
+            last.filter(|last| !last.has_element && records.pair(last.read).0.index > lost.known);
         let mut reads: Vec<&Operation> = misses.map(|last| last.read).collect();
         if reads.is_empty() {
             reads.extend(records.history.get(lost.last_absent));
         }
         examples.extend(reads.into_iter().filter_map(|read| {
             let node = records.node(read);
-            let shown = sightings.iter().filter(|sighting| sighting.has);
-            let shown = shown.max_by_key(|shown| (shown.node == node, shown.read.index));
-            example(records, lost, read, shown.map(|shown| shown.read))
+            let hits = sightings.iter().filter(|sighting| sighting.has_element);
+            let best_hit = hits.max_by_key(|hit| (hit.node == node, hit.read.index));
+            example(records, lost, read, best_hit.map(|hit| hit.read))
         }));
     }
     examples
@@ -44,27 +45,33 @@ fn example<'a>(
     records: &'a Records<'a>,
     lost: &'a LostElement,
     read: &'a Operation,
-    shown: Option<&'a Operation>,
+    read_with_value: Option<&'a Operation>,
 ) -> Option<Anomaly<'a>> {
     let element = &lost.element;
     let mut adds = records.history.pairs().map(|(add, _)| add);
     let add = adds.find(|add| add.f != "read" && add.value == *element)?;
     let mut draft = Draft::new(records);
     draft.subject.member = Some(element);
-    let added = draft.add_operation(add, Tone::Plain);
-    let shown = shown.or_else(|| records.history.get(lost.last_present?));
-    let holds = shown.map_or(added, |shown| draft.add_operation(shown, Tone::Holds));
-    let wrong = draft.add_operation(read, Tone::Wrong);
-    draft.clash(holds, wrong);
+    let add_event = draft.add_operation(add, Tone::Plain);
+    let read_with_value = read_with_value.or_else(|| records.history.get(lost.last_present?));
+    let correct_event = read_with_value.map_or(add_event, |read_with_value| {
+        draft.add_operation(read_with_value, Tone::Holds)
+    });
+    let wrong_event = draft.add_operation(read, Tone::Wrong);
+    draft.clash(correct_event, wrong_event);
     let detail = match (records.answer(add), records.known_node(add)) {
         (None, _) => "another read had returned it".to_owned(),
         (_, Some(node)) => format!("{node} had acknowledged it"),
         (_, None) => "it had been acknowledged".to_owned(),
     };
-    let lacks = records.who(&[read], ["did not return", "did not read"]);
+    let reader_phrase = records.who(&[read], ["did not return", "did not read"]);
     Some(Anomaly {
         detail: Some(detail),
         symptoms: vec![Symptom::Missing(Missing { element, add, read })],
-        ..Anomaly::new("lost", format!("{lacks} the value {element}"), draft)
+        ..Anomaly::new(
+            "lost",
+            format!("{reader_phrase} the value {element}"),
+            draft,
+        )
     })
 }

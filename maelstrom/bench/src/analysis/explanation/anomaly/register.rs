@@ -32,18 +32,18 @@ struct Call<'a> {
     /// The completion, if the operation succeeded.
     answer: Option<&'a Operation>,
     is_refused: bool,
-    used: KeyAccess<'a>,
+    access: KeyAccess<'a>,
 }
 
 impl<'a> Call<'a> {
     /// Returns the history index of the successful completion.
-    fn answered(&self) -> Option<usize> {
+    fn completion_index(&self) -> Option<usize> {
         self.answer.map(|answer| answer.index)
     }
 
     /// Returns the value of the register just after the operation took effect.
-    fn shows(&self) -> Option<&'a Value> {
-        self.used.set.or(self.used.found)
+    fn value_after(&self) -> Option<&'a Value> {
+        self.access.set.or(self.access.found)
     }
 }
 
@@ -51,7 +51,7 @@ impl<'a> Call<'a> {
 struct Register<'a> {
     records: &'a Records<'a>,
     key: &'a Value,
-    stuck: Call<'a>,
+    offender: Call<'a>,
     /// The other operations that began before `offender` completed.
     others: Vec<Call<'a>>,
     /// The history indices of the operations that prove the violation.
@@ -65,7 +65,7 @@ struct Pattern<'r, 'a> {
     /// The earlier writes that led to the value in question.
     before: Vec<&'r Call<'a>>,
     /// The operation that shows the actual value of the register.
-    holds: Option<&'r Call<'a>>,
+    witness: Option<&'r Call<'a>>,
     /// The operation whose effect the node should have seen.
     newer: Option<&'r Call<'a>>,
     /// Details of the contradiction.
@@ -79,39 +79,39 @@ impl<'a> Register<'a> {
         let pairs = records.history.pairs();
         let pairs = pairs.take_while(|(invocation, _)| invocation.index < end);
         let calls = pairs.filter_map(|(invocation, completion)| {
-            let used = KeyAccess::of(records, invocation, key)?;
-            let is_refused = completion.is_some_and(|done| done.kind == Kind::Fail);
-            let answer = completion.filter(|done| done.kind == Kind::Ok);
+            let access = KeyAccess::of(records, invocation, key)?;
+            let is_refused = completion.is_some_and(|entry| entry.kind == Kind::Fail);
+            let answer = completion.filter(|entry| entry.kind == Kind::Ok);
             Some(Call {
                 invocation,
                 answer,
                 is_refused,
-                used,
+                access,
             })
         });
         let mut others: Vec<Call<'_>> = calls.collect();
         let mut calls = others.iter();
-        let stuck = calls.position(|call| call.answered() == Some(end))?;
-        let stuck = others.remove(stuck);
+        let offender = calls.position(|call| call.completion_index() == Some(end))?;
+        let offender = others.remove(offender);
         Some(Register {
             records,
             key,
-            stuck,
+            offender,
             others,
             proof,
         })
     }
 
     /// Returns the operations that may have written `value` before the offending operation completed.
-    fn setters(&self, value: &Value) -> impl Iterator<Item = &Call<'a>> {
+    fn writers(&self, value: &Value) -> impl Iterator<Item = &Call<'a>> {
         let others = self.others.iter();
-        others.filter(move |call| call.used.set == Some(value) && !call.is_refused)
+        others.filter(move |call| call.access.set == Some(value) && !call.is_refused)
     }
 
     fn describe(&self) -> Anomaly<'a> {
-        let (records, stuck) = (self.records, &self.stuck);
+        let (records, offender) = (self.records, &self.offender);
         let patterns = [
-            Self::invented,
+            Self::unwritten_value,
             Self::replaced_twice,
             Self::stale,
             Self::two_values,
@@ -128,42 +128,42 @@ impl<'a> Register<'a> {
         let missed_write = pattern.newer.and_then(|newer| {
             Some(Symptom::MissedWrite(MissedWrite {
                 first: newer.invocation,
-                second: stuck.invocation,
+                second: offender.invocation,
                 key: self.key,
-                old: stuck.used.found,
-                new: newer.shows()?,
+                old: offender.access.found,
+                new: newer.value_after()?,
             }))
         });
-        let calls = self.others.iter().chain([stuck]).rev();
-        let changes = calls.filter(|call| call.answer.and(call.used.set).is_some());
+        let calls = self.others.iter().chain([offender]).rev();
+        let changes = calls.filter(|call| call.answer.and(call.access.set).is_some());
         let swaps = changes.take(OPERATIONS_MAX).filter_map(|call| {
             Some(Symptom::Swap {
                 operation: call.invocation,
                 key: self.key,
-                from: call.used.found?,
-                to: call.used.set?,
+                from: call.access.found?,
+                to: call.access.set?,
             })
         });
         let refused = pattern
-            .holds
+            .witness
             .filter(|call| call.is_refused)
             .and_then(|call| {
                 Some(Symptom::Refused {
                     operation: call.invocation,
-                    value: call.used.set?,
+                    value: call.access.set?,
                 })
             });
-        let holds = pattern.holds.map(|holds| {
-            let event = draft.add_operation(holds.invocation, Tone::Holds);
-            let value = holds.shows().unwrap_or(&Value::Nil).words();
-            let has = format!("has {value}");
-            let node = records.node(holds.invocation);
-            draft.note(event, Shape::Span, Tone::Holds, &has, &node);
+        let witness = pattern.witness.map(|witness| {
+            let event = draft.add_operation(witness.invocation, Tone::Holds);
+            let value = witness.value_after().unwrap_or(&Value::Nil).words();
+            let label = format!("has {value}");
+            let node = records.node(witness.invocation);
+            draft.note(event, Shape::Span, Tone::Holds, &label, &node);
             event
         });
-        let wrong = draft.add_operation(stuck.invocation, Tone::Wrong);
-        if let Some(holds) = holds {
-            draft.clash(holds, wrong);
+        let wrong = draft.add_operation(offender.invocation, Tone::Wrong);
+        if let Some(witness) = witness {
+            draft.clash(witness, wrong);
         }
         Anomaly {
             detail: pattern.detail.map(str::to_owned),
@@ -177,13 +177,13 @@ impl<'a> Register<'a> {
     }
 
     /// Matches a read of a value that no operation wrote.
-    fn invented(&self) -> Option<Pattern<'_, 'a>> {
-        let value = self.stuck.used.found.filter(|value| !value.is_nil())?;
+    fn unwritten_value(&self) -> Option<Pattern<'_, 'a>> {
+        let value = self.offender.access.found.filter(|value| !value.is_nil())?;
         let mut others = self.others.iter();
-        let refused = others.rfind(|call| call.used.set == Some(value));
-        self.setters(value).next().is_none().then(|| Pattern {
+        let refused = others.rfind(|call| call.access.set == Some(value));
+        self.writers(value).next().is_none().then(|| Pattern {
             claim: self.describe_observation("had", "found"),
-            holds: refused,
+            witness: refused,
             detail: Some(match refused {
                 Some(_) => "the only operation that wrote it had failed",
                 None => "no client had written it",
@@ -194,18 +194,18 @@ impl<'a> Register<'a> {
 
     /// Matches two operations that both replaced a value that had been written only once.
     fn replaced_twice(&self) -> Option<Pattern<'_, 'a>> {
-        let value = self.stuck.used.found;
-        let value = value.filter(|_| self.stuck.used.set.is_some())?;
+        let value = self.offender.access.found;
+        let value = value.filter(|_| self.offender.access.set.is_some())?;
         let first = self.others.iter().find(|call| {
-            let replaces = call.used.set.is_some_and(|set| set != value);
-            replaces && call.used.found == Some(value) && call.answer.is_some()
+            let replaces = call.access.set.is_some_and(|set| set != value);
+            replaces && call.access.found == Some(value) && call.answer.is_some()
         });
-        let before: Vec<&Call<'_>> = self.setters(value).collect();
-        let by = [first?.invocation, self.stuck.invocation];
+        let before: Vec<&Call<'_>> = self.writers(value).collect();
+        let overwriters = [first?.invocation, self.offender.invocation];
         (before.len() == 1).then(|| Pattern {
-            claim: replaced(self.records, self.key, value, &by),
+            claim: replaced(self.records, self.key, value, &overwriters),
             before,
-            holds: first,
+            witness: first,
             newer: first,
             detail: None,
         })
@@ -213,31 +213,41 @@ impl<'a> Register<'a> {
 
     /// Matches a stale read: the value had definitely been replaced before the operation began.
     fn stale(&self) -> Option<Pattern<'_, 'a>> {
-        let (value, asked) = (self.stuck.used.found?, self.stuck.invocation);
-        let answers: Option<Vec<usize>> = self.setters(value).map(Call::answered).collect();
-        let last_set = answers?.into_iter().max();
+        let (value, offending_invocation) = (self.offender.access.found?, self.offender.invocation);
+        let completion_indices: Option<Vec<usize>> =
+            self.writers(value).map(Call::completion_index).collect();
+        let last_set = completion_indices?.into_iter().max();
         // Only the initial value, `nil`, can be read without having been written.
         if last_set.is_none() && !value.is_nil() {
             return None;
         }
         let newer = self.others.iter().filter(|call| {
             let is_after = Some(call.invocation.index) > last_set;
-            let is_before = call.answered().is_some_and(|at| at < asked.index);
-            is_after && is_before && call.shows().is_some_and(|shown| shown != value)
+            let is_before = call
+                .completion_index()
+                .is_some_and(|at| at < offending_invocation.index);
+            is_after && is_before && call.value_after().is_some_and(|other| other != value)
         });
         // The write of the newest value is more informative than a read of that value.
-        let newest = newer.clone().max_by_key(|call| call.answered())?.shows();
-        let newer = newer.max_by_key(|call| (call.used.set == newest, call.answered()))?;
-        let after = interval(asked.time.saturating_sub(newer.answer?.time));
-        let was = newer.used.set.map_or("read", |_| "written");
-        let (still_had, new) = (
+        let newest = newer
+            .clone()
+            .max_by_key(|call| call.completion_index())?
+            .value_after();
+        let newer =
+            newer.max_by_key(|call| (call.access.set == newest, call.completion_index()))?;
+        let after = interval(offending_invocation.time.saturating_sub(newer.answer?.time));
+        let participle = newer.access.set.map_or("read", |_| "written");
+        let (observation, new) = (
             self.describe_observation("still had", "still found"),
-            newer.shows()?.words(),
+            newer.value_after()?.words(),
         );
         Some(Pattern {
-            claim: format!("{still_had}, {after} after value {new} had been {was}"),
-            before: Vec::from_iter(self.setters(value).max_by_key(|call| call.answered())),
-            holds: Some(newer),
+            claim: format!("{observation}, {after} after value {new} had been {participle}"),
+            before: Vec::from_iter(
+                self.writers(value)
+                    .max_by_key(|call| call.completion_index()),
+            ),
+            witness: Some(newer),
             newer: Some(newer),
             detail: None,
         })
@@ -246,25 +256,28 @@ impl<'a> Register<'a> {
     /// Matches two concurrent reads that returned different values although no write intervened. The checker's proof
     /// consists of only these two reads.
     fn two_values(&self) -> Option<Pattern<'_, 'a>> {
-        let is_proof =
-            |call: &&Call<'_>| call.answered().is_some_and(|at| self.proof.contains(&at));
+        let is_proof = |call: &&Call<'_>| {
+            call.completion_index()
+                .is_some_and(|at| self.proof.contains(&at))
+        };
         let other = self.others.iter().find(is_proof)?;
-        let are_reads = self.stuck.used.set.or(other.used.set).is_none();
+        let are_reads = self.offender.access.set.or(other.access.set).is_none();
         // Find the last write of the other value. Prefer a write on the same node, because then a message must have
         // restored the old value.
         let node = |call: &Call<'_>| self.records.node(call.invocation);
-        let current = other.used.found?;
-        let setters = self.setters(current).filter(|call| call.answer.is_some());
-        let writer = setters.max_by_key(|call| (node(call) == node(&self.stuck), call.answered()));
-        let (had, at, current) = (
+        let current = other.access.found?;
+        let writers = self.writers(current).filter(|call| call.answer.is_some());
+        let writer = writers
+            .max_by_key(|call| (node(call) == node(&self.offender), call.completion_index()));
+        let (observation, at, current) = (
             self.describe_observation("had", "found"),
             node(other),
             current.words(),
         );
         (are_reads && self.proof.len() == 2).then(|| Pattern {
-            claim: format!("{had}, while {at} had value {current}"),
+            claim: format!("{observation}, while {at} had value {current}"),
             before: Vec::from_iter(writer),
-            holds: Some(other),
+            witness: Some(other),
             newer: writer,
             detail: Some("no operation at that time explains both"),
         })
@@ -273,8 +286,8 @@ impl<'a> Register<'a> {
     /// Lists the last writes before the offending operation. This is the fallback if no pattern matches.
     fn unexplained(&self) -> Pattern<'_, 'a> {
         let others = self.others.iter();
-        let setters = others.filter(|call| call.used.set.is_some() && !call.is_refused);
-        let mut before: Vec<&Call<'_>> = setters.collect();
+        let writers = others.filter(|call| call.access.set.is_some() && !call.is_refused);
+        let mut before: Vec<&Call<'_>> = writers.collect();
         before.drain(..before.len().saturating_sub(OPERATIONS_MAX));
         Pattern {
             claim: self.describe_observation("had", "found"),
@@ -285,16 +298,16 @@ impl<'a> Register<'a> {
     }
 
     /// Describes what the offending operation observed, such as `n1 still had value 4 for key 0`.
-    fn describe_observation(&self, of_node: &str, of_client: &str) -> String {
-        let found = excerpt(self.stuck.used.found.unwrap_or(&Value::Nil), None);
-        let stuck = self.stuck.invocation;
-        let had = self.records.who(&[stuck], [of_node, of_client]);
+    fn describe_observation(&self, node_verb: &str, client_verb: &str) -> String {
+        let found = excerpt(self.offender.access.found.unwrap_or(&Value::Nil), None);
+        let offender = self.offender.invocation;
+        let observation = self.records.who(&[offender], [node_verb, client_verb]);
         let found = if found == "nothing" {
             "no value".to_owned()
         } else {
             format!("value {found}")
         };
-        format!("{had} {found} for key {}", self.key.words())
+        format!("{observation} {found} for key {}", self.key.words())
     }
 }
 
@@ -303,15 +316,17 @@ pub(super) fn replaced(
     records: &Records<'_>,
     key: &Value,
     value: &Value,
-    by: &[&Operation],
+    overwriters: &[&Operation],
 ) -> String {
     let (key, old) = (key.words(), excerpt(value, None));
-    let is_one = by.iter().all(|op| records.node(op) == records.node(by[0]));
-    let did = |did: &str| records.who(by, [did; 2]);
+    let is_same_node = overwriters
+        .iter()
+        .all(|op| records.node(op) == records.node(overwriters[0]));
+    let phrase = |verb: &str| records.who(overwriters, [verb; 2]);
     let was_empty = "which was empty for each of them";
-    match (old == "nothing", is_one) {
-        (true, _) => format!("{} key {key}, {was_empty}", did("both set")),
-        (false, true) => format!("{} value {old} of key {key} twice", did("overwrote")),
-        (false, false) => format!("{} value {old} of key {key}", did("both overwrote")),
+    match (old == "nothing", is_same_node) {
+        (true, _) => format!("{} key {key}, {was_empty}", phrase("both set")),
+        (false, true) => format!("{} value {old} of key {key} twice", phrase("overwrote")),
+        (false, false) => format!("{} value {old} of key {key}", phrase("both overwrote")),
     }
 }

@@ -16,15 +16,15 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let oversold = analysis.oversold().filter(|_| is_oversold)?;
     let (product, movements) = (&oversold.product, &oversold.movements);
     let mut draft = Draft::new(records);
-    let hidden = movements.len().saturating_sub(MOVEMENTS_MAX);
+    let hidden_count = movements.len().saturating_sub(MOVEMENTS_MAX);
     let (mut stock, mut sales) = (0, Vec::new());
     for (number, movement) in movements.iter().enumerate() {
         stock += movement.change;
         let operation = records.history.get(movement.operation);
-        let Some(operation) = operation.filter(|_| number >= hidden) else {
+        let Some(operation) = operation.filter(|_| number >= hidden_count) else {
             continue;
         };
-        let left = match stock {
+        let stock_phrase = match stock {
             ..0 => format!("oversold by {}", -stock),
             stock => format!("{stock} left"),
         };
@@ -32,11 +32,13 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         let words = match &movement.order {
             Some(order) => [
                 format!("{order} takes {quantity}: {stock}"),
-                format!("{node} accepted order {order} for {quantity} of {product}: {left}."),
+                format!(
+                    "{node} accepted order {order} for {quantity} of {product}: {stock_phrase}."
+                ),
             ],
             None => [
                 format!("+{quantity}: {stock}"),
-                format!("{node} restocked {quantity} of {product}: {left}."),
+                format!("{node} restocked {quantity} of {product}: {stock_phrase}."),
             ],
         };
         let tone = if stock < 0 { Tone::Wrong } else { Tone::Holds };
@@ -49,11 +51,12 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     }
     let sellers: Vec<&Operation> = sales.iter().map(|(_, operation)| *operation).collect();
     let seller = records.node(second);
-    let are_several = sellers.iter().any(|sale| records.node(sale) != seller);
-    let took = are_several.then(|| records.who(&sellers, ["took orders for it"; 2]));
+    let has_several_sellers = sellers.iter().any(|sale| records.node(sale) != seller);
+    let sellers_phrase =
+        has_several_sellers.then(|| records.who(&sellers, ["took orders for it"; 2]));
     let claim = format!("{seller} oversold product {product} by {}", -stock);
     Some(Anomaly {
-        detail: took,
+        detail: sellers_phrase,
         symptoms: earlier
             .iter()
             .map(|&(_, first)| Symptom::Oversold([first, second]))

@@ -26,7 +26,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
 fn example<'a>(
     records: &'a Records<'a>,
     analysis: &'a CounterAnalysis,
-    wrong: &'a Operation,
+    wrong_read: &'a Operation,
 ) -> Anomaly<'a> {
     let mut draft = Draft::new(records);
     let adds = records.history.pairs().map(|(operation, _)| operation);
@@ -36,22 +36,23 @@ fn example<'a>(
             draft.add_operation(add, Tone::Plain);
         }
     }
-    let detail = first_impossible_read(records, wrong).map(|(read, limit)| {
+    let detail = first_impossible_read(records, wrong_read).map(|(read, limit)| {
         draft.add_operation(read, Tone::Wrong);
-        let counted = records.who(&[read], ["already returned", "had already read"]);
+        let reader_phrase = records.who(&[read], ["already returned", "had already read"]);
         let (value, at) = (&read.value, read.time.as_secs_f64());
         format!(
-            "{counted} {value} at {at:.3} s, when the additions so far could only reach {limit}"
+            "{reader_phrase} {value} at {at:.3} s, when the additions so far could only reach {limit}"
         )
     });
     let correct = analysis.final_reads.iter().rev().find(|read| {
         let mut errors = analysis.errors.iter();
-        errors.all(|error| error.index != read.index) && records.node(read) != records.node(wrong)
+        errors.all(|error| error.index != read.index)
+            && records.node(read) != records.node(wrong_read)
     });
-    let holds = correct.map(|read| draft.add_operation(read, Tone::Holds));
-    let event = draft.add_operation(wrong, Tone::Wrong);
-    if let Some(holds) = holds {
-        draft.clash(holds, event);
+    let correct_event = correct.map(|read| draft.add_operation(read, Tone::Holds));
+    let event = draft.add_operation(wrong_read, Tone::Wrong);
+    if let Some(correct_event) = correct_event {
+        draft.clash(correct_event, event);
     }
     let certain = analysis.certain;
     let sum = match analysis.uncertain_count {
@@ -65,13 +66,16 @@ fn example<'a>(
             )
         }
     };
-    let counts = records.who(&[wrong], ["returned", "read"]);
+    let subject_phrase = records.who(&[wrong_read], ["returned", "read"]);
     Anomaly {
         detail: detail.or_else(|| records.kill_after_an_add()),
-        symptoms: vec![Symptom::WrongSum { read: wrong }],
+        symptoms: vec![Symptom::WrongSum { read: wrong_read }],
         ..Anomaly::new(
             "wrong-sum",
-            format!("{counts} a final value of {} {sum}", wrong.value),
+            format!(
+                "{subject_phrase} a final value of {} {sum}",
+                wrong_read.value
+            ),
             draft,
         )
     }

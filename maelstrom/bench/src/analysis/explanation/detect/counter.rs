@@ -14,7 +14,7 @@ use crate::history::{Kind, Operation};
 use crate::trace::{EndpointRole, MessageRow, role, scalars};
 
 /// A wrong read, and the additions of the run.
-struct Count<'a> {
+struct WrongCount<'a> {
     records: &'a Records<'a>,
     read: &'a Operation,
     node: String,
@@ -28,26 +28,28 @@ pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<Caus
     let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
     };
-    let adds = records.history.pairs().filter(|(add, done)| {
-        add.f == "add" && amount(add) != 0 && done.is_none_or(|done| done.kind != Kind::Fail)
+    let adds = records.history.pairs().filter(|(add, completion)| {
+        add.f == "add"
+            && amount(add) != 0
+            && completion.is_none_or(|completion| completion.kind != Kind::Fail)
     });
-    let count = Count {
+    let count = WrongCount {
         records,
         read,
         node: records.node(read),
         error: amount(read) - analysis.certain,
         adds: adds.map(|(add, _)| add).collect(),
     };
-    let may_lack = |add: &&&Operation| count.may_lack(amount(add));
-    let lacks_any = count.adds.iter().any(|add| may_lack(&add));
+    let loss_fits_error = |add: &&&Operation| count.loss_fits_error(amount(add));
+    let any_loss_fits_error = count.adds.iter().any(|add| loss_fits_error(&add));
     vec![
         service::lost_update(records, |found| count.loses_add(found)),
         count
             .adds
             .iter()
-            .filter(may_lack)
+            .filter(loss_fits_error)
             .find_map(|add| service::ignored_refusal(records, add)),
-        lacks_any
+        any_loss_fits_error
             .then(|| service::stale_read(records, read, None))
             .flatten(),
         count.overwrote_after_restart(),
@@ -77,9 +79,9 @@ struct Delta {
     amount: i128,
 }
 
-impl Count<'_> {
+impl WrongCount<'_> {
     /// Returns whether losing this amount moves the sum in the direction of the error.
-    fn may_lack(&self, amount: i128) -> bool {
+    fn loss_fits_error(&self, amount: i128) -> bool {
         amount.signum() == -self.error.signum()
     }
 
@@ -101,8 +103,11 @@ impl Count<'_> {
             })
         };
         let can_cause = match change(found.base, found.lost) {
-            Some(lost) => self.may_lack(lost),
-            None => self.adds.iter().any(|add| self.may_lack(amount(add))),
+            Some(lost) => self.loss_fits_error(lost),
+            None => self
+                .adds
+                .iter()
+                .any(|add| self.loss_fits_error(amount(add))),
         };
         can_cause
             && self.may_hold_count(found.lost)
@@ -114,11 +119,11 @@ impl Count<'_> {
     /// Returns whether the written value could be a count. Nodes also write random values to seq-kv to force a fresh
     /// read.
     fn may_hold_count(&self, write: &Access) -> bool {
-        let most: i128 = self.adds.iter().map(|add| amount(add).abs()).sum();
+        let max_count: i128 = self.adds.iter().map(|add| amount(add).abs()).sum();
         scalars(&write.value).any(|value| {
             value
                 .as_i64()
-                .is_some_and(|count| i128::from(count).abs() <= most)
+                .is_some_and(|count| i128::from(count).abs() <= max_count)
         })
     }
 
@@ -163,13 +168,12 @@ impl Count<'_> {
                 if change == 0 {
                     continue;
                 }
-                let asked = self.adds_before(&table.rows[write.request], change);
-                let add = asked.clone().last()?.index;
+                let matching_adds = self.adds_before(&table.rows[write.request], change);
+                let add = matching_adds.clone().last()?.index;
                 let earlier = applied.entry((write.node, change)).or_default();
-                if let Some(&first) = earlier
-                    .last()
-                    .filter(|_| earlier.len() >= asked.count() && self.may_lack(-change))
-                {
+                if let Some(&first) = earlier.last().filter(|_| {
+                    earlier.len() >= matching_adds.count() && self.loss_fits_error(-change)
+                }) {
                     found.get_or_insert(Cause::StoredTwice {
                         add,
                         first,
@@ -259,7 +263,7 @@ impl Count<'_> {
         let mut suspects = arrived
             .iter()
             .enumerate()
-            .filter(|(_, delta)| self.may_lack(-delta.amount));
+            .filter(|(_, delta)| self.loss_fits_error(-delta.amount));
         suspects.find_map(|(position, again)| {
             let message = &table.rows[again.row];
             let (amount, again) = (again.amount, again.row);
@@ -273,11 +277,11 @@ impl Count<'_> {
             // Check that the sender delivered this amount more often than its clients added it. A batch of additions
             // matches no single addition, so a repeated batch is blamed only if the acknowledgement of its first copy
             // was dropped.
-            let asked = self.adds_before(message, amount).count();
+            let add_count = self.adds_before(message, amount).count();
             let earlier = arrived[..position]
                 .iter()
-                .filter(|it| it.amount == amount)
-                .map(|it| it.row);
+                .filter(|other_delta| other_delta.amount == amount)
+                .map(|other_delta| other_delta.row);
             let copies: Vec<Row> = earlier
                 .filter(|&row| table.rows[row].src == message.src)
                 .collect();
@@ -288,8 +292,8 @@ impl Count<'_> {
                     .is_some_and(|answer| table.rows[answer].received_us.is_none());
                 is_dropped && table.data(first) == table.data(message)
             });
-            let first = *unacknowledged.or(copies.last().filter(|_| asked > 0))?;
-            (copies.len() >= asked).then_some(Cause::CountedTwice {
+            let first = *unacknowledged.or(copies.last().filter(|_| add_count > 0))?;
+            (copies.len() >= add_count).then_some(Cause::CountedTwice {
                 amount,
                 first,
                 again,
@@ -299,14 +303,16 @@ impl Count<'_> {
 
     fn dropped(&self, deltas: &[Delta]) -> Option<Cause> {
         let dropped = deltas.iter().filter(|delta| !self.has_arrived(delta));
-        let all: i128 = self.adds.iter().map(|add| amount(add)).sum();
+        let total: i128 = self.adds.iter().map(|add| amount(add)).sum();
         let lost: i128 = dropped.clone().map(|delta| delta.amount).sum();
-        let example = dropped.clone().find(|delta| self.may_lack(delta.amount))?;
+        let example = dropped
+            .clone()
+            .find(|delta| self.loss_fits_error(delta.amount))?;
         // With retries, the same addition can be dropped several times, so the dropped amounts may exceed the deficit.
-        let missing = all - amount(self.read);
-        let accounts =
+        let missing = total - amount(self.read);
+        let explains_deficit =
             lost == missing || (lost.signum() == missing.signum() && lost.abs() > missing.abs());
-        (self.counts_every_copy(deltas) && accounts).then(|| Cause::AdditionsDropped {
+        (self.counts_every_copy(deltas) && explains_deficit).then(|| Cause::AdditionsDropped {
             amount: example.amount,
             message: example.row,
             count: dropped.count(),

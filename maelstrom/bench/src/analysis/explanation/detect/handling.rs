@@ -46,12 +46,12 @@ pub(super) fn decision(records: &Records<'_>, operation: &Operation) -> Option<D
     let table = records.table;
     let answer = table.rows[request].answer?;
     let has_waited = sent_while_handling(table, request, answer).any(|row| {
-        let asked = &table.rows[row];
-        table.rows[row + 1..answer].iter().any(|back| {
-            let is_in_time = back
+        let outgoing = &table.rows[row];
+        table.rows[row + 1..answer].iter().any(|incoming| {
+            let is_in_time = incoming
                 .received_us
                 .is_some_and(|at| at <= table.rows[answer].sent_us);
-            [back.src, back.dest] == [asked.dest, asked.src] && is_in_time
+            [incoming.src, incoming.dest] == [outgoing.dest, outgoing.src] && is_in_time
         })
     });
     (!has_waited).then_some(decision)
@@ -80,14 +80,14 @@ pub(super) fn last_hop(records: &Records<'_>, operation: &Operation) -> Option<D
 /// reply.
 fn forwarded(table: &MessageTable, request: Row) -> Option<Row> {
     let answer = table.rows[request].answer?;
-    let (asked, answered) = (scalars(table, request), scalars(table, answer));
+    let (request_values, reply_values) = (scalars(table, request), scalars(table, answer));
     let kind = table.rows[request].kind;
     let copies = sent_while_handling(table, request, answer).filter(|&row| {
         let (message, data) = (&table.rows[row], scalars(table, row));
         let has_type = message.kind == kind || data.contains(&table.kinds[kind].as_str().into());
         has_type
             && role(table.ends(message)[1]) == EndpointRole::Node
-            && asked.iter().all(|part| data.contains(part))
+            && request_values.iter().all(|part| data.contains(part))
     });
     let copies: Vec<Row> = copies.collect();
     // Sending the request to several nodes is replication, not forwarding.
@@ -101,7 +101,7 @@ fn forwarded(table: &MessageTable, request: Row) -> Option<Row> {
             let is_in_time = table.rows[reply]
                 .received_us
                 .is_some_and(|at| at <= table.rows[answer].sent_us);
-            is_in_time && answered.iter().all(|part| data.contains(part))
+            is_in_time && reply_values.iter().all(|part| data.contains(part))
         })
     })
 }

@@ -30,13 +30,13 @@ const UNITS: [(i128, &str); 4] = [
     (1, "nanoseconds"),
 ];
 
-fn answers<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operation> {
+fn ok_completions<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operation> {
     records.history.clients().filter(|op| op.kind == Kind::Ok)
 }
 
 /// Checks whether all IDs follow the wall clock.
 pub(super) fn clock(records: &Records<'_>) -> Option<Cause> {
-    let ids = answers(records).map(|op| {
+    let ids = ok_completions(records).map(|op| {
         let id = op
             .value
             .as_int()
@@ -47,8 +47,8 @@ pub(super) fn clock(records: &Records<'_>) -> Option<Cause> {
     let ids: Vec<(i128, i128)> = ids.collect::<Option<_>>()?;
     let length = ids.last()?.1 - ids.first()?.1;
     let (_, unit) = UNITS.into_iter().find(|(nanos, _)| {
-        let starts = || ids.iter().map(|(id, at)| id * nanos - at);
-        let spread = starts().max().unwrap_or(0) - starts().min().unwrap_or(0);
+        let clock_offsets = || ids.iter().map(|(id, at)| id * nanos - at);
+        let spread = clock_offsets().max().unwrap_or(0) - clock_offsets().min().unwrap_or(0);
         spread * CLOCK_PRECISION < length && DATES.contains(&(ids[0].0 * nanos))
     })?;
     Some(Cause::ClockIds { unit })
@@ -57,14 +57,15 @@ pub(super) fn clock(records: &Records<'_>) -> Option<Cause> {
 /// Checks whether the duplicate exceeds the precision of a double, and every large ID looks like a double printed by Go
 /// or JavaScript: the shortest significant digits, followed by zeros.
 pub(super) fn rounded(records: &Records<'_>, duplicate: &Operation) -> Option<Cause> {
-    let large = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_MAX);
-    large(&records.answer(duplicate)?.value)?;
-    let ids: BTreeSet<&Value> = answers(records)
+    let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_MAX);
+    as_large_number(&records.answer(duplicate)?.value)?;
+    let ids: BTreeSet<&Value> = ok_completions(records)
         .map(|op| &op.value)
-        .filter(|id| large(id).is_some())
+        .filter(|id| as_large_number(id).is_some())
         .collect();
     let is_double = |id: &&Value| {
-        !id.is_integer() || large(id).is_some_and(|double| id.words() == double.to_string())
+        !id.is_integer()
+            || as_large_number(id).is_some_and(|double| id.words() == double.to_string())
     };
     // A single large ID may be a constant.
     (ids.len() > 1 && ids.iter().all(is_double)).then_some(Cause::RoundedIds)
@@ -72,25 +73,28 @@ pub(super) fn rounded(records: &Records<'_>, duplicate: &Operation) -> Option<Ca
 
 /// Checks whether one node generated both IDs and was killed in between. It does not matter whether the node consulted
 /// other servers after the restart, since it evidently did not recover enough state.
-pub(super) fn restarted(records: &Records<'_>, both: [&Operation; 2]) -> Option<Cause> {
-    let [first, second] = both.map(|operation| match last_hop(records, operation) {
+pub(super) fn restarted(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
+    let [first, second] = operations.map(|operation| match last_hop(records, operation) {
         Some(decision) => Some(decision.node),
         None => records.known_node(operation),
     });
     let node = first.filter(|node| second.as_ref() == Some(node))?;
     let kill = records.last_kill(
         &node,
-        records.pair(both[0]).0.time,
-        records.answer(both[1])?.time,
+        records.pair(operations[0]).0.time,
+        records.answer(operations[1])?.time,
     )?;
     Some(Cause::Killed { kill, node })
 }
 
 /// Checks whether the two nodes started with the same sequence of IDs.
-pub(super) fn same_sequence(records: &Records<'_>, both: [&Operation; 2]) -> Option<Cause> {
-    let nodes = [records.known_node(both[0])?, records.known_node(both[1])?];
+pub(super) fn same_sequence(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
+    let nodes = [
+        records.known_node(operations[0])?,
+        records.known_node(operations[1])?,
+    ];
     let [start, other] = nodes.each_ref().map(|node| {
-        let own = answers(records).filter(|op| records.node(op) == *node);
+        let own = ok_completions(records).filter(|op| records.node(op) == *node);
         own.take(SEQUENCE_MIN)
             .map(|op| op.value.clone())
             .collect::<Vec<Value>>()

@@ -21,8 +21,9 @@ const FORMATS_MAX: usize = 12;
 /// because it is recorded shortly after the node created it.
 const STATES_SEARCHED: usize = 4;
 
-/// A field is assumed to hold the sender's sum if it differs from that sum in fewer than one of this many messages.
-const OTHERS_MAX: usize = 10;
+/// A field is assumed to hold the sender's sum if fewer than 1 in `MESSAGES_PER_MISMATCH` messages have a different
+/// value in that field.
+const MESSAGES_PER_MISMATCH: usize = 10;
 
 /// Finds the first merge that left a node with a wrong count.
 pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
@@ -73,7 +74,7 @@ enum CountEvent {
 /// A successful read by a client.
 struct Read {
     node: usize,
-    asked_us: i64,
+    arrived_us: i64,
     answered_us: i64,
     value: i128,
 }
@@ -105,18 +106,18 @@ impl<'a> CounterTrace<'a> {
                 continue;
             };
             let row = &table.rows[request];
-            let kind = completion.map(|done| done.kind);
-            let value = completion.and_then(|done| done.value.as_int());
+            let kind = completion.map(|entry| entry.kind);
+            let value = completion.and_then(|entry| entry.value.as_int());
             match (&*invocation.f, row.received_us, value.zip(row.answer)) {
                 ("add", Some(at), _) if kind != Some(Kind::Fail) => {
                     let delta = invocation.value.as_int().unwrap_or_default().into();
                     adds.push((at, request, invocation, delta));
                 }
-                ("read", Some(asked_us), Some((value, answer))) if kind == Some(Kind::Ok) => {
+                ("read", Some(arrived_us), Some((value, answer))) if kind == Some(Kind::Ok) => {
                     let (node, answered_us) = (row.dest, table.rows[answer].sent_us);
                     run.reads.push(Read {
                         node,
-                        asked_us,
+                        arrived_us,
                         answered_us,
                         value: value.into(),
                     });
@@ -148,27 +149,27 @@ impl<'a> CounterTrace<'a> {
         formats.into_iter().take(FORMATS_MAX).collect()
     }
 
-    /// Returns the sum of the additions in `known`.
-    fn correct_sum(&self, known: &Known) -> i128 {
-        self.known(known).map(|(_, delta)| delta).sum()
+    /// Returns the sum of the additions in `included`.
+    fn correct_sum(&self, included: &IncludedAdds) -> i128 {
+        self.included(included).map(|(_, delta)| delta).sum()
     }
 
-    fn known(&self, known: &Known) -> impl Iterator<Item = (&'a Operation, i128)> {
-        let known = known.iter();
-        known.flat_map(|(node, count)| self.adds[node][..*count].iter().copied())
+    fn included(&self, included: &IncludedAdds) -> impl Iterator<Item = (&'a Operation, i128)> {
+        let included = included.iter();
+        included.flat_map(|(node, count)| self.adds[node][..*count].iter().copied())
     }
 }
 
 /// How many of each node's additions a count includes. Nodes send their entire count, so the included additions are
 /// always a prefix of that node's additions.
-type Known = BTreeMap<usize, usize>;
+type IncludedAdds = BTreeMap<usize, usize>;
 
 /// A node's counts from time `since_us` until its next state.
 #[derive(Clone, Default)]
 struct State {
     since_us: i64,
     counts: Counts,
-    known: Known,
+    included: IncludedAdds,
 }
 
 /// Replays a run under the assumption that nodes merge by `rule`. With `keeps_own`, a node ignores received values for
@@ -178,9 +179,9 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
     // `states` has each node's states in chronological order. `sent` maps the row of each message in flight to the
     // additions that its count includes.
     let mut states: BTreeMap<usize, Vec<State>> = BTreeMap::new();
-    let mut sent: BTreeMap<usize, Known> = BTreeMap::new();
+    let mut sent: BTreeMap<usize, IncludedAdds> = BTreeMap::new();
     // The number of messages, and the number of messages whose value is not the sender's count.
-    let (mut all, mut other, mut wrong) = (0, 0, None);
+    let (mut message_count, mut mismatch_count, mut wrong_merge) = (0, 0, None);
     for &(at, row, event) in &run.events {
         let message = &table.rows[row];
         let counts = run.bodies.get(&row).map(|body| format.read(body));
@@ -193,16 +194,16 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
                 let key = (is_decrement, name.cloned().unwrap_or_default());
                 let count = state.counts.entry(key).or_default();
                 *count += if is_decrement { -delta } else { delta };
-                *state.known.entry(message.dest).or_default() += 1;
+                *state.included.entry(message.dest).or_default() += 1;
             }
             (CountEvent::Sent, Some(Some(counts))) => {
                 let states = states.get(&message.src).map_or(&[][..], Vec::as_slice);
                 let mut latest = states.iter().rev().take(STATES_SEARCHED);
                 match latest.find(|state| sum(&state.counts) == sum(&counts)) {
-                    Some(state) => drop(sent.insert(row, state.known.clone())),
-                    None => other += 1,
+                    Some(state) => drop(sent.insert(row, state.included.clone())),
+                    None => mismatch_count += 1,
                 }
-                all += 1;
+                message_count += 1;
                 continue;
             }
             (CountEvent::Received, Some(Some(counts))) => {
@@ -210,20 +211,23 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
                 let own = &table.endpoints[message.dest];
                 let counts = counts.into_iter();
                 for (key, count) in counts.filter(|(key, _)| !keeps_own || key.1 != *own) {
-                    let known = state.counts.entry(key).or_default();
-                    *known = rule.merge(*known, count);
+                    let own_count = state.counts.entry(key).or_default();
+                    *own_count = rule.merge(*own_count, count);
                 }
                 let sent = sent.remove(&row).unwrap_or_default();
-                let was_correct =
-                    run.correct_sum(&state.known) == before && run.correct_sum(&sent) == received;
+                let was_correct = run.correct_sum(&state.included) == before
+                    && run.correct_sum(&sent) == received;
                 for (node, count) in sent {
-                    let known = state.known.entry(node).or_default();
-                    *known = count.max(*known);
+                    let included = state.included.entry(node).or_default();
+                    *included = count.max(*included);
                 }
-                let (after, correct) = (sum(&state.counts), run.correct_sum(&state.known));
-                if wrong.is_none() && was_correct && after != correct {
-                    let adds = run.known(&state.known).map(|(add, _)| add.index).collect();
-                    wrong = Some(Merge {
+                let (after, correct) = (sum(&state.counts), run.correct_sum(&state.included));
+                if wrong_merge.is_none() && was_correct && after != correct {
+                    let adds = run
+                        .included(&state.included)
+                        .map(|(add, _)| add.index)
+                        .collect();
+                    wrong_merge = Some(Merge {
                         message: row,
                         before,
                         received,
@@ -240,17 +244,17 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
         state.since_us = at;
         states.entry(message.dest).or_default().push(state);
     }
-    let explains = |read: &Read| {
+    let is_explained = |read: &Read| {
         let states = states.get(&read.node).map_or(&[][..], Vec::as_slice);
         // A message that arrived at the same time as the read may have been handled after it.
-        let first = states.partition_point(|state| state.since_us < read.asked_us);
+        let first = states.partition_point(|state| state.since_us < read.arrived_us);
         let end = states.partition_point(|state| state.since_us <= read.answered_us);
         let mut values = states[first.saturating_sub(1)..end].iter();
         values.any(|state| sum(&state.counts) == read.value) || first == 0 && read.value == 0
     };
     // Reject messages that carry deltas. The first few deltas look like sums, but later ones do not.
-    let are_sums = other * OTHERS_MAX < all;
-    wrong.filter(|_| are_sums && run.reads.iter().all(explains))
+    let are_sums = mismatch_count * MESSAGES_PER_MISMATCH < message_count;
+    wrong_merge.filter(|_| are_sums && run.reads.iter().all(is_explained))
 }
 
 #[cfg(test)]

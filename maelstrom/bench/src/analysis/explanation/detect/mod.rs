@@ -28,13 +28,16 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
     });
     let missing: Vec<String> = missing.collect();
     // `fields` and `merge` each take a pass over all messages, so they are computed once for all examples.
-    let learn = || ValueFields::learn(records.history, records.table, Facts::Elements, &missing);
+    let find_fields =
+        || ValueFields::learn(records.history, records.table, Facts::Elements, &missing);
     let fields = (!missing.is_empty())
-        .then(learn)
+        .then(find_fields)
         .flatten()
         .filter(|fields| set::explains_reads(records, fields));
     let is_counter = matches!(
-        examples.first().and_then(|it| it.symptoms.first()),
+        examples
+            .first()
+            .and_then(|first_example| first_example.symptoms.first()),
         Some(Symptom::WrongSum { .. })
     );
     let merge = is_counter.then(|| merge::find(records)).flatten();
@@ -68,16 +71,16 @@ fn explain(
         ],
         Symptom::WrongSum { read } => counter::causes(records, read),
         Symptom::MissedWrite(missed_write) => {
-            let both = [missed_write.first, missed_write.second];
+            let operations = [missed_write.first, missed_write.second];
             let mut causes = replication::causes(records, missed_write);
             causes.extend([
                 service::stale_read(records, missed_write.second, None),
                 service::lost_update(records, |found| {
-                    found.is_between(records, both)
+                    found.is_between(records, operations)
                         || found.drops(records, missed_write.first, missed_write.new)
                 }),
             ]);
-            causes.extend(both.map(|operation| service::ignored_refusal(records, operation)));
+            causes.extend(operations.map(|operation| service::ignored_refusal(records, operation)));
             causes
         }
         Symptom::Swap {
@@ -98,19 +101,19 @@ fn explain(
         Symptom::Refused { operation, value } => {
             vec![handling::premature_error(records, operation, value)]
         }
-        Symptom::SameId(both) => {
+        Symptom::SameId(operations) => {
             let mut causes = vec![
-                service::lost_update(records, |found| found.is_between(records, both)),
-                ids::restarted(records, both),
+                service::lost_update(records, |found| found.is_between(records, operations)),
+                ids::restarted(records, operations),
                 ids::clock(records),
-                ids::rounded(records, both[0]),
-                ids::same_sequence(records, both),
+                ids::rounded(records, operations[0]),
+                ids::same_sequence(records, operations),
             ];
-            causes.extend(both.map(|operation| service::ignored_refusal(records, operation)));
+            causes.extend(operations.map(|operation| service::ignored_refusal(records, operation)));
             causes
         }
-        Symptom::Forgot(both) => vec![replication::killed(records, both)],
-        Symptom::Oversold(both) => vec![replication::split_brain(records, both)],
+        Symptom::Forgot(operations) => vec![replication::killed(records, operations)],
+        Symptom::Oversold(operations) => vec![replication::split_brain(records, operations)],
         Symptom::Unpolled(missed_write) => replication::unpolled(records, missed_write),
         Symptom::BadPolls { key, proof } => polls::causes(records, key, proof),
     }

@@ -22,14 +22,14 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
         views.iter().partition(|view| view.is_send);
     let starts = starts(records, key, &views);
     let wrong_polls = starts.iter().filter(|poll| proof.contains(&poll.operation));
-    let single = wrong_polls.rev().find_map(|start| {
+    let single_poll_cause = wrong_polls.rev().find_map(|start| {
         let poll = start.clone();
-        if poll.first < poll.asked {
+        if poll.first < poll.requested {
             return Some(Cause::PollFromWrongOffset { poll });
         }
         let send = sends
             .iter()
-            .find(|send| (poll.asked..poll.first).contains(&send.range().0))?;
+            .find(|send| (poll.requested..poll.first).contains(&send.range().0))?;
         let operation = records.history.get(poll.operation)?;
         let (began, node) = (records.pair(operation).0.index, records.node(operation));
         if send.operation.index > began && records.node(send.operation) == node {
@@ -39,21 +39,21 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
             });
         }
         // An earlier poll shows that the node had the message, unless the node has been killed since.
-        let shown = polls.iter().rfind(|other| {
+        let earlier_poll = polls.iter().rfind(|other| {
             other.operation.index < began
                 && records.node(other.operation) == node
                 && other.messages.contains(&send.messages[0])
         })?;
         let was_killed = records
-            .last_kill(&node, shown.operation.time, operation.time)
+            .last_kill(&node, earlier_poll.operation.time, operation.time)
             .is_some();
         (!was_killed).then_some(Cause::PollFromWrongOffset { poll })
     });
     vec![
         skips_requested_offset(records, key),
-        single,
-        missorted(&polls, proof),
-        passed_send(records, &sends, &polls, proof),
+        single_poll_cause,
+        out_of_order_poll(&polls, proof),
+        skipped_in_flight_send(records, &sends, &polls, proof),
     ]
 }
 
@@ -66,7 +66,7 @@ fn starts(records: &Records<'_>, key: &Value, views: &[View<'_>]) -> Vec<PollSta
         Some(PollStart {
             operation: poll.operation.index,
             key: key.clone(),
-            asked: request.get("offsets")?.get(key.as_str()?)?.as_i64()?,
+            requested: request.get("offsets")?.get(key.as_str()?)?.as_i64()?,
             first: poll.range().0,
         })
     };
@@ -80,13 +80,13 @@ fn starts(records: &Records<'_>, key: &Value, views: &[View<'_>]) -> Vec<PollSta
 /// Checks whether all polls, of this key and of others, skip the message at the requested offset.
 fn skips_requested_offset(records: &Records<'_>, key: &Value) -> Option<Cause> {
     let others = keys(records).into_iter().filter(|other| *other != key);
-    let of_existing = |key: &Value| {
+    let starts_at_existing_offsets = |key: &Value| {
         let views = View::of_key(records, key);
         let mut starts = starts(records, key, &views);
         starts.retain(|poll| {
             views
                 .iter()
-                .any(|send| send.is_send && send.range().0 == poll.asked)
+                .any(|send| send.is_send && send.range().0 == poll.requested)
         });
         starts
     };
@@ -94,12 +94,14 @@ fn skips_requested_offset(records: &Records<'_>, key: &Value) -> Option<Cause> {
         .into_iter()
         .chain(others)
         .take(KEYS_MAX)
-        .flat_map(of_existing)
+        .flat_map(starts_at_existing_offsets)
         .collect();
-    let skipped: BTreeSet<(&Value, i64)> =
-        polls.iter().map(|poll| (&poll.key, poll.asked)).collect();
+    let skipped: BTreeSet<(&Value, i64)> = polls
+        .iter()
+        .map(|poll| (&poll.key, poll.requested))
+        .collect();
     let always_skips =
-        skipped.len() >= SKIPPED_MIN && polls.iter().all(|poll| poll.first > poll.asked);
+        skipped.len() >= SKIPPED_MIN && polls.iter().all(|poll| poll.first > poll.requested);
     let poll = polls
         .first()
         .filter(|poll| always_skips && poll.key == *key)?;
@@ -111,14 +113,14 @@ fn offsets<'a>(poll: &'a View<'_>) -> impl Iterator<Item = i64> + 'a {
 }
 
 /// Finds a poll whose offsets do not ascend, and the order that all polls follow instead.
-fn missorted(polls: &[&View<'_>], proof: &[usize]) -> Option<Cause> {
+fn out_of_order_poll(polls: &[&View<'_>], proof: &[usize]) -> Option<Cause> {
     let poll = polls
         .iter()
         .find(|poll| proof.contains(&poll.operation.index) && !offsets(poll).is_sorted())?;
-    let all = |follows: fn(&View<'_>) -> bool| polls.iter().all(|poll| follows(poll));
-    let order = if all(|poll| offsets(poll).is_sorted_by(|a, b| a > b)) {
+    let all_polls = |has_order: fn(&View<'_>) -> bool| polls.iter().all(|poll| has_order(poll));
+    let order = if all_polls(|poll| offsets(poll).is_sorted_by(|a, b| a > b)) {
         PollOrder::Descending
-    } else if all(|poll| offsets(poll).map(|offset| offset.to_string()).is_sorted()) {
+    } else if all_polls(|poll| offsets(poll).map(|offset| offset.to_string()).is_sorted()) {
         PollOrder::AsStrings
     } else {
         PollOrder::Other
@@ -131,7 +133,7 @@ fn missorted(polls: &[&View<'_>], proof: &[usize]) -> Option<Cause> {
 
 /// Finds a gap in a poll at an offset whose send was still in progress. Reports the gap only if every gap in the key's
 /// polls is at an in-flight send. Otherwise another bug may have skipped that offset by chance.
-fn passed_send(
+fn skipped_in_flight_send(
     records: &Records<'_>,
     sends: &[&View<'_>],
     polls: &[&View<'_>],
@@ -141,14 +143,14 @@ fn passed_send(
     for poll in polls {
         let began = records.pair(poll.operation).0.index;
         let skipped = sends.iter().filter(|send| {
-            poll.passes(send.range().0) && !poll.messages.contains(&send.messages[0])
+            poll.spans(send.range().0) && !poll.messages.contains(&send.messages[0])
         });
         for send in skipped {
             if send.operation.index < began {
                 return None;
             }
             if proof.contains(&poll.operation.index) {
-                cause.get_or_insert(Cause::PollPassedSend {
+                cause.get_or_insert(Cause::PollSkippedInFlightSend {
                     send: send.operation.index,
                     offset: send.range().0,
                 });

@@ -14,11 +14,11 @@ use crate::trace::{EndpointRole, role};
 use crate::values::{Facts, ValueFields, entry};
 
 pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Vec<Option<Cause>> {
-    let both = [missed_write.first, missed_write.second];
+    let operations = [missed_write.first, missed_write.second];
     let mut causes = vec![
-        split_brain(records, both),
-        killed(records, both),
-        no_messages(records, both),
+        split_brain(records, operations),
+        killed(records, operations),
+        no_messages(records, operations),
     ];
     let writer = last_hop(records, missed_write.first);
     let Some((writer, decision)) = writer.zip(decision(records, missed_write.second)) else {
@@ -51,7 +51,7 @@ pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Ve
 
 /// Detects why a poll omitted a log entry: the node either never received the entry or lost it.
 pub(super) fn unpolled(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Vec<Option<Cause>> {
-    let both = [missed_write.first, missed_write.second];
+    let operations = [missed_write.first, missed_write.second];
     let deciders =
         last_hop(records, missed_write.first).zip(decision(records, missed_write.second));
     let missed = deciders.and_then(|(writer, decision)| {
@@ -61,24 +61,27 @@ pub(super) fn unpolled(records: &Records<'_>, missed_write: MissedWrite<'_>) -> 
         matches!(cause, Cause::MissedUpdate { message, .. } if records.table.rows[*message].received_us.is_none())
     });
     vec![
-        killed(records, both),
-        no_messages(records, both),
+        killed(records, operations),
+        no_messages(records, operations),
         dropped,
         super::service::ignored_refusal(records, missed_write.first),
     ]
 }
 
-pub(super) fn split_brain(records: &Records<'_>, both: [&Operation; 2]) -> Option<Cause> {
-    let decisions = [decision(records, both[0])?, decision(records, both[1])?];
+pub(super) fn split_brain(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
+    let decisions = [
+        decision(records, operations[0])?,
+        decision(records, operations[1])?,
+    ];
     // A read changes nothing, so it cannot conflict with another decision.
-    if both.iter().any(|operation| operation.f == "read") {
+    if operations.iter().any(|operation| operation.f == "read") {
         return None;
     }
     let partition = records.faults.iter().position(|fault| {
         fault.separates(&decisions[0].node, &decisions[1].node)
             && decisions
                 .iter()
-                .all(|it| fault.is_between(it.answered, it.answered))
+                .all(|decision| fault.is_between(decision.answered, decision.answered))
     })?;
     Some(Cause::SplitBrain {
         partition,
@@ -128,7 +131,7 @@ fn update_in_transit(
             let [from, to] = table.ends(&table.rows[row]);
             let was_refused = table.rows[row]
                 .answer
-                .is_some_and(|it| table.kinds[table.rows[it].kind] == "error");
+                .is_some_and(|reply| table.kinds[table.rows[reply].kind] == "error");
             to == decision.node
                 && role(from) == EndpointRole::Node
                 && !was_refused
@@ -140,7 +143,7 @@ fn update_in_transit(
     let updates = with_new
         .iter()
         .filter(|&&row| time(table.rows[row].sent_us) >= writer.arrived);
-    let had_new = match writer.node == decision.node {
+    let new_value_since = match writer.node == decision.node {
         true => Some(writer.answered),
         false => updates
             .clone()
@@ -149,7 +152,7 @@ fn update_in_transit(
             .filter(|at| *at < decision.answered),
     };
     let key = key.clone();
-    let Some(since) = had_new else {
+    let Some(since) = new_value_since else {
         let message = *updates.into_iter().next()?;
         return Some(Cause::MissedUpdate {
             message,
@@ -179,7 +182,7 @@ pub(super) fn crossed_updates(
 ) -> Option<Cause> {
     let entries = [entry(key, x)?, entry(key, y)?];
     let fields = ValueFields::learn(records.history, records.table, Facts::Entries, &entries)?;
-    let [of_x, of_y] = [fields.spread(&entries[0])?, fields.spread(&entries[1])?];
+    let [spread_x, spread_y] = [fields.spread(&entries[0])?, fields.spread(&entries[1])?];
     let nodes = [
         decision(records, reads[0])?.node,
         decision(records, reads[1])?.node,
@@ -187,8 +190,8 @@ pub(super) fn crossed_updates(
     let receipts = |node: &str| {
         let node = records.endpoint(node)?;
         Some([
-            (of_x.received.get(&node)?, x),
-            (of_y.received.get(&node)?, y),
+            (spread_x.received.get(&node)?, x),
+            (spread_y.received.get(&node)?, y),
         ])
     };
     let (first, second) = (receipts(&nodes[0])?, receipts(&nodes[1])?);

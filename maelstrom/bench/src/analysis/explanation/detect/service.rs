@@ -36,14 +36,19 @@ pub(super) struct Overwrite<'a> {
 impl Overwrite<'_> {
     /// Returns whether one of the two writes belongs to `a` and the other to `b`.
     pub fn is_between(&self, records: &Records<'_>, [a, b]: [&Operation; 2]) -> bool {
-        let are_of = |a, b| self.lost.belongs_to(records, a) && self.write.belongs_to(records, b);
-        are_of(a, b) || are_of(b, a)
+        let belong_to =
+            |a, b| self.lost.belongs_to(records, a) && self.write.belongs_to(records, b);
+        belong_to(a, b) || belong_to(b, a)
     }
 
     /// Returns whether the overwrite removed an element that `operation` had added to a collection.
     pub fn drops(&self, records: &Records<'_>, operation: &Operation, element: &Value) -> bool {
         let element = element.to_plain_json();
-        let count = |access: &Access| scalars(&access.value).filter(|it| **it == element).count();
+        let count = |access: &Access| {
+            scalars(&access.value)
+                .filter(|value| **value == element)
+                .count()
+        };
         let is_own = self.lost.belongs_to(records, operation) && self.lost.value != element;
         is_own && count(self.lost) > count(self.write)
     }
@@ -52,7 +57,7 @@ impl Overwrite<'_> {
 /// Finds the clearest overwrite for which `is_relevant` returns `true`.
 pub(super) fn lost_update(
     records: &Records<'_>,
-    is_about: impl Fn(&Overwrite<'_>) -> bool,
+    is_relevant: impl Fn(&Overwrite<'_>) -> bool,
 ) -> Option<Cause> {
     let table = records.table;
     let overwrites = records.accesses().iter().flat_map(|accesses| {
@@ -62,31 +67,35 @@ pub(super) fn lost_update(
             let lost = is_blind.then(|| earlier.iter().rfind(|access| !access.is_read))??;
             let read = read_before(table, earlier, write)?;
             let base = read_before(table, earlier, lost);
-            let same = base.filter(|base| base.value == read.value && base.request != read.request);
-            let is_lost = lost.value != read.value && (lost.value != write.value || same.is_some());
+            let equal_read =
+                base.filter(|base| base.value == read.value && base.request != read.request);
+            let is_lost =
+                lost.value != read.value && (lost.value != write.value || equal_read.is_some());
             let found = Overwrite {
                 base,
                 lost,
                 read,
                 write,
             };
-            (is_lost && is_about(&found)).then_some((same, lost, read, write))
+            (is_lost && is_relevant(&found)).then_some((equal_read, lost, read, write))
         })
     });
     // In the clearest example, two nodes read the same value in quick succession and then wrote different values.
-    let (same, lost, read, write) = overwrites.min_by_key(|(same, lost, read, write)| {
-        let first = same.unwrap_or(read);
-        let is_unclear = read.value.is_null() || [&read.value, &lost.value].contains(&&write.value);
-        let distance = write.request.abs_diff(first.request);
-        (
-            same.is_none(),
-            lost.node == write.node,
-            is_unclear,
-            distance,
-        )
-    })?;
+    let (equal_read, lost, read, write) =
+        overwrites.min_by_key(|(equal_read, lost, read, write)| {
+            let first = equal_read.unwrap_or(read);
+            let is_unclear =
+                read.value.is_null() || [&read.value, &lost.value].contains(&&write.value);
+            let distance = write.request.abs_diff(first.request);
+            (
+                equal_read.is_none(),
+                lost.node == write.node,
+                is_unclear,
+                distance,
+            )
+        })?;
     Some(Cause::LostUpdate {
-        same_read: same.map(|same| same.request),
+        same_read: equal_read.map(|equal_read| equal_read.request),
         read: read.request,
         lost: lost.request,
         write: write.request,
@@ -112,10 +121,12 @@ pub(super) fn unchecked_write(
     let writes = accesses.iter().filter(|access| !access.is_read);
     let pairs = writes.clone().zip(writes.skip(1));
     let mut own = pairs.filter(|(_, write)| write.value == to && write.belongs_to(records, cas));
-    let (held, write) = own.next().filter(|(held, _)| held.value != from)?;
+    let (previous_write, write) = own
+        .next()
+        .filter(|(previous_write, _)| previous_write.value != from)?;
     let is_plain = own.next().is_none() && table.kinds[table.rows[write.request].kind] == "write";
     is_plain.then(|| Cause::UncheckedWrite {
-        held: held.request,
+        held: previous_write.request,
         write: write.request,
         expected: parts[1].clone(),
     })
@@ -127,19 +138,19 @@ pub(super) fn ignored_refusal(records: &Records<'_>, operation: &Operation) -> O
     let table = records.table;
     let request = records
         .answer(operation)
-        .filter(|done| done.f != "read")
+        .filter(|completion| completion.f != "read")
         .and(records.request(operation))?;
     let (node, end) = (table.rows[request].dest, table.rows[request].answer?);
-    let is = |row: &MessageRow, kinds: &[&str]| kinds.contains(&&*table.kinds[row.kind]);
+    let has_kind = |row: &MessageRow, kinds: &[&str]| kinds.contains(&&*table.kinds[row.kind]);
     let mut refusal = None;
     for row in table.rows[request..end]
         .iter()
         .filter(|row| row.src == node)
     {
         match role(table.ends(row)[1]) {
-            EndpointRole::Service if is(row, &["cas", "write"]) => {
+            EndpointRole::Service if has_kind(row, &["cas", "write"]) => {
                 let answer = row.answer.filter(|answer| *answer < end)?;
-                refusal = Some(is(&table.rows[answer], &["error"]).then_some(answer)?);
+                refusal = Some(has_kind(&table.rows[answer], &["error"]).then_some(answer)?);
             }
             EndpointRole::Node if refusal.is_some() => return None,
             _ => {}
@@ -167,13 +178,16 @@ pub(super) fn stale_read(
             &accesses[last],
             accesses[..last].iter().rfind(|access| !access.is_read)?,
         );
-        let matters = element.iter().all(|element| {
-            let has = |access: &Access| scalars(&access.value).any(|value| value == element);
-            has(newer) && !has(read)
+        let affects_element = element.iter().all(|element| {
+            let has_element =
+                |access: &Access| scalars(&access.value).any(|value| value == element);
+            has_element(newer) && !has_element(read)
         });
-        (read.is_read && newer.value != read.value && matters).then_some(Cause::StaleServiceRead {
-            newer: newer.request,
-            read: read.request,
-        })
+        (read.is_read && newer.value != read.value && affects_element).then_some(
+            Cause::StaleServiceRead {
+                newer: newer.request,
+                read: read.request,
+            },
+        )
     })
 }

@@ -24,7 +24,7 @@ pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) ->
         .rev()
         .filter(|op| op.kind == Kind::Ok && op.f == "read");
     let last_reads = reads.filter_map(|read| Some((records.endpoint(&records.node(read))?, read)));
-    let shown: Vec<(usize, BTreeSet<String>)> = last_reads
+    let read_elements: Vec<(usize, BTreeSet<String>)> = last_reads
         .filter(|(node, _)| nodes.insert(*node))
         .map(|(node, read)| {
             (
@@ -41,7 +41,7 @@ pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) ->
     fields.are_known()
         && fields.followed().all(|value| {
             fields.spread(value).is_none_or(|spread| {
-                shown
+                read_elements
                     .iter()
                     .all(|(node, set)| !set.contains(value) || spread.received.contains_key(node))
             })
@@ -94,17 +94,21 @@ fn after_arrival(
         .iter()
         .filter(|sighting| sighting.node == node)
         .collect();
-    let last_shown = own
+    let last_seen_at = own
         .iter()
-        .find(|own| own.has && own.read.time < read_at)
+        .find(|own| own.has_element && own.read.time < read_at)
         .map(|own| own.read.time);
     // The element vanished between the last read that shows it and the next one, so only a kill between those reads can
     // be the cause.
-    let had = last_shown.unwrap_or(received).max(received);
-    let next_read = own.iter().rfind(|own| records.pair(own.read).0.time > had);
-    if let Some(kill) =
-        records.last_kill(&node, had, next_read.map_or(read_at, |own| own.read.time))
-    {
+    let held_at = last_seen_at.unwrap_or(received).max(received);
+    let next_read = own
+        .iter()
+        .rfind(|own| records.pair(own.read).0.time > held_at);
+    if let Some(kill) = records.last_kill(
+        &node,
+        held_at,
+        next_read.map_or(read_at, |own| own.read.time),
+    ) {
         return Cause::KilledWithElement {
             path,
             kill,
@@ -116,7 +120,7 @@ fn after_arrival(
         None => Cause::Discarded {
             path,
             received,
-            was_shown: last_shown.is_some(),
+            was_shown: last_seen_at.is_some(),
         },
     }
 }
@@ -140,18 +144,19 @@ fn not_forwarded(
     let mut nodes = BTreeSet::new();
     let holders = sightings
         .iter()
-        .filter(|sighting| sighting.has && nodes.insert(&sighting.node));
+        .filter(|sighting| sighting.has_element && nodes.insert(&sighting.node));
     let causes = holders.filter_map(|holder| {
         let neighbor = table.endpoints.iter().position(|end| *end == holder.node)?;
         let mut links = table.rows.iter().map(|row| [row.src, row.dest]);
-        let talks = links.any(|link| link == [node, neighbor] || link == [neighbor, node]);
+        let has_exchanged_messages =
+            links.any(|link| link == [node, neighbor] || link == [neighbor, node]);
         let is_adjacent =
             adjacent.is_some_and(|adjacent| adjacent.contains(&(&*holder.node).into()));
         Some(Cause::NotForwarded {
-            is_only_in_topology: !talks,
+            is_only_in_topology: !has_exchanged_messages,
             path: spread
                 .way_to(neighbor)
-                .filter(|_| talks || is_adjacent)?
+                .filter(|_| has_exchanged_messages || is_adjacent)?
                 .into(),
             neighbor: holder.node.clone(),
             shown_by: holder.read.index,
@@ -181,16 +186,16 @@ fn replacement(
         let last = sent.find(|row| sets(table, row).iter().any(|set| set.contains(&element)));
         last.map(|row| time(row.sent_us))
     };
-    let had = reads
+    let held_at = reads
         .iter()
-        .find(|sighting| sighting.has)
+        .find(|sighting| sighting.has_element)
         .map(|seen| seen.read.time)
         .or_else(last_sent)?;
-    let after = reads
+    let next_read = reads
         .iter()
-        .rfind(|sighting| sighting.read.time > had)?
+        .rfind(|sighting| sighting.read.time > held_at)?
         .read;
-    let shown: BTreeSet<String> = after
+    let read_elements: BTreeSet<String> = next_read
         .value
         .as_seq()
         .unwrap_or_default()
@@ -203,20 +208,22 @@ fn replacement(
         let Some(since) = row
             .received_us
             .map(time)
-            .filter(|at| is_from_peer && (had..=after.time).contains(at))
+            .filter(|at| is_from_peer && (held_at..=next_read.time).contains(at))
         else {
             return false;
         };
-        let adds = records.history.pairs().filter(|(add, done)| {
+        let adds = records.history.pairs().filter(|(add, completion)| {
             add.f != "read"
-                && done.is_none_or(|done| done.time >= since)
+                && completion.is_none_or(|completion| completion.time >= since)
                 && records.node(add) == node
         });
         let added: BTreeSet<String> = adds.map(|(add, _)| text(&add.value)).collect();
         sets(table, row).iter().any(|set| {
             !set.is_empty()
-                && set.is_subset(&shown)
-                && shown.difference(set).all(|value| added.contains(value))
+                && set.is_subset(&read_elements)
+                && read_elements
+                    .difference(set)
+                    .all(|value| added.contains(value))
         })
     })
 }

@@ -28,9 +28,9 @@ pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
     let kill = draft
         .records
         .last_kill(from, Duration::ZERO, time(message.sent_us));
-    let restarted = if kill.is_some() { "the restarted " } else { "" };
+    let sender_prefix = if kill.is_some() { "the restarted " } else { "" };
     let text = format!(
-        "{to} had {before}, received {received} from {restarted}{from}, and then counted {after} instead of {correct}"
+        "{to} had {before}, received {received} from {sender_prefix}{from}, and then counted {after} instead of {correct}"
     );
     draft.message(
         message,
@@ -66,8 +66,8 @@ pub(super) fn counted_twice(draft: &mut Draft<'_>, amount: i128, first: Row, aga
         );
     }
     draft.delivery(&table.rows[first], Tone::Holds, &value, &value);
-    let repeated = format!("{value} again");
-    draft.delivery(&table.rows[again], Tone::Wrong, &repeated, &repeated);
+    let retry_label = format!("{value} again");
+    draft.delivery(&table.rows[again], Tone::Wrong, &retry_label, &retry_label);
     let reply = table.rows[first].answer.map(|row| &table.rows[row]);
     let Some(dropped) = reply.filter(|reply| reply.received_us.is_none()) else {
         return format!("{from} sent an addition of {amount} twice, and {to} counted both copies");
@@ -96,10 +96,10 @@ pub(super) fn dropped(draft: &mut Draft<'_>, amount: i128, message: Row, count: 
 }
 
 pub(super) fn own_additions_only(node: &str, has_received_messages: bool) -> String {
-    let rest = if has_received_messages {
+    let suffix = if has_received_messages {
         "without what they added on other nodes"
     } else {
         "and no node sent it a message"
     };
-    format!("that is the sum of what clients added on {node}, {rest}")
+    format!("that is the sum of what clients added on {node}, {suffix}")
 }

@@ -123,9 +123,9 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             draft.delivery(message, tone, &value.words(), &entry(key, value));
             let (answer, [from, _]) = (local_answer(draft, decision), table.ends(message));
             if let Some(at) = message.received_us {
-                let late = interval(time(at).saturating_sub(decision.answered));
+                let delay = interval(time(at).saturating_sub(decision.answered));
                 format!(
-                    "{answer}, and the message with value {value} from {from} arrived {late} later"
+                    "{answer}, and the message with value {value} from {from} arrived {delay} later"
                 )
             } else {
                 draft.culprit(message);
@@ -181,7 +181,9 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
                 polls::start(draft, poll)
             )
         }
-        &Cause::PollPassedSend { send, offset } => polls::passed_send(draft, send, offset),
+        &Cause::PollSkippedInFlightSend { send, offset } => {
+            polls::skipped_in_flight_send(draft, send, offset)
+        }
         &Cause::PollOutOfOrder { poll, order } => polls::out_of_order(draft, poll, order),
         &Cause::PrematureError {
             operation,
@@ -256,14 +258,14 @@ fn add_last_hop(draft: &mut Draft<'_>, decision: &Decision) {
 
 fn local_answer(draft: &mut Draft<'_>, decision: &Decision) -> String {
     add_last_hop(draft, decision);
-    let forwarded = if decision.hops.is_empty() {
+    let qualifier = if decision.hops.is_empty() {
         ""
     } else {
         "forwarded "
     };
     let f = &draft.records.operation(decision.operation).f;
     format!(
-        "{} answered the {forwarded}{f} from its own state",
+        "{} answered the {qualifier}{f} from its own state",
         decision.node
     )
 }

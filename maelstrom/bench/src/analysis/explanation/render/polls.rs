@@ -11,12 +11,15 @@ pub(super) fn start(draft: &mut Draft<'_>, poll: &PollStart) -> String {
     let (
         node,
         PollStart {
-            key, asked, first, ..
+            key,
+            requested,
+            first,
+            ..
         },
     ) = (records.node(operation), poll);
     if let Some(request) = records.request(operation) {
         let text = format!(
-            "{} asked {node} for key {} from offset {asked}.",
+            "{} asked {node} for key {} from offset {requested}.",
             records.client(operation),
             key.words()
         );
@@ -28,7 +31,7 @@ pub(super) fn start(draft: &mut Draft<'_>, poll: &PollStart) -> String {
             Record::Message(message.id),
         );
     }
-    format!("{node} answered a poll from offset {asked} starting at offset {first}")
+    format!("{node} answered a poll from offset {requested} starting at offset {first}")
 }
 
 pub(super) fn out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrder) -> String {
@@ -41,7 +44,7 @@ pub(super) fn out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrder) -> 
     format!("{node} returned the messages of one poll {order}")
 }
 
-pub(super) fn passed_send(draft: &mut Draft<'_>, send: usize, offset: i64) -> String {
+pub(super) fn skipped_in_flight_send(draft: &mut Draft<'_>, send: usize, offset: i64) -> String {
     draft.add_operation_by_index(send, Tone::Holds);
     let node = draft.records.node(draft.records.operation(send));
     format!("the poll skipped offset {offset} while its send on {node} was still in progress")

@@ -11,21 +11,21 @@ use crate::explanation::draft::Draft;
 const VALUE_CHARS_MAX: usize = 16;
 
 /// A service access that has been added as an event.
-struct ShownAccess<'a> {
+struct AccessSummary<'a> {
     node: &'a str,
     service: &'a str,
     /// The value that was read or written, unless it is too long.
     value: Option<String>,
 }
 
-impl ShownAccess<'_> {
-    fn value_or<'s>(&'s self, long: &'s str) -> &'s str {
-        self.value.as_deref().unwrap_or(long)
+impl AccessSummary<'_> {
+    fn value_or<'s>(&'s self, fallback: &'s str) -> &'s str {
+        self.value.as_deref().unwrap_or(fallback)
     }
 }
 
 /// Adds a node's read or write of a service, given the row of its request.
-fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> ShownAccess<'a> {
+fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSummary<'a> {
     let (records, table) = (draft.records, draft.records.table);
     let mut accesses = records.accesses().iter().flatten();
     let access = accesses
@@ -37,12 +37,12 @@ fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> ShownAcces
         Json::String(text) => text.clone(),
         other => other.to_string(),
     };
-    let shown = ShownAccess {
+    let summary = AccessSummary {
         node,
         service,
         value: (value.chars().count() <= VALUE_CHARS_MAX).then_some(value),
     };
-    let value = shown.value_or("its state");
+    let value = summary.value_or("its state");
     let (row, text) = if access.is_read {
         (
             access.answer,
@@ -56,10 +56,10 @@ fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> ShownAcces
     draft.message(
         &table.rows[row],
         tone,
-        shown.value_or(&table.kinds[table.rows[request].kind]),
+        summary.value_or(&table.kinds[table.rows[request].kind]),
         text,
     );
-    shown
+    summary
 }
 
 pub(super) fn lost_update(
@@ -69,7 +69,7 @@ pub(super) fn lost_update(
 ) -> String {
     let rows = &draft.records.table.rows;
     let was_stale = rows[lost].received_us < rows[read].received_us;
-    let is_same = same_read
+    let have_read_same_value = same_read
         .map(|row| add_access(draft, row, Tone::Past))
         .is_some();
     let read = add_access(draft, read, Tone::Past);
@@ -83,18 +83,18 @@ pub(super) fn lost_update(
         write.service,
         read.value_or("the same state"),
     );
-    let begin = match (was_stale, is_same) {
+    let first_clause = match (was_stale, have_read_same_value) {
         (true, _) => format!("{service} answered {b} with an old value"),
         (_, true) if a == b => format!("{b} read {old} from {service} twice"),
         (_, true) => format!("{a} and {b} both read {old} from {service}"),
         _ => format!("{b} had read an older value from {service}"),
     };
     match (&lost.value, &write.value) {
-        _ if a == b => format!("{begin}, and its second write overwrote its first"),
+        _ if a == b => format!("{first_clause}, and its second write overwrote its first"),
         (Some(first), Some(second)) => {
-            format!("{begin}, {a} wrote {first}, and {b} overwrote that with {second}")
+            format!("{first_clause}, {a} wrote {first}, and {b} overwrote that with {second}")
         }
-        _ => format!("{begin}, and {b} overwrote {a}'s write"),
+        _ => format!("{first_clause}, and {b} overwrote {a}'s write"),
     }
 }
 
@@ -154,7 +154,7 @@ pub(super) fn overwrote_after_restart(
 pub(super) fn stored_twice(draft: &mut Draft<'_>, add: usize, first: Row, again: Row) -> String {
     draft.add_operation_by_index(add, Tone::Plain);
     add_access(draft, first, Tone::Holds);
-    let ShownAccess { node, service, .. } = add_access(draft, again, Tone::Wrong);
+    let AccessSummary { node, service, .. } = add_access(draft, again, Tone::Wrong);
     let amount = &draft.records.operation(add).value;
     format!("{node} added {amount} to {service} again, although its first write had succeeded")
 }

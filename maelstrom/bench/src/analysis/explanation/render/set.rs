@@ -24,15 +24,15 @@ pub(super) fn render(
         missing.read.time,
     );
     let add_path = |draft: &mut Draft<'_>, rows: &[Row]| {
-        let added = draft.add_operation(missing.add, Tone::Plain);
+        let add_event = draft.add_operation(missing.add, Tone::Plain);
         mark(
             draft,
-            added,
+            add_event,
             &records.node(missing.add),
             Tone::Holds,
             &value,
         );
-        add_messages(draft, rows, &value).unwrap_or(added)
+        add_messages(draft, rows, &value).unwrap_or(add_event)
     };
     let (verb, text) = match cause {
         Cause::ArrivedLate { path, received } => {

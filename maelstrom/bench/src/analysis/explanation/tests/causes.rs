@@ -15,7 +15,7 @@ pub(super) fn explain_with_messages(
     history: &str,
     messages: &str,
 ) -> Explanation {
-    let (mut log, mut open) = (Vec::new(), Vec::new());
+    let (mut log, mut open_requests) = (Vec::new(), Vec::new());
     for (id, line) in messages.trim().lines().enumerate() {
         let dropped = line.trim().strip_prefix("x ");
         let words: Vec<&str> = dropped.unwrap_or(line).split_whitespace().collect();
@@ -24,11 +24,13 @@ pub(super) fn explain_with_messages(
         let mut body: Json = format!("{{{}}}", words[4..].concat()).parse().expect(line);
         body["type"] = kind.into();
         if kind == "error" || kind.ends_with("_ok") {
-            let request = open.iter().position(|(ends, _)| *ends == [to, from]);
-            body["in_reply_to"] = json!(open.remove(request.expect(line)).1);
+            let request = open_requests
+                .iter()
+                .position(|(ends, _)| *ends == [to, from]);
+            body["in_reply_to"] = json!(open_requests.remove(request.expect(line)).1);
         } else {
             body["msg_id"] = id.into();
-            open.push(([from, to], id));
+            open_requests.push(([from, to], id));
         }
         let operation = from.starts_with('c').then_some(ms / 10);
         log.push(json!([ms * 1000, id, from, to, operation, body]).to_string());
@@ -86,7 +88,7 @@ fn overwritten_addition_of_zero_is_not_a_cause() {
 }
 
 #[test]
-fn handlers_of_one_node_lose_an_update_unless_the_second_write_has_both() {
+fn concurrent_handlers_lose_an_update_unless_the_second_write_includes_both_additions() {
     let cause = |last| {
         explain_with_messages(&GCounter, &adds([3, 4], "1"), &race("n0", ["0", "3", last])).cause
     };
@@ -98,7 +100,7 @@ fn handlers_of_one_node_lose_an_update_unless_the_second_write_has_both() {
 }
 
 #[test]
-fn lost_element_is_explained_by_the_write_without_it() {
+fn lost_element_is_explained_by_the_write_that_omits_it() {
     let cause = |last| {
         explain_with_messages(
             &GSet,
@@ -136,9 +138,9 @@ fn same_offset_shows_the_reads_and_writes_of_the_log() {
 
 #[test]
 fn refused_compare_and_set_is_a_cause_unless_it_was_retried() {
-    let cause = |then: &str| {
+    let cause = |follow_up: &str| {
         let refused = "0 c0 n0 add\n1 n0 lin-kv cas\n2 lin-kv n0 error \"code\": 22";
-        let messages = format!("{refused}{then}\n9 n0 c0 add_ok");
+        let messages = format!("{refused}{follow_up}\n9 n0 c0 add_ok");
         explain_with_messages(&GCounter, &adds([3, 4], "1"), &messages).cause
     };
     assert_eq!(
@@ -327,13 +329,13 @@ fn stale_read_is_blamed_on_the_node_that_served_it() {
         1 ok write [3 8]
         2 invoke read [3 nil]
         2 ok read [3 7]";
-    let explanation = |on_n0: &str| {
+    let explanation = |extra_messages: &str| {
         let messages = format!(
             r#"20 c1 n1 write "key": 3, "value": 8
             x 21 n1 n2 copy "key": 3, "value": 8
             22 n1 c1 write_ok
             40 c2 n2 read "key": 3
-            41 n2 n0 read "key": 3{on_n0}
+            41 n2 n0 read "key": 3{extra_messages}
             44 n0 n2 read_ok "value": 7
             45 n2 c2 read_ok "value": 7"#
         );

@@ -5,9 +5,9 @@ use crate::net::Intervention;
 
 /// Explains `LOST`, in which the message with value 8 to n2 was dropped. `delivered` is n2's final read in the replay
 /// that delivers this message, and `without_faults` is its final read in the replay without faults.
-fn tested(delivered: &str, without_faults: &str) -> Explanation {
+fn explain_with_replays(delivered: &str, without_faults: &str) -> Explanation {
     let settings = Settings::new(&Broadcast, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
-    let checked = |text: &str| {
+    let check_history = |text: &str| {
         let history = notation::history(text);
         (check::check(&history, &Broadcast, &settings, None), history)
     };
@@ -23,18 +23,18 @@ fn tested(delivered: &str, without_faults: &str) -> Explanation {
         } else {
             without_faults
         };
-        Some(checked(&format!(
+        Some(check_history(&format!(
             "1 invoke broadcast 8\n1 ok broadcast 8\n1 invoke broadcast 9\n1 ok broadcast 9\n\
              1 invoke read nil\n1 ok read [8 9]\n2 invoke read nil\n2 ok read {read}"
         )))
     };
-    let (results, history) = checked(LOST);
+    let (results, history) = check_history(LOST);
     Explanation::tested(&results, &history, &table, &replay).unwrap()
 }
 
 #[test]
 fn cause_is_confirmed_if_the_replay_passes() {
-    let explanation = tested("[8 9]", "[8 9]");
+    let explanation = explain_with_replays("[8 9]", "[8 9]");
     assert_eq!(explanation.cause_name, Some("never-resent"));
     assert_eq!(
         explanation.evidence,
@@ -44,7 +44,7 @@ fn cause_is_confirmed_if_the_replay_passes() {
 
 #[test]
 fn cause_is_refuted_if_the_anomaly_remains() {
-    let explanation = tested("[9]", "[9]");
+    let explanation = explain_with_replays("[9]", "[9]");
     assert_eq!(
         (explanation.cause_name, explanation.evidence),
         (None, Some(Evidence::NeedsNoFaults))
@@ -52,10 +52,10 @@ fn cause_is_refuted_if_the_anomaly_remains() {
 }
 
 #[test]
-fn cause_of_one_of_several_anomalies_needs_a_passing_run_without_faults() {
+fn partial_fix_confirms_a_cause_only_if_the_fault_free_replay_passes() {
     assert_eq!(
-        tested("[8]", "[8 9]").evidence,
+        explain_with_replays("[8]", "[8 9]").evidence,
         Some(Evidence::ReplayCures(Intervention::Deliver(3)))
     );
-    assert_eq!(tested("[8]", "[8]").cause_name, None);
+    assert_eq!(explain_with_replays("[8]", "[8]").cause_name, None);
 }

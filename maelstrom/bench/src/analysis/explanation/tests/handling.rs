@@ -40,9 +40,9 @@ fn stale_transaction_is_blamed_on_a_node_that_answered_locally() {
         1 ok txn [[:r 8 []]]
         0 invoke txn [[:r 8 nil]]
         0 ok txn [[:r 8 [3]]]";
-    let cause = |on_n1: &str| {
+    let cause = |extra_messages: &str| {
         let messages = format!(
-            "0 c0 n0 txn\n1 n0 lin-kv cas\n2 lin-kv n0 cas_ok\n3 n0 c0 txn_ok\n20 c1 n1 txn{on_n1}\n23 n1 c1 txn_ok"
+            "0 c0 n0 txn\n1 n0 lin-kv cas\n2 lin-kv n0 cas_ok\n3 n0 c0 txn_ok\n20 c1 n1 txn{extra_messages}\n23 n1 c1 txn_ok"
         );
         explain_with_messages(&TxnListAppend, history, &messages).cause_name
     };
@@ -51,7 +51,7 @@ fn stale_transaction_is_blamed_on_a_node_that_answered_locally() {
 }
 
 #[test]
-fn gap_in_a_poll_is_blamed_on_a_send_only_while_it_is_in_progress() {
+fn gap_in_a_poll_is_blamed_on_a_send_only_if_that_send_is_in_flight() {
     let cause = |before: &str, after: &str| {
         let history = format!(
             r#"0 invoke send [[:send "k" 5]]
@@ -87,7 +87,7 @@ fn skipped_first_offsets_of_two_keys_are_a_cause() {
 }
 
 #[test]
-fn order_of_a_missorted_poll_is_named() {
+fn out_of_order_poll_is_explained_by_its_actual_sort_order() {
     let cause = |polled: &str| {
         let history = format!(
             r#"0 invoke send [[:send "k" 5] [:send "k" 6] [:send "k" 7]]

@@ -101,14 +101,14 @@ fn lost_value_is_explained_by_the_message_that_was_dropped() {
              partition dropped the message, and no node sent it again."
         ]
     );
-    let shown: Vec<Record> = explanation
+    let records: Vec<Record> = explanation
         .events
         .iter()
         .map(|event| event.record)
         .collect();
     assert!(
-        shown.contains(&Record::Message(4)) && shown.contains(&Record::Operation(11)),
-        "{shown:?}"
+        records.contains(&Record::Message(4)) && records.contains(&Record::Operation(11)),
+        "{records:?}"
     );
     let Picture::Timeline(timeline) = &explanation.picture else {
         panic!("the picture should be a timeline");
@@ -122,7 +122,7 @@ fn lost_value_is_explained_by_the_message_that_was_dropped() {
 }
 
 #[test]
-fn equal_number_in_another_field_does_not_carry_the_value() {
+fn same_number_in_an_unrelated_field_is_not_mistaken_for_the_value() {
     // The field `waited` is 8 both before and after the value 8 is broadcast.
     let log = [
         REQUESTS[0],
@@ -179,7 +179,7 @@ fn explanation_without_messages_uses_only_the_history() {
 }
 
 #[test]
-fn node_that_is_not_known_is_left_out() {
+fn explanation_names_only_clients_if_nodes_are_unknown() {
     let texts = |workload: &dyn Workload, history: &str| {
         let explanation =
             explain_with_settings(&Settings::of_history(workload), workload, history, &[]);
@@ -297,7 +297,7 @@ fn duplicate_id_is_explained_by_both_nodes() {
 }
 
 #[test]
-fn wrong_echo_is_one_event() {
+fn wrong_echo_is_explained_with_one_event() {
     let explanation = explain_run(&Echo, "0 invoke echo \"a\"\n0 ok echo {:echo \"b\"}", &[]);
     assert_eq!(
         explanation.headline(),
@@ -307,7 +307,7 @@ fn wrong_echo_is_one_event() {
 }
 
 #[test]
-fn addition_of_the_missing_amount_is_not_blamed() {
+fn addition_is_not_blamed_just_because_it_equals_the_missing_amount() {
     let history = "
         0 invoke add 5
         0 ok add 5
@@ -507,24 +507,24 @@ fn lost_update_is_explained_by_the_two_reads_of_the_same_value() {
         1 ok add 1
         2 invoke read nil :final? true
         2 ok read 1 :final? true";
-    let ask = |at: u64, id: u64, node: &str, body: &str| {
+    let service_request = |at: u64, id: u64, node: &str, body: &str| {
         let request =
             format!(r#"[{at},{id},"{node}","seq-kv",null,{{{body},"key":"sum","msg_id":{id}}}]"#);
         [request, format!("[{at},{id}]")]
     };
-    let answer = |at: u64, id: u64, node: &str, to: u64, body: &str| {
+    let service_reply = |at: u64, id: u64, node: &str, to: u64, body: &str| {
         let reply = format!(r#"[{at},{id},"seq-kv","{node}",null,{{{body},"in_reply_to":{to}}}]"#);
         [reply, format!("[{at},{id}]")]
     };
     let log = [
-        ask(1000, 1, "n0", r#""type":"read""#),
-        ask(1100, 2, "n1", r#""type":"read""#),
-        answer(1200, 3, "n0", 1, r#""type":"read_ok","value":0"#),
-        answer(1300, 4, "n1", 2, r#""type":"read_ok","value":0"#),
-        ask(1400, 5, "n0", r#""type":"write","value":3"#),
-        answer(1500, 6, "n0", 5, r#""type":"write_ok""#),
-        ask(1600, 7, "n1", r#""type":"write","value":1"#),
-        answer(1700, 8, "n1", 7, r#""type":"write_ok""#),
+        service_request(1000, 1, "n0", r#""type":"read""#),
+        service_request(1100, 2, "n1", r#""type":"read""#),
+        service_reply(1200, 3, "n0", 1, r#""type":"read_ok","value":0"#),
+        service_reply(1300, 4, "n1", 2, r#""type":"read_ok","value":0"#),
+        service_request(1400, 5, "n0", r#""type":"write","value":3"#),
+        service_reply(1500, 6, "n0", 5, r#""type":"write_ok""#),
+        service_request(1600, 7, "n1", r#""type":"write","value":1"#),
+        service_reply(1700, 8, "n1", 7, r#""type":"write_ok""#),
     ];
     let log: Vec<&str> = log.iter().flatten().map(String::as_str).collect();
     let explanation = explain_run(&GCounter, history, &log);

@@ -45,7 +45,7 @@ impl Alignment {
         for requests in clients.values() {
             // Match each client to the process that fits best. The right process has an open operation whenever the
             // client sends a request, and has usually just invoked that operation.
-            let fit = |spans: &&Vec<Span>| {
+            let mismatch = |spans: &&Vec<Span>| {
                 let (mut misses, mut delay_us) = (0, 0);
                 for request in requests {
                     let at_us = request.sent_us - origin_us;
@@ -56,7 +56,7 @@ impl Alignment {
                 }
                 (misses, delay_us)
             };
-            let Some(spans) = processes.values().min_by_key(fit) else {
+            let Some(spans) = processes.values().min_by_key(mismatch) else {
                 continue;
             };
             operations.extend(requests.iter().filter_map(|request| {
@@ -80,7 +80,7 @@ fn spans_by_process(history: &History) -> BTreeMap<u64, Vec<Span>> {
             processes.entry(process).or_default().push(Span {
                 index: invocation.index,
                 invoked_us: invocation.time.as_micros() as i64,
-                completed_us: completion.map_or(i64::MAX, |it| it.time.as_micros() as i64),
+                completed_us: completion.map_or(i64::MAX, |entry| entry.time.as_micros() as i64),
             });
         }
     }
@@ -111,8 +111,8 @@ fn origin(requests: &[Request<'_>], processes: &BTreeMap<u64, Vec<Span>>) -> Opt
 
 /// Returns the operation in `spans` that is open at `at_us`.
 fn open_at(spans: &[Span], at_us: i64) -> Option<&Span> {
-    let begun = spans.partition_point(|span| span.invoked_us <= at_us);
-    spans[..begun]
+    let invoked_count = spans.partition_point(|span| span.invoked_us <= at_us);
+    spans[..invoked_count]
         .last()
         .filter(|span| at_us <= span.completed_us)
 }

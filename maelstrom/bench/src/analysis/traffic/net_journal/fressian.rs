@@ -81,7 +81,9 @@ impl<'a> Reader<'a> {
             0xe2 | 0xe3 => self.long_text(code == 0xe2)?.into(),
             // A keyword is encoded as its namespace followed by its name.
             0xca => match [self.value()?, self.value()?] {
-                [Json::String(space), Json::String(name)] => format!("{space}/{name}").into(),
+                [Json::String(namespace), Json::String(name)] => {
+                    format!("{namespace}/{name}").into()
+                }
                 [_, name] => name,
             },
             0xe4..=0xeb => self.list(usize::from(code - 0xe4))?,

@@ -75,10 +75,12 @@ pub fn read_net_journal(
             .extension()
             .is_some_and(|extension| extension == "fressian")
         {
-            let read = fs::read(&file)
+            let file_events = fs::read(&file)
                 .map_err(Into::into)
                 .and_then(|bytes| read_events(&bytes));
-            events.extend(read.with_context(|| format!("Maelstrom's journal {}", file.display()))?);
+            events.extend(
+                file_events.with_context(|| format!("Maelstrom's journal {}", file.display()))?,
+            );
         }
     }
     table_of(events, history, has_partitions)

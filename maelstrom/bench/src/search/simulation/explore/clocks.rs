@@ -83,7 +83,7 @@ impl Clocks {
 
     /// Advances one clock until a node produces output, but by at most `limit`. Returns the elapsed time and the
     /// output.
-    pub(super) fn pass(
+    pub(super) fn advance(
         &mut self,
         clock: usize,
         limit: Duration,
@@ -91,37 +91,37 @@ impl Clocks {
         let host = &mut self.hosts[clock];
         let begin = host.now();
         let event = host.wait(Some(begin + limit))?;
-        let passed = host.now() - begin;
+        let total_elapsed = host.now() - begin;
         self.is_busy[clock] = true;
         let event = match event {
             Event::TimeReached => None,
             event => Some(self.to_cluster_index(clock, event)),
         };
-        Ok((passed, event))
+        Ok((total_elapsed, event))
     }
 
     /// Advances all clocks in turn until a node produces output or `limit` has elapsed. Returns the elapsed time and
     /// the output.
     pub(super) fn run_freely(&mut self, limit: Duration) -> Result<(Duration, Option<Event>)> {
-        let mut passed = Duration::ZERO;
+        let mut total_elapsed = Duration::ZERO;
         loop {
             while let Some(clock) = self
                 .remaining
                 .iter()
                 .position(|remaining| !remaining.is_zero())
             {
-                let (elapsed, event) = self.pass(clock, self.remaining[clock])?;
+                let (elapsed, event) = self.advance(clock, self.remaining[clock])?;
                 self.remaining[clock] = self.remaining[clock].saturating_sub(elapsed);
                 match event {
                     None => self.remaining[clock] = Duration::ZERO,
-                    event => return Ok((passed, event)),
+                    event => return Ok((total_elapsed, event)),
                 }
             }
-            let slice = SLICE.min(limit - passed);
+            let slice = SLICE.min(limit - total_elapsed);
             if slice.is_zero() {
-                return Ok((passed, None));
+                return Ok((total_elapsed, None));
             }
-            passed += slice;
+            total_elapsed += slice;
             self.remaining.fill(slice);
         }
     }

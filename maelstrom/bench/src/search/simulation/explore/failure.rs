@@ -12,7 +12,7 @@ use crate::simulation::scenario::Scenario;
 use crate::text::shortened;
 use serde_json::Value as Json;
 
-use super::races::untangled;
+use super::races::causally_grouped;
 
 /// The maximum number of rounds of delta debugging. One round may enable further reductions in the next.
 const ROUNDS_MAX: usize = 4;
@@ -31,7 +31,7 @@ pub(in crate::search::simulation) struct Failure {
 }
 
 /// A schedule for which the scenario panicked.
-struct Failed {
+struct FailedAttempt {
     check_result: CheckResult,
     steps: Vec<Step>,
 }
@@ -40,16 +40,16 @@ struct Failed {
 pub(super) fn smallest(
     scope: &Scope,
     steps: Vec<Step>,
-    described: &Scenario,
+    reporter: &Scenario,
     scenario: &impl Fn(&Order),
 ) -> Failure {
     let mut best = shorten(scope, steps, scenario);
     let order = Order::new(scope, Strategy::only(best.clone()), None);
     attempt(&order, scenario);
     if let Some(trace) = order.0.trace.take() {
-        best = untangled(&trace.taken);
+        best = causally_grouped(&trace.executed);
     }
-    let replay = described.replay_of(&format!("EDDY_SCHEDULE={}", to_text(&best)));
+    let replay = reporter.replay_of(&format!("EDDY_SCHEDULE={}", to_text(&best)));
     let order = Order::new(scope, Strategy::only(best), Some(replay.clone()));
     attempt(&order, scenario);
     let trace = order.0.trace.take().unwrap_or_default();
@@ -62,14 +62,14 @@ pub(super) fn smallest(
 
 /// Removes steps as long as the run still fails in the same way.
 pub(super) fn shorten(scope: &Scope, steps: Vec<Step>, scenario: &impl Fn(&Order)) -> Vec<Step> {
-    let perform = |steps| attempt(&Order::new(scope, Strategy::only(steps), None), scenario);
-    let Some(original) = perform(steps.clone()) else {
+    let run_schedule = |steps| attempt(&Order::new(scope, Strategy::only(steps), None), scenario);
+    let Some(original) = run_schedule(steps.clone()) else {
         return steps;
     };
     // Reverse the list so that delta debugging removes the last steps first. Steps after the failure are the most
     // likely to be unnecessary.
     let reversed = |steps: Vec<Step>| -> Vec<Step> { steps.into_iter().rev().collect() };
-    let test = |steps| match perform(reversed(steps)) {
+    let test = |steps| match run_schedule(reversed(steps)) {
         Some(failed) if failed.check_result.fails_like(&original.check_result) => {
             Tested::Fails(reversed(failed.steps))
         }
@@ -77,9 +77,9 @@ pub(super) fn shorten(scope: &Scope, steps: Vec<Step>, scenario: &impl Fn(&Order
     };
     let mut best = reversed(original.steps.clone());
     for _ in 0..ROUNDS_MAX {
-        let before = best.len();
+        let previous_length = best.len();
         best = delta_debug(best, test);
-        if best.len() == before {
+        if best.len() == previous_length {
             break;
         }
     }
@@ -87,12 +87,12 @@ pub(super) fn shorten(scope: &Scope, steps: Vec<Step>, scenario: &impl Fn(&Order
 }
 
 /// Runs a schedule. Returns the failure, if there is one.
-fn attempt(order: &Order, scenario: &impl Fn(&Order)) -> Option<Failed> {
-    let ended = quietly(|| scenario(order));
+fn attempt(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttempt> {
+    let outcome = quietly(|| scenario(order));
     crate::simulation::tally::take();
     let steps = order.0.trace.borrow().as_ref().map(Trace::steps)?;
     let check_result = order.0.check_result.take()?;
-    ended.err().map(|_| Failed {
+    outcome.err().map(|_| FailedAttempt {
         check_result,
         steps,
     })
@@ -102,15 +102,15 @@ impl Failure {
     /// Describes a schedule with one line per step. A request and its reply share a line if they are consecutive.
     pub(super) fn describe(trace: &Trace) -> Vec<String> {
         let mut lines: Vec<String> = Vec::new();
-        for (at, (taken, content)) in trace.taken.iter().zip(&trace.contents).enumerate() {
-            let before = at
+        for (at, (executed, content)) in trace.executed.iter().zip(&trace.contents).enumerate() {
+            let previous = at
                 .checked_sub(1)
-                .map(|before| trace.taken[before].effect.step);
+                .map(|previous| trace.executed[previous].effect.step);
             let operations = trace.operations.get(at).map_or(&[][..], Vec::as_slice);
             let operations = describe_operations(operations, trace);
-            match (before, taken.effect.step, lines.last_mut()) {
+            match (previous, executed.effect.step, lines.last_mut()) {
                 (Some(Step::Deliver(request)), Step::Deliver(reply), Some(line))
-                    if taken.enabled_by == at.checked_sub(1)
+                    if executed.enabled_by == at.checked_sub(1)
                         && (request.src, request.dest) == (reply.dest, reply.src) =>
                 {
                     *line += &format!(" → {}{operations}", describe_body(content));

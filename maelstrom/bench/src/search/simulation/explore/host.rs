@@ -39,7 +39,7 @@ pub(super) struct ScheduledHost {
     /// Whether the nodes run freely after the last step.
     runs_after_last_step: bool,
     strategy: Strategy,
-    next_given: usize,
+    next_prefix_index: usize,
     /// The sleep set: steps that need not be taken now, because another schedule covers them.
     asleep: Vec<Effect>,
     ledger: Ledger,
@@ -57,11 +57,11 @@ impl ScheduledHost {
     ) -> ScheduledHost {
         script.control();
         in_flight.hold_new(true);
-        if let Continuation::Sample(sampler) = &mut strategy.then {
+        if let Continuation::Sample(sampler) = &mut strategy.continuation {
             sampler.begin(node_count);
         }
         let mut ledger = Ledger::new(node_count, script, in_flight);
-        if strategy.given.is_empty() {
+        if strategy.prefix.is_empty() {
             ledger.trace.asleep.push(strategy.asleep());
         }
         ScheduledHost {
@@ -73,7 +73,7 @@ impl ScheduledHost {
             runs_after_last_step,
             asleep: strategy.asleep(),
             strategy,
-            next_given: 0,
+            next_prefix_index: 0,
             ledger,
             end: None,
         }
@@ -92,8 +92,8 @@ impl ScheduledHost {
             return Ok(Event::TimeReached);
         }
         let limit = until.map_or(FREE_RUN_MAX, |until| until.saturating_sub(self.now));
-        let (passed, event) = self.clocks.run_freely(limit)?;
-        self.now += passed;
+        let (elapsed, event) = self.clocks.run_freely(limit)?;
+        self.now += elapsed;
         match event {
             None if until.is_none() => bail!("the run does not end: all nodes wait for messages"),
             event => Ok(event.unwrap_or(Event::TimeReached)),
@@ -116,7 +116,7 @@ impl ScheduledHost {
         let Some(effect) = self.ledger.close_step() else {
             return;
         };
-        if self.ledger.trace.taken.len() >= self.strategy.given.len() {
+        if self.ledger.trace.executed.len() >= self.strategy.prefix.len() {
             self.asleep.retain(|asleep| !asleep.depends_on(&effect));
             self.ledger.trace.asleep.push(self.asleep.clone());
         }
@@ -124,22 +124,22 @@ impl ScheduledHost {
 
     /// Returns the next step, or the reason why the schedule ends.
     fn choose(&mut self) -> Result<Step, End> {
-        while let Some(&step) = self.strategy.given.get(self.next_given) {
-            self.next_given += 1;
+        while let Some(&step) = self.strategy.prefix.get(self.next_prefix_index) {
+            self.next_prefix_index += 1;
             if self.ledger.is_possible(step) {
                 return Ok(step);
             }
-            if !matches!(self.strategy.then, Continuation::Stop) {
-                return Err(End::Differs(step));
+            if !matches!(self.strategy.continuation, Continuation::Stop) {
+                return Err(End::Diverged(step));
             }
         }
-        if self.ledger.trace.taken.len() >= STEPS_MAX {
+        if self.ledger.trace.executed.len() >= STEPS_MAX {
             return Err(End::TooLong);
         }
         let possible = self.ledger.possible();
         let steps = possible.iter().map(|(step, _)| *step);
         self.ledger.trace.possible.push(steps.clone().collect());
-        match &mut self.strategy.then {
+        match &mut self.strategy.continuation {
             _ if possible.is_empty() => Err(End::Complete),
             Continuation::Stop => Err(End::Complete),
             Continuation::Search { .. } => {
@@ -155,20 +155,20 @@ impl ScheduledHost {
         let number = self.ledger.open_step(step, self.clocks.is_shared());
         self.now += STEP;
         match (step, number) {
-            (Step::Begin(thread), _) => self.ledger.script.tell(thread),
+            (Step::Begin(thread), _) => self.ledger.script.release(thread),
             (Step::Deliver(_), Some(number)) => drop(self.ledger.in_flight.deliver(number)),
             (Step::Copy(_), Some(number)) => drop(self.ledger.in_flight.deliver_copy(number)),
             (Step::Drop(_), Some(number)) => drop(self.ledger.in_flight.drop_message(number)),
             (Step::Crash(node), _) => return Ok(Event::Crash { node }),
             (Step::Timeout(clock), _) => {
-                let (passed, event) = self.clocks.pass(clock, TIMEOUT_MAX)?;
+                let (elapsed, event) = self.clocks.advance(clock, TIMEOUT_MAX)?;
                 // Advance the clients' clock only if it is shared with the nodes. Otherwise the clients keep waiting
                 // for their replies.
                 if self.clocks.is_shared() {
-                    self.now += passed;
+                    self.now += elapsed;
                 }
                 return match event {
-                    None if matches!(self.strategy.then, Continuation::Search { .. }) => {
+                    None if matches!(self.strategy.continuation, Continuation::Search { .. }) => {
                         self.give_up(End::Silent)
                     }
                     event => Ok(event.unwrap_or(Event::TimeReached)),

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use glomers::stable_hash_with;
 
-use super::races::Taken;
-use super::sampler::Possible;
+use super::races::ExecutedStep;
+use super::sampler::EnabledStep;
 use super::step::{Effect, Packet, Place, Step};
 use super::trace::Trace;
 use crate::history::Process;
 use crate::net::{InFlight, Message};
-use crate::simulation::script::{Script, ends};
+use crate::simulation::script::{Script, is_completion};
 
 /// The record of a schedule.
 pub(super) struct Ledger {
@@ -59,16 +59,17 @@ impl Ledger {
     }
 
     pub(super) fn into_trace(mut self) -> Trace {
-        let all = self.local_state(Place::Everywhere);
-        self.trace.states.push(all);
-        self.trace.fingerprint = stable_hash_with(self.trace.fingerprint, &all.to_le_bytes());
+        let global_state = self.local_state(Place::Everywhere);
+        self.trace.states.push(global_state);
+        self.trace.fingerprint =
+            stable_hash_with(self.trace.fingerprint, &global_state.to_le_bytes());
         self.trace.local_states = self.local_states;
         self.trace
     }
 
     /// Records and returns the effect of the last step. Call this once all nodes are idle.
     pub(super) fn close_step(&mut self) -> Option<Effect> {
-        let last = self.trace.taken.len().checked_sub(1);
+        let last = self.trace.executed.len().checked_sub(1);
         for (number, message) in self.in_flight.list_from(self.next_number) {
             self.next_number = number + 1;
             let (src, dest) = (message.src.index(), message.dest.index());
@@ -87,14 +88,14 @@ impl Ledger {
             self.pending.insert(number, pending);
         }
         let last = last.filter(|_| std::mem::take(&mut self.is_step_open))?;
-        let operations = self.script.take_news();
+        let operations = self.script.take_new_entries();
         for operation in &operations {
             let Process::Client(process) = operation.process else {
                 continue;
             };
             let thread = process as usize % self.script.threads();
-            if ends(operation) {
-                self.trace.taken[last].effect.completes = true;
+            if is_completion(operation) {
+                self.trace.executed[last].effect.completes = true;
                 self.freed_by.insert(thread, last);
                 // Adding the hashes makes the result independent of the order in which operations ended.
                 self.ended = self
@@ -106,24 +107,25 @@ impl Ledger {
             }
         }
         self.trace.operations.push(operations);
-        Some(self.trace.taken[last].effect)
+        Some(self.trace.executed[last].effect)
     }
 
     /// Returns the enabled deliveries and invocations, each with the step that enabled it. Unlike faults, these steps
     /// must happen eventually.
-    pub(super) fn possible(&self) -> Vec<Possible> {
-        let arrivals = self.pending.values();
-        let arrivals = arrivals.map(|it| (Step::Deliver(it.packet), it.sent_by));
-        let begins = self.script.ready().into_iter();
-        let begins = begins.map(|it| (Step::Begin(it), self.freed_by.get(&it).copied()));
-        arrivals.chain(begins).collect()
+    pub(super) fn possible(&self) -> Vec<EnabledStep> {
+        let deliveries = self.pending.values();
+        let deliveries = deliveries.map(|entry| (Step::Deliver(entry.packet), entry.sent_by));
+        let invocations = self.script.ready().into_iter();
+        let invocations =
+            invocations.map(|thread| (Step::Begin(thread), self.freed_by.get(&thread).copied()));
+        deliveries.chain(invocations).collect()
     }
 
     pub(super) fn is_possible(&self, step: Step) -> bool {
         match step {
             Step::Begin(thread) => self.script.ready().contains(&thread),
             Step::Deliver(packet) | Step::Copy(packet) | Step::Drop(packet) => {
-                self.pending.values().any(|it| it.packet == packet)
+                self.pending.values().any(|entry| entry.packet == packet)
             }
             Step::Timeout(node) | Step::Crash(node) => node < self.trace.nodes,
         }
@@ -134,7 +136,10 @@ impl Ledger {
         let nodes = self.trace.nodes;
         let place = step.place(nodes, has_shared_clock);
         let pending = |packet: Packet| {
-            let found = self.pending.iter().find(|(_, it)| it.packet == packet);
+            let found = self
+                .pending
+                .iter()
+                .find(|(_, entry)| entry.packet == packet);
             found.expect("only a message in flight can be chosen")
         };
         let (number, enabled_by, content) = match step {
@@ -144,9 +149,9 @@ impl Ledger {
                 (None, freed_by, format!("{thread} {next:?}"))
             }
             Step::Deliver(packet) | Step::Copy(packet) | Step::Drop(packet) => {
-                let (number, it) = pending(packet);
-                let content = format!("{} {}", packet.src, it.message.body);
-                (Some(*number), it.sent_by, content)
+                let (number, entry) = pending(packet);
+                let content = format!("{} {}", packet.src, entry.message.body);
+                (Some(*number), entry.sent_by, content)
             }
             Step::Timeout(_) => (None, None, "time".to_owned()),
             Step::Crash(_) => (None, None, "crash".to_owned()),
@@ -155,8 +160,8 @@ impl Ledger {
             self.pending.remove(&number);
         }
         let local_state = self.local_state(place);
-        let all = self.local_state(Place::Everywhere);
-        self.trace.states.push(all);
+        let global_state = self.local_state(Place::Everywhere);
+        self.trace.states.push(global_state);
         let after = stable_hash_with(local_state, content.as_bytes());
         match place {
             Place::Network => {}
@@ -171,7 +176,7 @@ impl Ledger {
             place,
             completes: false,
         };
-        self.trace.taken.push(Taken {
+        self.trace.executed.push(ExecutedStep {
             effect,
             enabled_by,
             local_state,

@@ -24,14 +24,14 @@ pub(super) struct Limits {
 
 /// The local states in which a node waits only for messages. A timeout in such a state has no effect.
 #[derive(Default)]
-pub(super) struct Silence(Mutex<BTreeSet<(Place, u64)>>);
+pub(super) struct IdleStates(Mutex<BTreeSet<(Place, u64)>>);
 
-impl Silence {
+impl IdleStates {
     /// Records the state before the last step of `trace`, which must be a timeout that had no effect.
     pub(super) fn record(&self, trace: &Trace) {
-        let last = trace.taken.last().expect("a schedule ends in a timeout");
+        let last = trace.executed.last().expect("a schedule ends in a timeout");
         let state = match last.effect.place {
-            Place::Everywhere => trace.states[trace.taken.len() - 1],
+            Place::Everywhere => trace.states[trace.executed.len() - 1],
             _ => last.local_state,
         };
         let mut states = self.0.lock().expect("recording a state does not panic");
@@ -46,7 +46,7 @@ impl Silence {
 
 impl Limits {
     /// Returns whether every possible step is explored in the state after `at` steps.
-    pub(super) fn takes_all(&self, at: usize) -> bool {
+    pub(super) fn explores_all_steps(&self, at: usize) -> bool {
         !self.is_reduced || at < self.split
     }
 
@@ -59,42 +59,44 @@ impl Limits {
         trace: &Trace,
         at: usize,
         possible: &[Step],
-        silence: &Silence,
+        idle_states: &IdleStates,
     ) -> Vec<Step> {
-        let takes_all = self.takes_all(at);
-        let next: Vec<Step> = match trace.taken.get(at) {
-            Some(taken) if !takes_all => vec![taken.effect.step],
+        let explores_all_steps = self.explores_all_steps(at);
+        let next: Vec<Step> = match trace.executed.get(at) {
+            Some(executed) if !explores_all_steps => vec![executed.effect.step],
             // Consider every possible step. If this schedule was abandoned here, other schedules continue with each of
             // them.
             _ => possible.to_vec(),
         };
-        let is_complete = at == trace.taken.len() && trace.end == Some(End::Complete);
+        let is_complete = at == trace.executed.len() && trace.end == Some(End::Complete);
         let concerns = |node: &usize| {
-            takes_all || is_complete || next.iter().any(|step| self.concerns(*step, *node))
+            explores_all_steps || is_complete || next.iter().any(|step| self.concerns(*step, *node))
         };
         let nodes: Vec<usize> = (0..self.nodes).filter(concerns).collect();
-        let used = |is_kind: fn(&Step) -> bool| {
-            let steps = trace.taken[..at].iter().map(|taken| taken.effect.step);
+        let count_used = |is_kind: fn(&Step) -> bool| {
+            let steps = trace.executed[..at]
+                .iter()
+                .map(|executed| executed.effect.step);
             steps.filter(is_kind).count()
         };
-        let mut branches = match takes_all {
+        let mut branches = match explores_all_steps {
             true => possible.to_vec(),
             false => Vec::new(),
         };
-        if used(|step| matches!(step, Step::Timeout(_))) < self.timeouts {
-            branches.extend(self.timeouts(trace, at, &nodes, silence));
+        if count_used(|step| matches!(step, Step::Timeout(_))) < self.timeouts {
+            branches.extend(self.timeouts(trace, at, &nodes, idle_states));
         }
-        if used(|step| matches!(step, Step::Crash(_))) < self.crashes {
+        if count_used(|step| matches!(step, Step::Crash(_))) < self.crashes {
             branches.extend(nodes.iter().copied().map(Step::Crash));
         }
         let packets = next
             .iter()
             .filter_map(|step| step.packet_between(self.nodes));
         let packets: Vec<Packet> = packets.collect();
-        if used(|step| matches!(step, Step::Drop(_))) < self.losses {
+        if count_used(|step| matches!(step, Step::Drop(_))) < self.losses {
             branches.extend(packets.iter().copied().map(Step::Drop));
         }
-        if used(|step| matches!(step, Step::Copy(_))) < self.copies {
+        if count_used(|step| matches!(step, Step::Copy(_))) < self.copies {
             branches.extend(packets.iter().copied().map(Step::Copy));
         }
         branches
@@ -106,19 +108,25 @@ impl Limits {
         [Place::Node(node), Place::Everywhere].contains(&place)
     }
 
-    fn timeouts(&self, trace: &Trace, at: usize, nodes: &[usize], silence: &Silence) -> Vec<Step> {
+    fn timeouts(
+        &self,
+        trace: &Trace,
+        at: usize,
+        nodes: &[usize],
+        idle_states: &IdleStates,
+    ) -> Vec<Step> {
         if self.has_shared_clock {
-            let is_silent = silence.contains(Place::Everywhere, trace.states[at]);
+            let is_silent = idle_states.contains(Place::Everywhere, trace.states[at]);
             return Vec::from_iter((!is_silent).then_some(Step::Timeout(0)));
         }
         let is_silent = |node: usize| {
             let place = Place::Node(node);
-            let state = match trace.taken.get(at) {
+            let state = match trace.executed.get(at) {
                 Some(next) if next.effect.place == place => Some(next.local_state),
                 Some(_) => None,
                 None => Some(trace.local_states.get(&place).copied().unwrap_or_default()),
             };
-            state.is_some_and(|state| silence.contains(place, state))
+            state.is_some_and(|state| idle_states.contains(place, state))
         };
         let timeouts = nodes.iter().filter(|&&node| !is_silent(node));
         timeouts.copied().map(Step::Timeout).collect()

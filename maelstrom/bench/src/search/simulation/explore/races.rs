@@ -9,7 +9,7 @@ use super::step::{Effect, Step};
 
 /// A step of a run.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Taken {
+pub(super) struct ExecutedStep {
     pub(super) effect: Effect,
     /// The step that enabled this one, by sending its message or by ending the client's previous operation.
     pub(super) enabled_by: Option<usize>,
@@ -48,20 +48,20 @@ impl Predecessors {
 }
 
 /// Returns the happens-before predecessors of each step of a run, and the pairs of steps that race.
-fn order(run: &[Taken]) -> (Vec<Predecessors>, Vec<(usize, usize)>) {
+fn order(run: &[ExecutedStep]) -> (Vec<Predecessors>, Vec<(usize, usize)>) {
     let mut predecessors: Vec<Predecessors> = Vec::with_capacity(run.len());
     let mut races = Vec::new();
-    for (later, taken) in run.iter().enumerate() {
+    for (later, executed) in run.iter().enumerate() {
         let mut before = Predecessors::new(run.len());
         // Go backward, so that a step that is already a predecessor through a later step does not count as a race.
         for earlier in (0..later).rev() {
             if before.contains(earlier) {
                 continue;
             }
-            let enables = taken.enabled_by == Some(earlier);
-            if enables || taken.effect.depends_on(&run[earlier].effect) {
+            let is_enabler = executed.enabled_by == Some(earlier);
+            if is_enabler || executed.effect.depends_on(&run[earlier].effect) {
                 before.extend(earlier, &predecessors[earlier]);
-                if !enables {
+                if !is_enabler {
                     races.push((earlier, later));
                 }
             }
@@ -72,7 +72,7 @@ fn order(run: &[Taken]) -> (Vec<Predecessors>, Vec<(usize, usize)>) {
 }
 
 /// Returns the reversal of each race in a run.
-pub(super) fn reversals(run: &[Taken]) -> Vec<Reversal> {
+pub(super) fn reversals(run: &[ExecutedStep]) -> Vec<Reversal> {
     let (predecessors, races) = order(run);
     let reversal = |&(earlier, later): &(usize, usize)| Reversal {
         at: earlier,
@@ -83,19 +83,22 @@ pub(super) fn reversals(run: &[Taken]) -> Vec<Reversal> {
 
 /// Returns the steps of a run in an equivalent order in which, where possible, each step directly follows the step that
 /// enabled it.
-pub(super) fn untangled(run: &[Taken]) -> Vec<Step> {
+pub(super) fn causally_grouped(run: &[ExecutedStep]) -> Vec<Step> {
     let (predecessors, _) = order(run);
-    let mut left: Vec<usize> = (0..run.len()).collect();
+    let mut remaining: Vec<usize> = (0..run.len()).collect();
     let mut steps = Vec::with_capacity(run.len());
     let mut last = None;
-    while !left.is_empty() {
-        let is_free =
-            |&&step: &&usize| !left.iter().any(|&other| predecessors[step].contains(other));
-        let follows = |step: &&usize| last.is_some() && run[**step].enabled_by == last;
-        let next = left.iter().filter(is_free).find(follows);
-        let next = next.or_else(|| left.iter().find(is_free));
+    while !remaining.is_empty() {
+        let is_ready = |&&step: &&usize| {
+            !remaining
+                .iter()
+                .any(|&other| predecessors[step].contains(other))
+        };
+        let is_enabled_by_last = |step: &&usize| last.is_some() && run[**step].enabled_by == last;
+        let next = remaining.iter().filter(is_ready).find(is_enabled_by_last);
+        let next = next.or_else(|| remaining.iter().find(is_ready));
         let next = *next.expect("the first remaining step has no remaining predecessor");
-        left.retain(|&step| step != next);
+        remaining.retain(|&step| step != next);
         steps.push(run[next].effect.step);
         last = Some(next);
     }
@@ -106,7 +109,7 @@ pub(super) fn untangled(run: &[Taken]) -> Vec<Step> {
 /// and the steps between the two that do not depend on `earlier`. A candidate qualifies if no other candidate must
 /// precede it.
 fn initials(
-    run: &[Taken],
+    run: &[ExecutedStep],
     predecessors: &[Predecessors],
     earlier: usize,
     later: usize,
@@ -128,10 +131,10 @@ fn initials(
         completes: true,
         ..run[later].effect
     };
-    let is_free = kept
+    let is_ready = kept
         .iter()
         .all(|&other| !predecessors[later].contains(other) && !last.depends_on(&run[other].effect));
-    if is_free {
+    if is_ready {
         initials.push(last.step);
     }
     initials
@@ -143,13 +146,13 @@ mod tests {
     use super::*;
 
     /// Returns the delivery to `node` of a message that was sent in step `enabled_by`.
-    fn arrival(node: usize, nth: usize, enabled_by: Option<usize>) -> Taken {
+    fn arrival(node: usize, nth: usize, enabled_by: Option<usize>) -> ExecutedStep {
         let packet = Packet {
             src: 9,
             dest: node,
             nth,
         };
-        Taken {
+        ExecutedStep {
             effect: Effect {
                 step: Step::Deliver(packet),
                 place: Place::Node(node),
@@ -160,32 +163,37 @@ mod tests {
         }
     }
 
-    fn found(run: &[Taken]) -> Vec<(usize, Vec<String>)> {
+    fn race_reversals(run: &[ExecutedStep]) -> Vec<(usize, Vec<String>)> {
         let texts = |steps: &[Step]| steps.iter().map(Step::to_string).collect();
-        let found = reversals(run).into_iter();
-        found.map(|it| (it.at, texts(&it.initials))).collect()
+        let race_reversals = reversals(run).into_iter();
+        race_reversals
+            .map(|reversal| (reversal.at, texts(&reversal.initials)))
+            .collect()
     }
 
     #[test]
     fn arrivals_at_different_nodes_do_not_race() {
-        assert_eq!(found(&[arrival(0, 0, None), arrival(1, 0, None)]), []);
+        assert_eq!(
+            race_reversals(&[arrival(0, 0, None), arrival(1, 0, None)]),
+            []
+        );
     }
 
     #[test]
     fn arrivals_at_one_node_race_unless_one_causes_the_other() {
         let run = [arrival(0, 0, None), arrival(0, 1, None)];
-        assert_eq!(found(&run), [(0, vec!["d9-0.1".to_owned()])]);
+        assert_eq!(race_reversals(&run), [(0, vec!["d9-0.1".to_owned()])]);
         // The second message to node 0 replies to a message that was sent in the first step.
         let run = [
             arrival(0, 0, None),
             arrival(1, 0, Some(0)),
             arrival(0, 1, Some(1)),
         ];
-        assert_eq!(found(&run), []);
+        assert_eq!(race_reversals(&run), []);
     }
 
     #[test]
-    fn untangled_reply_follows_its_request() {
+    fn causal_grouping_puts_each_reply_after_its_request() {
         // Two requests, and then both replies.
         let run = [
             arrival(0, 0, None),
@@ -193,7 +201,10 @@ mod tests {
             arrival(2, 0, Some(0)),
             arrival(3, 0, Some(1)),
         ];
-        assert_eq!(to_text(&untangled(&run)), "d9-0.0,d9-2.0,d9-1.0,d9-3.0");
+        assert_eq!(
+            to_text(&causally_grouped(&run)),
+            "d9-0.0,d9-2.0,d9-1.0,d9-3.0"
+        );
     }
 
     #[test]
@@ -204,7 +215,7 @@ mod tests {
             arrival(1, 0, None),
             arrival(0, 1, Some(1)),
         ];
-        assert_eq!(found(&run), [(0, vec!["d9-1.0".to_owned()])]);
+        assert_eq!(race_reversals(&run), [(0, vec!["d9-1.0".to_owned()])]);
     }
 
     #[test]
@@ -213,7 +224,10 @@ mod tests {
         end.effect.completes = true;
         let mut begin = arrival(1, 0, None);
         begin.effect.step = Step::Begin(1);
-        assert_eq!(found(&[end, begin]), [(0, vec!["b1".to_owned()])]);
-        assert_eq!(found(&[begin, end]), [(0, vec!["d9-0.0".to_owned()])]);
+        assert_eq!(race_reversals(&[end, begin]), [(0, vec!["b1".to_owned()])]);
+        assert_eq!(
+            race_reversals(&[begin, end]),
+            [(0, vec!["d9-0.0".to_owned()])]
+        );
     }
 }

@@ -29,7 +29,7 @@ pub enum Sampling {
 const CHANGES_MAX: usize = 3;
 
 /// The number of steps over which the priority change points are spread.
-const STEPS: usize = 40;
+const CHANGE_POINT_RANGE: usize = 40;
 
 /// The probability of taking an optional step, such as a crash, while its limit has not been reached.
 const OPTIONAL_PROBABILITY: f64 = 0.05;
@@ -55,7 +55,7 @@ enum Key {
 }
 
 /// An enabled step, and the index of the step that enabled it.
-pub(super) type Possible = (Step, Option<usize>);
+pub(super) type EnabledStep = (Step, Option<usize>);
 
 impl Sampler {
     /// Creates a sampler that is seeded with the number of the schedule.
@@ -67,7 +67,9 @@ impl Sampler {
             limits: limits.clone(),
             priorities: BTreeMap::new(),
             chains: Vec::new(),
-            changes: (0..changes).map(|_| rng.random_range(0..STEPS)).collect(),
+            changes: (0..changes)
+                .map(|_| rng.random_range(0..CHANGE_POINT_RANGE))
+                .collect(),
             rng,
         }
     }
@@ -78,7 +80,7 @@ impl Sampler {
     }
 
     /// Returns one of the `possible` steps, or an optional step such as a crash.
-    pub(super) fn sample(&mut self, possible: &[Possible]) -> Step {
+    pub(super) fn sample(&mut self, possible: &[EnabledStep]) -> Step {
         let optional = self.optional(possible);
         let sampled = match (optional, self.sampling) {
             (Some(step), _) => (step, None),
@@ -95,18 +97,19 @@ impl Sampler {
 
     /// Returns the chain of a step. A step extends the chain of the step that enabled it, unless another step has
     /// already extended that chain. Otherwise it starts a new chain.
-    fn chain(&self, (_, enabled_by): Possible) -> usize {
+    fn chain(&self, (_, enabled_by): EnabledStep) -> usize {
         let chain = enabled_by.map(|step| (step, self.chains[step]));
-        let continues = |&(step, chain): &(usize, usize)| !self.chains[step + 1..].contains(&chain);
-        match chain.filter(continues) {
+        let is_chain_end =
+            |&(step, chain): &(usize, usize)| !self.chains[step + 1..].contains(&chain);
+        match chain.filter(is_chain_end) {
             Some((_, chain)) => chain,
             None => self.chains.len() + 1,
         }
     }
 
-    fn sample_by_chain(&mut self, possible: &[Possible]) -> Possible {
+    fn sample_by_chain(&mut self, possible: &[EnabledStep]) -> EnabledStep {
         loop {
-            let mut best: Option<(f64, Possible, Key)> = None;
+            let mut best: Option<(f64, EnabledStep, Key)> = None;
             for &step in possible {
                 // A step that starts a new chain has no chain number yet, so the step itself is the key.
                 let key = match self.chain(step) {
@@ -135,9 +138,9 @@ impl Sampler {
         }
     }
 
-    fn sample_by_step(&mut self, possible: &[Possible]) -> Possible {
+    fn sample_by_step(&mut self, possible: &[EnabledStep]) -> EnabledStep {
         let nodes = self.limits.nodes;
-        let mut priority = |step: &Possible| {
+        let mut priority = |step: &EnabledStep| {
             let sampled = self.priorities.entry(Key::Step(step.0));
             *sampled.or_insert_with(|| self.rng.random())
         };
@@ -153,7 +156,7 @@ impl Sampler {
     }
 
     /// Occasionally returns an optional step, within the limits of the scope.
-    fn optional(&mut self, possible: &[Possible]) -> Option<Step> {
+    fn optional(&mut self, possible: &[EnabledStep]) -> Option<Step> {
         let nodes = self.limits.nodes;
         let node = self.rng.random_range(0..nodes);
         if self.should_take(|limits| &mut limits.crashes) {
@@ -180,10 +183,10 @@ impl Sampler {
     }
 
     /// Decides at random whether to take an optional step now, and if so decrements the counter that `budget` selects.
-    fn should_take(&mut self, left: fn(&mut Limits) -> &mut usize) -> bool {
-        let left = left(&mut self.limits);
-        let should_take = *left > 0 && self.rng.random_bool(OPTIONAL_PROBABILITY);
-        *left -= usize::from(should_take);
+    fn should_take(&mut self, budget: fn(&mut Limits) -> &mut usize) -> bool {
+        let budget = budget(&mut self.limits);
+        let should_take = *budget > 0 && self.rng.random_bool(OPTIONAL_PROBABILITY);
+        *budget -= usize::from(should_take);
         should_take
     }
 }

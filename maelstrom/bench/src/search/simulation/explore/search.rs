@@ -8,7 +8,7 @@ use std::sync::{Condvar, Mutex, MutexGuard};
 use glomers::stable_hash;
 
 use super::failure::{Failure, smallest};
-use super::limits::{Limits, Silence};
+use super::limits::{IdleStates, Limits};
 use super::sampler::{Sampler, Sampling};
 use super::step::{self, Step};
 use super::trace::{Continuation, End, Strategy, Trace};
@@ -20,7 +20,7 @@ use crate::simulation::seeds::number_from_env;
 use crate::simulation::shard::Shard;
 
 /// The number of initial steps that determine which shard a schedule belongs to.
-const SPLIT: usize = 3;
+const SHARD_PREFIX_STEPS: usize = 3;
 
 /// Runs a scenario for every schedule in a scope, on all cores.
 ///
@@ -59,20 +59,20 @@ pub fn sample(
 }
 
 fn search(scope: &Scope, jobs: Vec<Job>, scenario: impl Fn(&Order) + Sync) -> Explored {
-    let described = Scenario::current();
-    if let Some(steps) = replayed() {
+    let reporter = Scenario::current();
+    if let Some(steps) = schedule_from_env() {
         return replay(scope, &steps, &scenario);
     }
-    let search = Search::new(scope, &described.name, jobs);
+    let search = Search::new(scope, &reporter.name, jobs);
     on_each_core(usize::MAX, || search.work(&scenario));
     let state = search.state.into_inner().expect("searching does not panic");
     let explored = state.explored();
     let failed = state.failed.map(|(steps, panic)| {
-        let failure = smallest(scope, steps, &described, &scenario);
+        let failure = smallest(scope, steps, &reporter, &scenario);
         (failure, panic)
     });
     let failure = failed.as_ref().map(|(failure, panic)| (failure, &**panic));
-    described.end_search(&explored, failure);
+    reporter.end_search(&explored, failure);
     if let Some((_, panic)) = failed {
         resume_unwind(panic);
     }
@@ -80,7 +80,7 @@ fn search(scope: &Scope, jobs: Vec<Job>, scenario: impl Fn(&Order) + Sync) -> Ex
 }
 
 /// Returns the schedule in `EDDY_SCHEDULE`, if that variable is set.
-fn replayed() -> Option<Vec<Step>> {
+fn schedule_from_env() -> Option<Vec<Step>> {
     let text = std::env::var("EDDY_SCHEDULE").ok()?;
     let steps = step::from_text(&text);
     Some(steps.unwrap_or_else(|problem| panic!("EDDY_SCHEDULE: {problem}")))
@@ -114,7 +114,7 @@ enum Job {
 
 impl Job {
     fn strategy(&self, limits: &Limits) -> Strategy {
-        let (given, then) = match self {
+        let (prefix, continuation) = match self {
             Job::All(Some(task)) => return task.strategy(limits),
             Job::All(None) => (Vec::new(), Continuation::Search { asleep: Vec::new() }),
             Job::Sampled(sampling, number) => (
@@ -122,7 +122,10 @@ impl Job {
                 Continuation::Sample(Box::new(Sampler::new(*sampling, limits, *number))),
             ),
         };
-        Strategy { given, then }
+        Strategy {
+            prefix,
+            continuation,
+        }
     }
 }
 
@@ -132,7 +135,7 @@ struct Search<'a> {
     name: &'a str,
     shard: Shard,
     schedules_max: u64,
-    silence: Silence,
+    idle_states: IdleStates,
     state: Mutex<State>,
     /// Notified when there are new tasks, or the search is over.
     changed: Condvar,
@@ -170,7 +173,7 @@ impl<'a> Search<'a> {
             name,
             shard: Shard::from_env(),
             schedules_max,
-            silence: Silence::default(),
+            idle_states: IdleStates::default(),
             state: Mutex::new(State {
                 jobs,
                 ..State::default()
@@ -202,8 +205,8 @@ impl<'a> Search<'a> {
                 state.is_over = true;
                 continue;
             }
-            let waited = self.changed.wait(state);
-            state = waited.expect("searching does not panic");
+            let wait_result = self.changed.wait(state);
+            state = wait_result.expect("searching does not panic");
         }
     }
 
@@ -224,7 +227,7 @@ impl<'a> Search<'a> {
             return self.fail(Vec::new(), panic);
         };
         let steps = trace.steps();
-        if let Some(End::Differs(step)) = trace.end {
+        if let Some(End::Diverged(step)) = trace.end {
             let text = format!(
                 "the run is not deterministic: step {step} is no longer possible after {}. {WHY_RUNS_DIFFER}",
                 step::to_text(&steps)
@@ -232,7 +235,7 @@ impl<'a> Search<'a> {
             return self.fail(steps, Box::new(text));
         }
         match trace.end {
-            Some(End::Silent) => self.silence.record(&trace),
+            Some(End::Silent) => self.idle_states.record(&trace),
             None | Some(End::Complete) => {
                 if let Some(panic) = panic {
                     return self.fail(steps, panic);
@@ -244,23 +247,29 @@ impl<'a> Search<'a> {
             Job::All(task) => {
                 let limits = Limits {
                     nodes: trace.nodes,
-                    split: if self.shard.is_whole() { 0 } else { SPLIT },
+                    split: if self.shard.is_whole() {
+                        0
+                    } else {
+                        SHARD_PREFIX_STEPS
+                    },
                     ..self.scope.limits.clone()
                 };
-                grow(task.as_ref(), &trace, &limits, &self.silence)
+                grow(task.as_ref(), &trace, &limits, &self.idle_states)
             }
             Job::Sampled(..) => Vec::new(),
         };
-        let is_own = matches!(job, Job::Sampled(..)) || self.is_own(&steps);
-        let own = tasks
+        let belongs_to_shard = matches!(job, Job::Sampled(..)) || self.belongs_to_shard(&steps);
+        let own_tasks = tasks
             .into_iter()
-            .filter(|task| is_own || task.depth() < SPLIT);
+            .filter(|task| belongs_to_shard || task.depth() < SHARD_PREFIX_STEPS);
         self.end_run(|state| {
-            if is_own && trace.end == Some(End::Complete) {
+            if belongs_to_shard && trace.end == Some(End::Complete) {
                 state.fingerprints.insert(trace.fingerprint);
             }
-            state.endless += u64::from(is_own && trace.end == Some(End::TooLong));
-            state.jobs.extend(own.map(|task| Job::All(Some(task))));
+            state.endless += u64::from(belongs_to_shard && trace.end == Some(End::TooLong));
+            state
+                .jobs
+                .extend(own_tasks.map(|task| Job::All(Some(task))));
         });
     }
 
@@ -273,8 +282,8 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether a schedule belongs to this shard.
-    fn is_own(&self, steps: &[Step]) -> bool {
-        let first = step::to_text(&steps[..steps.len().min(SPLIT)]);
+    fn belongs_to_shard(&self, steps: &[Step]) -> bool {
+        let first = step::to_text(&steps[..steps.len().min(SHARD_PREFIX_STEPS)]);
         let name = format!("{} {first}", self.name);
         self.shard.contains(stable_hash(name.as_bytes()))
     }

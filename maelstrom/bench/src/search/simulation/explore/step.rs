@@ -91,9 +91,9 @@ impl Effect {
         let same_place = self.place == other.place && self.place != Place::Network;
         let everywhere = [self.place, other.place].contains(&Place::Everywhere);
         let same_packet = self.step.packet().is_some() && self.step.packet() == other.step.packet();
-        let begins = |step| matches!(step, Step::Begin(_));
-        let real_time =
-            begins(self.step) && other.completes || self.completes && begins(other.step);
+        let is_invocation = |step| matches!(step, Step::Begin(_));
+        let real_time = is_invocation(self.step) && other.completes
+            || self.completes && is_invocation(other.step);
         same_place || everywhere || same_packet || real_time
     }
 }
@@ -172,8 +172,8 @@ mod tests {
         assert_eq!(to_text(&from_text(text).unwrap()), text);
         assert_eq!(from_text(""), Ok(Vec::new()));
         for malformed in ["b", "d0", "d0-1", "q1", "ß1", "t-1"] {
-            let refused = from_text(malformed);
-            assert!(refused.is_err_and(|problem| problem.contains("expected a step")));
+            let result = from_text(malformed);
+            assert!(result.is_err_and(|problem| problem.contains("expected a step")));
         }
     }
 }

@@ -42,38 +42,38 @@ impl Node for Gossip {
             }
             Some("ask") => Some(json!({ "type": "answer", "value": *self.value.borrow() })),
             _ => {
-                let asked: Result<Value> = match next {
+                let peer_reply: Result<Value> = match next {
                     Some(next) => cx.call(&next, &json!({ "type": "ask" })).await,
                     None => Ok(json!({})),
                 };
-                let theirs =
-                    asked.map_or(999, |answer| answer["value"].as_u64().unwrap_or_default());
+                let peer_value =
+                    peer_reply.map_or(999, |answer| answer["value"].as_u64().unwrap_or_default());
                 let own = *self.value.borrow();
-                Some(json!({ "type": "read_ok", "value": 1000 * theirs + own }))
+                Some(json!({ "type": "read_ok", "value": 1000 * peer_value + own }))
             }
         })
     }
 }
 
 /// Returns what the clients observed: the outcome of each operation, and which operations had ended before it began.
-fn seen(run: &Run) -> String {
+fn observations(run: &Run) -> String {
     let mut ended = BTreeSet::new();
-    let mut seen = BTreeSet::new();
+    let mut observations = BTreeSet::new();
     for operation in run.history().iter() {
         let Process::Client(client) = operation.process else {
             continue;
         };
         match operation.kind {
-            Kind::Invoke => drop(seen.insert(format!("{client} began after {ended:?}"))),
-            Kind::Info => drop(seen.insert(format!("{client}: unknown"))),
+            Kind::Invoke => drop(observations.insert(format!("{client} began after {ended:?}"))),
+            Kind::Info => drop(observations.insert(format!("{client}: unknown"))),
             _ => {
-                let count = ended.iter().filter(|(by, _)| *by == client).count();
+                let count = ended.iter().filter(|(owner, _)| *owner == client).count();
                 ended.insert((client, count));
-                seen.insert(format!("{client}.{count}: {}", operation.value));
+                observations.insert(format!("{client}.{count}: {}", operation.value));
             }
         }
     }
-    format!("{seen:?}")
+    format!("{observations:?}")
 }
 
 /// Explores a scope, and returns the set of outcomes that clients observed across all schedules.
@@ -94,9 +94,9 @@ fn outcomes(
         let simulation = order
             .simulation()
             .nodes(nodes, |_: &Context| Gossip::default());
-        let seen = seen(&simulation.run(load));
+        let observations = observations(&simulation.run(load));
         let mut outcomes: std::sync::MutexGuard<BTreeSet<String>> = outcomes.lock().unwrap();
-        outcomes.insert(seen);
+        outcomes.insert(observations);
     });
     explored.assert_exhausted();
     (explored, outcomes.into_inner().unwrap())

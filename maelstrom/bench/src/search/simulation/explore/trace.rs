@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::races::Taken;
+use super::races::ExecutedStep;
 use super::sampler::Sampler;
 use super::step::{Effect, Place, Step};
 use crate::history::Operation;
@@ -11,8 +11,8 @@ use crate::history::Operation;
 #[derive(Clone, Debug)]
 pub(super) struct Strategy {
     /// The steps with which the schedule begins.
-    pub(super) given: Vec<Step>,
-    pub(super) then: Continuation,
+    pub(super) prefix: Vec<Step>,
+    pub(super) continuation: Continuation,
 }
 
 /// How a schedule continues after its prefix.
@@ -41,7 +41,7 @@ pub(super) enum End {
     /// The schedule reached the maximum number of steps.
     TooLong,
     /// This step is impossible, although it was possible in an earlier run with the same prefix.
-    Differs(Step),
+    Diverged(Step),
 }
 
 /// The record of an executed schedule.
@@ -51,7 +51,7 @@ pub(super) struct Trace {
     pub(super) nodes: usize,
     /// The number of client threads.
     pub(super) threads: usize,
-    pub(super) taken: Vec<Taken>,
+    pub(super) executed: Vec<ExecutedStep>,
     /// The content of each step, such as the body of a message.
     pub(super) contents: Vec<String>,
     /// For each step, the client operations that began or ended in it.
@@ -72,13 +72,16 @@ pub(super) struct Trace {
 
 impl Strategy {
     /// Returns a strategy that takes exactly these steps, skipping any that are not possible.
-    pub(super) fn only(given: Vec<Step>) -> Strategy {
-        let then = Continuation::Stop;
-        Strategy { given, then }
+    pub(super) fn only(prefix: Vec<Step>) -> Strategy {
+        let continuation = Continuation::Stop;
+        Strategy {
+            prefix,
+            continuation,
+        }
     }
 
     pub(super) fn asleep(&self) -> Vec<Effect> {
-        match &self.then {
+        match &self.continuation {
             Continuation::Search { asleep } => asleep.clone(),
             Continuation::Stop | Continuation::Sample(_) => Vec::new(),
         }
@@ -87,6 +90,9 @@ impl Strategy {
 
 impl Trace {
     pub(super) fn steps(&self) -> Vec<Step> {
-        self.taken.iter().map(|taken| taken.effect.step).collect()
+        self.executed
+            .iter()
+            .map(|executed| executed.effect.step)
+            .collect()
     }
 }

@@ -5,15 +5,15 @@
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use super::limits::{Limits, Silence};
-use super::races::{Reversal, Taken, reversals};
+use super::limits::{IdleStates, Limits};
+use super::races::{ExecutedStep, Reversal, reversals};
 use super::step::{Effect, Step};
 use super::trace::{Continuation, End, Strategy, Trace};
 
 /// The state after a sequence of steps.
 pub(super) struct State {
     /// The parent state, and the step that leads from it to this state.
-    before: Option<(Arc<State>, Step)>,
+    parent: Option<(Arc<State>, Step)>,
     /// The sleep set: steps that need not be taken here, because another schedule covers them.
     asleep: Vec<Effect>,
     branches: Mutex<Vec<Branch>>,
@@ -43,9 +43,9 @@ impl State {
     fn steps(&self) -> Vec<Step> {
         let mut steps = Vec::new();
         let mut state = self;
-        while let Some((before, step)) = &state.before {
+        while let Some((parent, step)) = &state.parent {
             steps.push(*step);
-            state = before;
+            state = parent;
         }
         steps.reverse();
         steps
@@ -68,8 +68,10 @@ impl State {
     /// Returns whether any of these steps is already a branch or in the sleep set.
     fn has_any(&self, steps: &[Step]) -> bool {
         let branches = self.branches();
-        let has = |step: &Step| branches.iter().any(|branch| branch.step == *step);
-        steps.iter().any(|step| has(step) || self.is_asleep(*step))
+        let is_branch = |step: &Step| branches.iter().any(|branch| branch.step == *step);
+        steps
+            .iter()
+            .any(|step| is_branch(step) || self.is_asleep(*step))
     }
 }
 
@@ -82,8 +84,8 @@ impl Task {
     /// Returns the plan for the schedule.
     pub(super) fn strategy(&self, limits: &Limits) -> Strategy {
         let branches = self.state.branches();
-        let mut given = self.state.steps();
-        given.push(branches[self.branch].step);
+        let mut prefix = self.state.steps();
+        prefix.push(branches[self.branch].step);
         // Add the earlier branches to the sleep set. As long as such a branch commutes with the steps that follow,
         // taking it would only lead to states that are already explored.
         let earlier = branches[..self.branch].iter();
@@ -92,8 +94,11 @@ impl Task {
             true => self.state.asleep.iter().copied().chain(earlier).collect(),
             false => Vec::new(),
         };
-        let then = Continuation::Search { asleep };
-        Strategy { given, then }
+        let continuation = Continuation::Search { asleep };
+        Strategy {
+            prefix,
+            continuation,
+        }
     }
 }
 
@@ -103,7 +108,7 @@ pub(super) fn grow(
     task: Option<&Task>,
     trace: &Trace,
     limits: &Limits,
-    silence: &Silence,
+    idle_states: &IdleStates,
 ) -> Vec<Task> {
     let states = states(task, trace);
     if trace.end == Some(End::Silent) {
@@ -124,12 +129,12 @@ pub(super) fn grow(
             .checked_sub(first_new)
             .and_then(|at| trace.possible.get(at));
         let possible = possible.map_or(&[][..], Vec::as_slice);
-        for step in limits.branches(trace, at, possible, silence) {
+        for step in limits.branches(trace, at, possible, idle_states) {
             add(at, step);
         }
     }
-    for Reversal { at, initials } in reversals(&trace.taken) {
-        if !limits.takes_all(at) && !states[at].has_any(&initials) {
+    for Reversal { at, initials } in reversals(&trace.executed) {
+        if !limits.explores_all_steps(at) && !states[at].has_any(&initials) {
             add(at, initials[0]);
         }
     }
@@ -138,31 +143,32 @@ pub(super) fn grow(
 
 /// Returns the states of a schedule, from the first to the last.
 fn states(task: Option<&Task>, trace: &Trace) -> Vec<Arc<State>> {
-    let mut states = Vec::with_capacity(trace.taken.len() + 1);
+    let mut states = Vec::with_capacity(trace.executed.len() + 1);
     if let Some(task) = task {
         let mut state = &task.state;
         states.push(state.clone());
-        while let Some((before, _)) = &state.before {
-            states.push(before.clone());
-            state = before;
+        while let Some((parent, _)) = &state.parent {
+            states.push(parent.clone());
+            state = parent;
         }
         states.reverse();
-        if let Some(taken) = trace.taken.get(states.len() - 1) {
-            task.state.branches()[task.branch].effect = Some(taken.effect);
+        if let Some(executed) = trace.executed.get(states.len() - 1) {
+            task.state.branches()[task.branch].effect = Some(executed.effect);
         }
     }
     let mut asleep = trace.asleep.iter().cloned();
-    for at in states.len()..=trace.taken.len() {
-        let before = at.checked_sub(1);
-        let before = before.map(|before| (states[before].clone(), trace.taken[before].effect.step));
-        let branch = |taken: &Taken| Branch {
-            step: taken.effect.step,
-            effect: Some(taken.effect),
+    for at in states.len()..=trace.executed.len() {
+        let parent = at.checked_sub(1);
+        let parent =
+            parent.map(|parent| (states[parent].clone(), trace.executed[parent].effect.step));
+        let branch = |executed: &ExecutedStep| Branch {
+            step: executed.effect.step,
+            effect: Some(executed.effect),
         };
         states.push(Arc::new(State {
-            before,
+            parent,
             asleep: asleep.next().unwrap_or_default(),
-            branches: Mutex::new(trace.taken.get(at).map(branch).into_iter().collect()),
+            branches: Mutex::new(trace.executed.get(at).map(branch).into_iter().collect()),
         }));
     }
     states

@@ -12,7 +12,7 @@ use crate::seed::Seed;
 use crate::simulation::delta_debug::{Tested, delta_debug};
 use crate::simulation::excerpt::Witnesses;
 use crate::simulation::is_same_failure;
-use crate::simulation::reduced_run::Observed;
+use crate::simulation::reduced_run::TrialSummary;
 use crate::simulation::reduction::Reduction;
 
 /// The maximum number of rounds. One round may enable further reductions in the next.
@@ -24,14 +24,14 @@ const ATTACK_MISSES_MAX: u64 = 60;
 
 /// The maximum number of trials that replay the whole attack without the workload's requests. Each trial costs about
 /// one run, and the default budget is 60 runs.
-const QUIET_TRIALS: u64 = 15;
+const ATTACK_ONLY_TRIALS: u64 = 15;
 
 /// The maximum number of sampled attacks. This limit is needed in addition to the budget, which counts messages,
 /// because a short run spends most of its time starting processes.
 const ATTACK_TRIALS_MAX: u64 = 300;
 
 /// Executes a reduced run. Returns `None` if the workload cannot run with that reduction.
-type Probe<'a> = &'a dyn Fn(&Reduction) -> Result<Option<Observed>, Interrupted>;
+type Probe<'a> = &'a dyn Fn(&Reduction) -> Result<Option<TrialSummary>, Interrupted>;
 
 /// Returns the smallest reduction found that fails in the same way as `start`.
 pub(super) fn search(start: Reduction, budget: u64, probe: Probe<'_>) -> Option<Shrunk> {
@@ -46,7 +46,7 @@ pub(super) fn search(start: Reduction, budget: u64, probe: Probe<'_>) -> Option<
         probe,
         failures: observed.failures.clone(),
         faults: observed.faults.clone(),
-        left: observed.cost.saturating_mul(budget),
+        remaining_budget: observed.cost.saturating_mul(budget),
         trials: 0,
         tried_witnesses: None,
         best: start,
@@ -74,12 +74,12 @@ struct Search<'a> {
     /// The kinds of fault in the explanation of that failure, if it names any.
     faults: BTreeSet<String>,
     /// The remaining budget.
-    left: u64,
+    remaining_budget: u64,
     trials: u64,
     tried_witnesses: Option<Witnesses>,
     best: Reduction,
     /// The outcome of the best run so far.
-    observed: Observed,
+    observed: TrialSummary,
 }
 
 impl Search<'_> {
@@ -88,38 +88,47 @@ impl Search<'_> {
             return self.round_keeping_attack();
         }
         while self.reduce_to_excerpt() {}
-        self.reduce_list(|reduction| &mut reduction.faults, |it| it.faults);
+        self.reduce_list(|reduction| &mut reduction.faults, |counts| counts.faults);
         self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
         self.reduce_time();
         self.reduce_nodes();
         self.reduce_clients();
         // Try excerpts again, because the reduced run may now fail at different operations.
         while self.reduce_to_excerpt() {}
-        self.reduce_list(|reduction| &mut reduction.operations, |it| it.operations);
+        self.reduce_list(
+            |reduction| &mut reduction.operations,
+            |counts| counts.operations,
+        );
         self.unpin_skipped();
-        self.reduce_list(|reduction| &mut reduction.messages, |it| it.messages);
+        self.reduce_list(
+            |reduction| &mut reduction.messages,
+            |counts| counts.messages,
+        );
     }
 
     /// Reduces everything except the attack. Excerpts and single messages are not tried, because they would disturb the
     /// timing that the attack needs.
     fn round_keeping_attack(&mut self) {
-        self.reduce_list(|reduction| &mut reduction.faults, |it| it.faults);
+        self.reduce_list(|reduction| &mut reduction.faults, |counts| counts.faults);
         self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
         if self.observed.decisions.operations > 0 {
             self.reduce_time();
-            self.reduce_list(|reduction| &mut reduction.operations, |it| it.operations);
+            self.reduce_list(
+                |reduction| &mut reduction.operations,
+                |counts| counts.operations,
+            );
         }
     }
 
     /// Tries the whole attack without the workload's own requests. Removing them changes the timing, so several
     /// variations are tried.
-    fn leave_out_traffic(&mut self) {
+    fn remove_workload_requests(&mut self) {
         let has_traffic = self.observed.decisions.operations > 0;
         let Some(attack) = self.observed.attack.clone().filter(|_| has_traffic) else {
             return;
         };
-        (0..QUIET_TRIALS).any(|variation| {
-            self.try_out(Reduction {
+        (0..ATTACK_ONLY_TRIALS).any(|variation| {
+            self.try_candidate(Reduction {
                 operations: Kept::Only(BTreeSet::new()),
                 moves: attack.whole(),
                 variation,
@@ -131,12 +140,12 @@ impl Search<'_> {
     /// Truncates the attack after the failure. Then samples parts of the attack, and continues from each part that
     /// still fails.
     fn reduce_attack(&mut self) {
-        self.leave_out_traffic();
+        self.remove_workload_requests();
         let Some(attack) = self.observed.attack.clone() else {
             return;
         };
         (0..2).any(|extra| {
-            self.try_out(Reduction {
+            self.try_candidate(Reduction {
                 moves: attack.until_failure(extra),
                 ..self.best.clone()
             })
@@ -164,40 +173,44 @@ impl Search<'_> {
             // Keep the candidate only if the whole run is smaller. With a different seed, a shorter attack can send
             // more requests.
             let size_before = self.observed.size();
-            if self.try_if(candidate, |observed| observed.size() < size_before) {
+            if self.try_candidate_if(candidate, |observed| observed.size() < size_before) {
                 misses = 0;
             } else {
                 misses += 1;
             }
-            if misses == ATTACK_MISSES_MAX || self.left == 0 {
+            if misses == ATTACK_MISSES_MAX || self.remaining_budget == 0 {
                 return;
             }
         }
     }
 
     /// Tries a smaller run, and keeps it if it [fails in the same way](is_same_failure).
-    fn try_out(&mut self, candidate: Reduction) -> bool {
-        self.try_if(candidate, |_| true)
+    fn try_candidate(&mut self, candidate: Reduction) -> bool {
+        self.try_candidate_if(candidate, |_| true)
     }
 
     /// Like `try_candidate`, but keeps the run only if `is_better` also accepts it.
-    fn try_if(&mut self, candidate: Reduction, is_better: impl Fn(&Observed) -> bool) -> bool {
-        if self.left == 0 || candidate == self.best {
+    fn try_candidate_if(
+        &mut self,
+        candidate: Reduction,
+        is_better: impl Fn(&TrialSummary) -> bool,
+    ) -> bool {
+        if self.remaining_budget == 0 || candidate == self.best {
             return false;
         }
         self.trials += 1;
         let observed = match (self.probe)(&candidate) {
             Ok(Some(observed)) => observed,
             Ok(None) => {
-                self.left -= 1;
+                self.remaining_budget -= 1;
                 return false;
             }
             Err(Interrupted) => {
-                self.left = 0;
+                self.remaining_budget = 0;
                 return false;
             }
         };
-        self.left = self.left.saturating_sub(observed.cost.max(1));
+        self.remaining_budget = self.remaining_budget.saturating_sub(observed.cost.max(1));
         let is_same = !observed.failures.is_empty()
             && is_better(&observed)
             && is_same_failure(
@@ -221,12 +234,12 @@ impl Search<'_> {
         {
             return false;
         }
-        let performed = |kept: &Kept, count: u64| -> Vec<u64> {
+        let kept_indices = |kept: &Kept, count: u64| -> Vec<u64> {
             (0..count).filter(|index| kept.contains(*index)).collect()
         };
         let decisions = self.observed.decisions;
-        let operations = performed(&self.best.operations, decisions.operations);
-        let faults = performed(&self.best.faults, decisions.faults);
+        let operations = kept_indices(&self.best.operations, decisions.operations);
+        let faults = kept_indices(&self.best.faults, decisions.faults);
         for excerpt in self.observed.witnesses.excerpts(operations.len()) {
             let kept_faults = excerpt.faults.iter().filter_map(|at| faults.get(*at));
             let candidate = Reduction {
@@ -240,7 +253,7 @@ impl Search<'_> {
                 },
                 ..self.best.clone()
             };
-            if self.try_out(candidate) {
+            if self.try_candidate(candidate) {
                 return true;
             }
         }
@@ -258,7 +271,7 @@ impl Search<'_> {
         });
         if !candidate.pinned.is_empty() {
             candidate.operations = Kept::All;
-            self.try_out(candidate);
+            self.try_candidate(candidate);
         }
     }
 
@@ -271,26 +284,26 @@ impl Search<'_> {
                 time_limit: Some(shorter),
                 ..self.best.clone()
             };
-            if self.try_out(candidate) {
+            if self.try_candidate(candidate) {
                 return;
             }
         }
     }
 
     fn reduce_nodes(&mut self) {
-        let least = match &self.observed {
+        let min_nodes = match &self.observed {
             // Scripts refer to nodes by index, so no node can be removed.
-            it if it.has_scripts => usize::MAX,
+            summary if summary.has_scripts => usize::MAX,
             // After a kill, a correct node may need a peer to recover its state.
-            it if it.has_kills => 2,
+            summary if summary.has_kills => 2,
             _ => 1,
         };
-        for count in least..self.observed.nodes {
+        for count in min_nodes..self.observed.nodes {
             let candidate = Reduction {
                 nodes: Some(count),
                 ..self.best.clone()
             };
-            if self.try_out(candidate) {
+            if self.try_candidate(candidate) {
                 return;
             }
         }
@@ -302,7 +315,7 @@ impl Search<'_> {
                 clients: Some(count),
                 ..self.best.clone()
             };
-            if self.try_out(candidate) {
+            if self.try_candidate(candidate) {
                 return;
             }
         }
@@ -319,12 +332,12 @@ impl Search<'_> {
             Kept::Only(indices) => indices.iter().copied().collect(),
         };
         let mut test = |items: Vec<u64>| {
-            if self.left == 0 {
+            if self.remaining_budget == 0 {
                 return Tested::OutOfBudget;
             }
             let mut candidate = self.best.clone();
             *list(&mut candidate) = Kept::Only(items.iter().copied().collect());
-            if self.try_out(candidate) {
+            if self.try_candidate(candidate) {
                 Tested::Fails(items)
             } else {
                 Tested::Passes

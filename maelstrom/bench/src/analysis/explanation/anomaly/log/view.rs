@@ -23,7 +23,7 @@ impl<'a> View<'a> {
             let (mut sent, mut polled) = (Vec::new(), Vec::new());
             for part in operation.value.as_seq().unwrap_or_default() {
                 match part.as_seq() {
-                    Some([_, of, record]) if of == key => sent.extend(entry(record)),
+                    Some([_, part_key, record]) if part_key == key => sent.extend(entry(record)),
                     Some([_, logs]) => {
                         let log = logs.as_map().and_then(|logs| logs.get(key)?.as_seq());
                         polled.extend(log.into_iter().flatten().filter_map(entry));
@@ -31,9 +31,9 @@ impl<'a> View<'a> {
                     _ => {}
                 }
             }
-            let both = [(true, sent), (false, polled)].into_iter();
-            let both = both.filter(|(_, messages)| !messages.is_empty());
-            views.extend(both.map(|(is_send, messages)| View {
+            let groups = [(true, sent), (false, polled)].into_iter();
+            let groups = groups.filter(|(_, messages)| !messages.is_empty());
+            views.extend(groups.map(|(is_send, messages)| View {
                 operation,
                 is_send,
                 messages,
@@ -52,13 +52,13 @@ impl<'a> View<'a> {
     pub fn sent(&self, records: &Records<'_>, key: &str) -> String {
         let sent = list(self.messages.iter().map(|(_, message)| message.words()));
         let offsets = list(self.messages.iter().map(|(offset, _)| offset.to_string()));
-        let did =
+        let action =
             records.describe_action(self.operation, &format!("sent {sent} to key {key}"), " on ");
-        format!("{did}, at offset {offsets}.")
+        format!("{action}, at offset {offsets}.")
     }
 
     /// Returns whether this is a poll and `offset` lies strictly between its first and last offsets.
-    pub fn passes(&self, offset: i64) -> bool {
+    pub fn spans(&self, offset: i64) -> bool {
         let (first, last) = self.range();
         !self.is_send && first < offset && offset < last
     }
@@ -66,8 +66,8 @@ impl<'a> View<'a> {
 
 /// Returns the keys to which messages were sent.
 pub(in crate::analysis::explanation) fn keys<'a>(records: &Records<'a>) -> BTreeSet<&'a Value> {
-    let answers = records.history.clients().filter(|op| op.kind == Kind::Ok);
-    let parts = answers.flat_map(|op| op.value.as_seq().unwrap_or_default());
+    let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
+    let parts = completions.flat_map(|op| op.value.as_seq().unwrap_or_default());
     let keys = parts.filter_map(|part| match part.as_seq()? {
         [_, key, _] => Some(key),
         _ => None,
