@@ -46,7 +46,7 @@ enum Spread {
     OnWrite,
     /// A node resends each value until an acknowledgement arrives within a second, and never sends it after that.
     ImpatientRetries,
-    /// Like `Gossip`, but each round adds one more copy of the message.
+    /// Like `Gossip`, but round n sends n copies of the message.
     Storm,
     /// Like `Gossip`, but value 3 is acknowledged and dropped.
     DropsValue,

@@ -1,4 +1,5 @@
-//! Tests that broken nodes that pass Maelstrom's checkers get a warning, and that their correct versions do not.
+//! Tests of warnings. Each broken node here passes Maelstrom's checkers but must get a warning, and its correct version
+//! must not.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -172,7 +173,7 @@ fn transactions(simulation: Simulation) -> Run {
 
 fn bugs(run: &Run) -> Vec<WarningKind> {
     let kinds = run.warnings().iter().map(|warning| warning.kind);
-    // These nodes share their kafka logs on purpose.
+    // Ignore side channels, because these nodes share their Kafka logs on purpose.
     let kinds = kinds.filter(|&kind| kind != WarningKind::SideChannel);
     kinds.filter(|kind| kind.proves_bug()).collect()
 }

@@ -50,8 +50,8 @@ fn class(anomaly: &str) -> Option<(&str, &str)> {
     shapes.contains(&shape).then_some((shape, order))
 }
 
-/// Returns whether a cycle of `class` implies `other`, because it needs no stronger order and no more
-/// anti-dependencies.
+/// Returns whether a cycle of `class` implies a cycle of `other`. It does if `class` needs neither a stronger order nor
+/// more anti-dependencies than `other`.
 fn implies(class: (&str, &str), other: (&str, &str)) -> bool {
     let flow = ["G0", "G1c"];
     let anti = ["G-single-item", "G-nonadjacent-item", "G2-item"];
@@ -156,8 +156,8 @@ impl Checked {
     }
 
     /// Asserts that Eddy finds every anomaly that Maelstrom found, or one that implies it, and nothing else. The counts
-    /// must match too, unless Maelstrom's search timed out or found cycles that belong to several classes, because an
-    /// edge is both a write dependency and an anti-dependency.
+    /// must match too, unless Maelstrom's search timed out or found cycles that belong to several classes. A cycle has
+    /// several classes if one of its edges is both a write dependency and an anti-dependency.
     fn compare_cycles(&self) {
         let found = self.analysis.anomaly_types();
         let expected = self.expected();

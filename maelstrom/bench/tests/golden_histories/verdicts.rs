@@ -1,6 +1,6 @@
 //! Compares Eddy's results for each recorded run with Maelstrom's. The statistics, availability and exceptions are
-//! compared for every run. For the workloads in [`COMPARED`], so are the workload's results, the verdict and the exit
-//! code.
+//! compared for every run. For the workloads in [`COMPARED`], the workload's results, the verdict and the exit code are
+//! compared too.
 
 use std::sync::Arc;
 

@@ -20,7 +20,7 @@ enum Flaw {
     None,
     /// A job is acknowledged and never run.
     AcknowledgesOnly,
-    /// A node names itself for a job that another has run.
+    /// A node reports itself as the worker of a job that another node ran.
     NamesItself,
     /// Any number of jobs run at a time.
     IgnoresSlots,

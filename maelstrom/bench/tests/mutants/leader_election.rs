@@ -24,7 +24,7 @@ enum Flaw {
     None,
     /// A voter votes for every candidate.
     VotesTwice,
-    /// A node reports the number of leaders that it has seen since it started as the term.
+    /// Instead of the term, a node reports how many leaders it has seen since it started.
     TermResetsOnRestart,
     /// A leader leads until it hears of a higher term.
     NeverResigns,
@@ -167,7 +167,7 @@ impl Election {
             let ask = json!({ "type": "ask", "term": term, "round": round, "leads": leads });
             cx.send(peer, &ask);
         }
-        // A single node is a majority.
+        // Count the votes now, because in a one-node cluster the node's own vote is a majority.
         state.count_votes(cx);
     }
 
@@ -177,7 +177,7 @@ impl Election {
         let state = &mut *self.state.borrow_mut();
         let candidate = cx.sender();
         if term > state.term && state.leader.as_deref() == Some(cx.id()) {
-            // A node with a higher term would never follow this one.
+            // Step down, because a node with a higher term would never follow this leader.
             state.leader = None;
             state.leads_until = now;
         }

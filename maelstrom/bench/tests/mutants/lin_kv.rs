@@ -1,8 +1,8 @@
 //! Broken key-value stores, each of which the lin-kv checker must reject.
 //!
-//! They are one small store with one bug each: the first node holds the registers, and the others
-//! forward requests to it. The store without a bug passes under the same faults, so the checker
-//! rejects the bug and not the simple implementation.
+//! Each mutant adds one bug to the same small store, in which the first node holds the registers, and the others
+//! forward requests to it. The store without a bug passes under the same faults, so the checker rejects the bug and not
+//! the simple implementation.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ enum Bug {
     None,
     /// Every node serves reads from its own stale replica.
     StaleRead,
-    /// A node that cannot reach the first one takes over without a majority.
+    /// A node that cannot reach the first node takes over without a majority.
     SplitBrain,
     /// Compare-and-set compares, waits, and then sets.
     LostUpdate,
@@ -34,7 +34,7 @@ enum Bug {
     RetriedWrite,
     /// A snapshot is restored over later changes.
     StaleSnapshot,
-    /// Acknowledged changes reach the disk later.
+    /// Changes are acknowledged before they are written to disk.
     UnsyncedWrite,
 }
 

@@ -162,7 +162,7 @@ fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
     )
 }
 
-/// Runs the first step of the lesson on this counter.
+/// Runs the first step of the pn-counter lesson.
 fn changes(world: World, seed: Seed) -> Run {
     load(
         world,

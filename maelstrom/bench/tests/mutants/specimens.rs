@@ -1,6 +1,6 @@
 //! The mutants of a workload, and the shared assertions that its checker rejects them.
 //!
-//! Every mutant has a correct sibling, which must pass under the same faults and seeds. This shows that the checker
+//! Every mutant has a correct version, which must pass under the same faults and seeds. This shows that the checker
 //! rejects the flaw, and not the simple implementation.
 
 use std::collections::BTreeSet;
@@ -38,7 +38,7 @@ pub struct Mutant {
     pub run: Scenario,
 }
 
-/// The mutants of one workload, and their correct sibling.
+/// The mutants of one workload, and their correct version.
 pub struct Specimens {
     pub workload: &'static dyn Workload,
     correct: Scenario,
@@ -60,7 +60,7 @@ impl Specimens {
         }
     }
 
-    /// Runs the correct sibling once under the faults of each mutant.
+    /// Runs the correct version once under the faults of each mutant.
     pub fn correct_runs(&self) -> impl Iterator<Item = Run> {
         let worlds: BTreeSet<World> = self.mutants.iter().map(|mutant| mutant.world).collect();
         worlds
@@ -68,14 +68,14 @@ impl Specimens {
             .map(|world| (self.correct)(world, Seed(0)))
     }
 
-    /// Returns the number of seeds needed to reject each mutant for its flaw. If no seed does, the error lists the
-    /// anomalies that were found instead. The result is cached.
+    /// Returns the number of seeds needed to reject each mutant for its flaw. If no seed exposes the flaw, the error
+    /// lists the anomalies that were found instead. The result is cached.
     pub fn seeds_needed(&self) -> &[Result<u64, String>] {
         self.seeds_needed
             .get_or_init(|| self.mutants.iter().map(Mutant::seeds_needed).collect())
     }
 
-    /// Returns the number of events in the story of each mutant's smallest failing run, or `None` where the workload's
+    /// Returns the number of events that explain each mutant's smallest failing run, or `None` where the workload's
     /// checker accepts the run.
     pub fn story_lengths(&self) -> Vec<Option<usize>> {
         let smallest = (0..self.mutants.len()).map(|number| self.smallest(number));
@@ -92,7 +92,7 @@ impl Specimens {
     ///
     /// # Panics
     ///
-    /// Panics if the correct sibling also fails in the shrunk scenario, which would mean that no node can pass it.
+    /// Panics if the correct version also fails in the shrunk scenario, which would mean that no node can pass it.
     pub fn smallest(&self, number: usize) -> Option<Run> {
         let mutant = &self.mutants[number];
         let needed = self.seeds_needed()[number].as_ref().ok()?;
@@ -126,7 +126,7 @@ impl Specimens {
         assert!(escaped.is_empty(), "{}", escaped.join("\n"));
     }
 
-    /// Asserts that the correct sibling passes under the faults of every mutant, with every seed that the mutant needs.
+    /// Asserts that the correct version passes under the faults of every mutant, with every seed that the mutant needs.
     pub fn assert_sibling_accepted(&self) {
         let mut tried = BTreeSet::new();
         for (mutant, needed) in self.mutants.iter().zip(self.seeds_needed()) {

@@ -29,7 +29,7 @@ pub(crate) const ALL: [&Specimens; 13] = [
     &crate::orders::SPECIMENS,
 ];
 
-/// Returns the rows. Each ends with what `last` returns for its mutant.
+/// Returns the table rows. `last_column` supplies the final cell of each row.
 fn rows(last: impl Fn(&'static Specimens) -> Vec<String> + Sync) -> String {
     let mut table = String::new();
     let last = std::thread::scope(|scope| {

@@ -1,7 +1,7 @@
 //! Broken list databases, each of which the txn-list-append checker must reject.
 //!
-//! They are one small database with one bug each: the first node executes transactions, and the
-//! others forward them to it. The database without a bug passes under the same faults.
+//! Each mutant adds one bug to the same small database, in which the first node executes transactions, and the others
+//! forward them to it. The database without a bug passes under the same faults.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -27,11 +27,11 @@ enum Bug {
     LostUpdate,
     /// A transaction is visible before it commits, and may then be rolled back with a definite error.
     DirtyRead,
-    /// A transaction is visible between its steps.
+    /// A transaction's writes are visible between its micro-operations.
     IntermediateRead,
     /// Every node serves read-only transactions from its own stale replica.
     StaleRead,
-    /// A node that cannot reach the first one takes over without a majority.
+    /// A node that cannot reach the first node takes over without a majority.
     SplitBrain,
 }
 

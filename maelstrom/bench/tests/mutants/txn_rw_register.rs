@@ -1,8 +1,8 @@
 //! Register databases with one flaw each. The checker must reject each of them for its flaw, at the isolation level
 //! that forbids the flaw.
 //!
-//! Each must also pass at the strongest of these levels that it satisfies, which shows that it is not rejected for the
-//! wrong reason.
+//! Each database must also pass at the strongest isolation level that it provides, which shows that it is not rejected
+//! for the wrong reason.
 
 mod databases;
 

@@ -183,7 +183,7 @@ fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
 }
 
 fn load(world: World, nodes: Simulation) -> Run {
-    // The clients of a killed node time out after 5 s before they send another request.
+    // Run for 30 s, because the clients of a killed node wait for a 5 s timeout before they send another request.
     let load = Load::of(workload::UniqueIds)
         .rate(100.0)
         .time_limit(secs(30));

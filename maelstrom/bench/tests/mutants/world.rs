@@ -21,8 +21,8 @@ pub enum World {
     OneCutOff,
     /// One node at a time is killed. There is no latency, so every message that it already sent arrives.
     Kills,
-    /// The first node is killed once and restarts after 1 ms. There are no further kills, because a request during a
-    /// kill may take effect at any later time, and a few such requests can explain any value.
+    /// The first node is killed once and restarts after 1 ms. More kills would hide anomalies: a request that is
+    /// interrupted by a kill may take effect at any later time, and a few such requests can explain any value.
     OneKill,
     /// Wall clocks step back and forth.
     Clocks,

@@ -238,8 +238,8 @@ mod tests {
         move |_: &mut ChaCha8Rng| Invocation::new(f, 0)
     }
 
-    /// Runs a generator until `end`. Returns the function and the second of each operation, and whether the generator
-    /// finished.
+    /// Runs a generator until `end`. Returns each operation's function and start time in whole seconds, and whether the
+    /// generator finished.
     fn run(mut generator: impl Generator, end: Duration) -> (Vec<(String, u64)>, bool) {
         let mut threads = Threads::new(1);
         let mut rng = Seed(1).stream("generator");

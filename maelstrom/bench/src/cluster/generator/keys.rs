@@ -20,7 +20,7 @@ pub struct KeyPool {
 pub enum Access {
     /// Read this key.
     Read(u64),
-    /// Write a value to this key: 1, 2, 3, … per key.
+    /// Write a value to this key. The values of each key count up from 1.
     Write(u64, u64),
 }
 
@@ -46,9 +46,9 @@ impl KeyPool {
         }
     }
 
-    /// Samples a read or a write, each with probability ½. A write to an exhausted key replaces the key and is
-    /// resampled. Reads are therefore slightly more frequent than writes, and the first operation on a fresh key is
-    /// equally likely to be a read or a write.
+    /// Samples a read or a write, each with probability ½. If a write picks a key that has no writes left, a fresh key
+    /// replaces it and the access is sampled again. Reads are therefore slightly more frequent than writes, and the
+    /// first operation on a fresh key is equally likely to be a read or a write.
     pub fn draw(&mut self, rng: &mut ChaCha8Rng) -> Access {
         loop {
             let slot = self.sample_slot(rng);

@@ -122,7 +122,7 @@ impl Next {
 
 /// A source of operations.
 pub trait Generator {
-    /// Returns the next operation. The caller always performs a returned `Invoke`.
+    /// Returns the next operation. If the result is an `Invoke`, the caller must perform it.
     fn next(&mut self, turn: &mut Turn<'_>) -> Next;
 
     /// Observes an entry that was added to the history.
@@ -191,7 +191,7 @@ impl<G: Generator> Generator for Stagger<G> {
             Next::Invoke {
                 thread, invocation, ..
             } => {
-                // Being polled slightly late must not shift the schedule.
+                // Use the due time, so that a slightly late poll does not shift the schedule.
                 let at = if self.held_up { turn.now } else { due };
                 self.held_up = false;
                 self.next_at = Some(at + gap_max.mul_f64(turn.rng.random::<f64>()));

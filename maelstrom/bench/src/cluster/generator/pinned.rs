@@ -45,7 +45,8 @@ impl PinnedOperation {
         Invocation::new(self.f.clone(), self.value.clone())
     }
 
-    /// Returns the same operation, moved `margin` further away from an interval if it is outside it.
+    /// Returns a copy of this operation. If its time is outside `interval`, the copy is moved `margin` further away
+    /// from the interval.
     pub(crate) fn away_from(
         &self,
         interval: &RangeInclusive<Duration>,
@@ -93,10 +94,11 @@ impl FromStr for PinnedOperation {
     }
 }
 
-/// Performs pinned operations in their order. An operation whose thread is busy delays the later ones.
+/// Performs pinned operations in their order. An operation whose thread is busy delays all later operations.
 pub(crate) struct Pinned {
     operations: VecDeque<PinnedOperation>,
-    /// The workload's generator. It still observes the history, because the final phase may depend on that.
+    /// The workload's generator. It still observes the history, because the final phase may depend on what it has
+    /// observed.
     replaced: Box<dyn Generator>,
 }
 
@@ -115,7 +117,7 @@ impl Generator for Pinned {
             return Next::Done;
         };
         let due = Duration::from_millis(next.at_ms);
-        // The run may have been reduced to fewer threads.
+        // Wrap the thread number, because shrinking may have reduced the number of threads.
         let thread = next.thread % turn.threads.len();
         if turn.now < due {
             return Next::Wait(Some(due));

@@ -8,7 +8,7 @@ use crate::seed::ChaCha8Rng;
 /// The client threads: which are free, the process of each, and the cursor that distributes work.
 #[derive(Clone, Debug)]
 pub struct Threads {
-    /// One bit for each thread, so that a query about a thousand threads reads sixteen words.
+    /// The set of free threads. It is a bit set, so that scanning a thousand threads reads only sixteen words.
     free: Vec<u64>,
     free_count: usize,
     process: Vec<u64>,
@@ -127,7 +127,8 @@ impl Threads {
         self.cursor = (self.cursor + 1) % (self.len() + 1);
     }
 
-    /// Records that a thread's operation completed. After an `info` it continues as a new process.
+    /// Records that a thread's operation completed. If it crashed (an `info` completion), the thread continues as a new
+    /// process.
     pub fn release(&mut self, thread: usize, crashed: bool) {
         assert!(!self.is_free(thread), "thread {thread} was not busy");
         self.free[thread / WORD] |= 1 << (thread % WORD);
@@ -137,8 +138,8 @@ impl Threads {
         }
     }
 
-    /// Advances a thread to `process`, which comes from an earlier run. A thread that is already at a later process
-    /// keeps it.
+    /// Advances a thread to `process`, which comes from an earlier run. A thread that already has a higher process
+    /// number keeps that number.
     pub(crate) fn continue_as(&mut self, thread: usize, process: u64) {
         self.process[thread] = self.process[thread].max(process);
         let next = self.process[thread] + self.len() as u64;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// The longest file name made from a node's name, in bytes. File systems allow 255; extensions need
-/// some of that.
+/// The longest file name made from a node's name, in bytes. File systems allow 255 bytes, which leaves room for an
+/// extension.
 const MAX_BYTES: usize = 200;
 
 /// Returns a file name for each node. Node names may be any text. A file name never escapes its directory, and

@@ -143,7 +143,8 @@ pub trait Host {
     /// Returns an error if the node is not running.
     fn resume(&mut self, node: usize) -> Result<()>;
 
-    /// Returns whether the host runs in real time. In virtual time, a wait takes only as long as the nodes compute.
+    /// Returns whether the host runs in real time. In virtual time, a wait takes only as much real time as the nodes
+    /// need for their computation.
     fn is_real_time(&self) -> bool {
         false
     }

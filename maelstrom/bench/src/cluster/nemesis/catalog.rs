@@ -25,7 +25,7 @@ pub struct FaultSpec {
     pub start: Cow<'static, str>,
     /// The `:f` of the history entry that stops the fault.
     pub stop: Cow<'static, str>,
-    /// Whether only simulated nodes can be affected.
+    /// Whether the fault works only on simulated nodes.
     pub is_simulated_only: bool,
     build: Arc<dyn Fn(Duration) -> Schedule + Send + Sync>,
 }

@@ -8,8 +8,8 @@ use crate::seed::Seed;
 impl Nemesis {
     /// Returns how long a partition cuts at least one link in the first `time_limit` of a run with this seed.
     ///
-    /// The result can be zero even though partitions start. As in Maelstrom, a partition may isolate a third of two
-    /// nodes, which rounds down to none.
+    /// The result can be zero even though partitions start. As in Maelstrom, a partition may isolate a third of the
+    /// nodes, which rounds down to zero in a cluster of two.
     pub fn time_partitioned(
         mut self,
         nodes: &[String],

@@ -201,7 +201,7 @@ pub struct Schedule {
     /// When the next start or stop is due; `None` if there is none.
     next_at: Option<Duration>,
     active: bool,
-    /// Whether the latest start was left out.
+    /// Whether the latest start of the fault was omitted, as in a shrunk run.
     is_left_out: bool,
 }
 

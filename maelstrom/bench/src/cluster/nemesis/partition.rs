@@ -131,7 +131,7 @@ struct Links {
     position: Vec<usize>,
 }
 
-/// The number of rejected samples after which the list is scanned instead.
+/// The number of failed attempts after which rejection sampling gives up and scans the list of nodes.
 const MAX_SAMPLES: usize = 16;
 
 impl Links {

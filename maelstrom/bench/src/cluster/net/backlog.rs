@@ -8,8 +8,8 @@ use crate::limits::BACKLOG_BYTES;
 /// The memory that a queued message uses in addition to its body: its envelope, and spare capacity in its queue.
 const OVERHEAD_BYTES: usize = 128;
 
-/// The number of sent bytes between two measurements of the backlog. A measurement visits every queued message, so only
-/// eight are made on the way to the limit.
+/// The number of sent bytes between two measurements of the backlog. A measurement visits every queued message, so the
+/// interval is large: an eighth of the limit.
 const MEASURED_EVERY: usize = BACKLOG_BYTES.get() as usize / 8;
 
 pub(super) fn queued_bytes(body: &Body) -> usize {

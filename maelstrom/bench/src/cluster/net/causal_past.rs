@@ -30,7 +30,7 @@ impl Request {
 }
 
 impl CausalPast {
-    /// Returns whether information about a request can have arrived.
+    /// Returns whether information about a request may have reached the clock's owner.
     pub fn includes(&self, request: Request) -> bool {
         let end = self.ends().get(request.entry());
         end.is_some_and(|&end| request.operation < end)

@@ -26,7 +26,7 @@ pub(super) struct Endpoint {
     pub(super) counts_as_client: bool,
     pub(super) inbox: BinaryHeap<Envelope>,
     pub(super) pump: Pump,
-    /// The causal past survives a kill, because a node may have a disk.
+    /// The operations that may have influenced this endpoint. A kill does not reset it, because a node may have a disk.
     pub(super) past: CausalPast,
 }
 

@@ -72,7 +72,7 @@ pub struct Faults {
     affected_count: u64,
     intervention: Option<Intervention>,
     pub(super) dropped: Dropped,
-    /// The ID of the first message that a partition can catch in flight.
+    /// The lowest ID of a message that a partition may drop while it is in flight.
     pub(super) first_caught: u64,
     /// The time at which the history began, on the network's clock.
     pub(super) origin: Duration,
@@ -110,7 +110,8 @@ impl Faults {
         self.counts
     }
 
-    /// Applies faults only to the kept messages, which are numbered in the order in which faults affect them.
+    /// Restricts faults to the messages in `kept`, and spares all others. Messages are numbered in the order in which
+    /// faults affect them.
     pub fn keep(&mut self, kept: Kept) {
         self.kept = kept;
     }
@@ -126,7 +127,7 @@ impl Faults {
         &mut self.dropped
     }
 
-    /// Exempts messages with an ID below `id` from being caught in flight.
+    /// Prevents partitions from dropping in-flight messages with an ID below `id`.
     pub(crate) fn spare_messages_before(&mut self, id: u64) {
         self.first_caught = id;
     }
@@ -198,7 +199,7 @@ impl Faults {
         latency: Duration,
         rng: &mut ChaCha8Rng,
     ) -> Vec<Duration> {
-        // A protected message consumes the same random numbers, so that the faults of later messages stay the same.
+        // Sample the delays even for a protected message, so that the faults of later messages stay the same.
         let delays = self.sample_delays(latency, rng);
         if self.protects(now, message) {
             vec![latency]

@@ -1,9 +1,9 @@
 //! Messages that are delivered independently of each other, in any order.
 //!
-//! Maelstrom's network delivers one message at a time to each endpoint, so a message can wait behind a later one, and
-//! many orders never occur. Here each message between servers has its own arrival time. The holder of a run's
-//! [`InFlight`] can also list the messages in flight, and deliver, hold or drop each by its number. Live clusters and
-//! the exhaustive search rely on this.
+//! Maelstrom's network delivers one message at a time to each endpoint, so a message can wait behind a later message,
+//! and many delivery orders never occur. Here each message between servers has its own arrival time. The holder of a
+//! run's [`InFlight`] can also list the messages in flight, and deliver, hold or drop each by its number. Live clusters
+//! and the exhaustive search rely on this.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};

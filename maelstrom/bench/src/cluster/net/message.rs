@@ -57,7 +57,7 @@ pub(crate) fn is_reply(body: &str) -> bool {
         #[serde(default)]
         in_reply_to: Json,
     }
-    // Most requests lack the field, and need not be parsed.
+    // Search the text first, because most requests lack the field and need not be parsed.
     body.contains("\"in_reply_to\"")
         && serde_json::from_str::<Fields>(body)
             .is_ok_and(|fields| !fields.in_reply_to.is_null() && fields.in_reply_to != 0)

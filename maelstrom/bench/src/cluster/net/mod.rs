@@ -376,7 +376,7 @@ impl Net {
             self.wakes.pop();
             let pump = &mut self.endpoints[id.index()].pump;
             match pump {
-                // The wake-up is stale if its node has since been killed.
+                // Skip a stale wake-up, whose node has been killed since it was scheduled.
                 Pump::Sleeping(until, _) if *until == at => {}
                 _ => continue,
             }
@@ -443,7 +443,7 @@ impl Net {
         self.pull(now, dest);
     }
 
-    /// Lets a ready pump take messages until it sleeps on one or the inbox is empty.
+    /// Lets a ready pump take messages until it has to wait for one, or until the inbox is empty.
     fn pull(&mut self, now: Duration, id: EndpointId) {
         loop {
             let endpoint = &mut self.endpoints[id.index()];

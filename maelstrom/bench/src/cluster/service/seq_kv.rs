@@ -33,7 +33,7 @@ pub struct SeqKv {
     /// The key that each recent state wrote, oldest first, or `None` for a state that equals its predecessor. Has fewer
     /// than `STATES_HELD` entries.
     assigned: VecDeque<Option<Key>>,
-    /// The index of each requester; 0 for those not seen yet.
+    /// The index of each requester. A requester without an entry has index 0.
     indices: BTreeMap<String, u64>,
 }
 

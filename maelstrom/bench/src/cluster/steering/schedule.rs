@@ -20,7 +20,8 @@ pub struct ScheduledCommand {
 impl ScheduledCommand {
     /// Formats the command as a line of a schedule, without the line break.
     pub fn to_line(&self) -> String {
-        // The live page of a simulated cluster uses microseconds, and an exact replay needs that precision.
+        // Round to microseconds. The live page of a simulated cluster uses that precision, and an exact replay needs
+        // it.
         let at = (self.at.as_secs_f64() * 1e6).round() / 1e6;
         let command = serde_json::to_string(&self.command).expect("a command is plain data");
         format!("{{\"at\":{at},{}", &command[1..])

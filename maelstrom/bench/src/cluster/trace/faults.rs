@@ -158,7 +158,7 @@ impl Faults {
     }
 
     fn end(&mut self, name: &str, entry: &Operation, request: Option<usize>) {
-        // A node can be started while others are still stopped.
+        // End a kill or a pause per node, because one node can be revived while others are still stopped.
         let targets_nodes = |fault: &FaultInterval| {
             let is_stopped = ["kill", "pause"].contains(&name) && !fault.nodes.is_empty();
             fault.name == name && fault.repair.is_none() && is_stopped
@@ -174,14 +174,14 @@ impl Faults {
                 return;
             }
         }
-        // The result entry moves the end of the faults that its request ended.
+        // A request entry ends the active faults. Its result entry then moves their end time to the time of the result.
         let faults = self.intervals.iter_mut().filter(|fault| fault.name == name);
         for fault in faults.filter(|fault| fault.repair == request) {
             (fault.repair, fault.to) = (Some(entry.index), entry.time);
         }
     }
 
-    /// Ends a kind of fault on some nodes. Nodes that were hit and repaired together share an interval.
+    /// Ends a kind of fault on some nodes. Nodes that were affected and repaired together share an interval.
     fn end_on(&mut self, name: &str, nodes: &[String], entry: &Operation) {
         let mut ended = Vec::new();
         self.intervals.retain_mut(|fault| {

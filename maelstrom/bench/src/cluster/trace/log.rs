@@ -48,7 +48,7 @@ impl LogLine {
 pub struct Log {
     /// The lines in order of time.
     pub lines: Vec<LogLine>,
-    /// Whether the record reached its limit, so that later lines are only in `node-logs/`.
+    /// Whether the file reached its size limit, so that later lines are only in `node-logs/`.
     pub is_truncated: bool,
 }
 

@@ -110,7 +110,7 @@ impl MessageTable {
             }
         }
         table.is_truncated |= quota.is_used_up();
-        // No more replies can follow.
+        // Free the index of requests, because no more replies can follow.
         table.requests = Requests::default();
         Ok(table)
     }
@@ -299,8 +299,8 @@ impl MessageTable {
         [0, 1].map(|end| requests.iter().map(|(at, ends)| (*at, ends[end])).collect())
     }
 
-    /// Returns the display order of endpoints: nodes, services, clients, each by letters and then
-    /// by number.
+    /// Returns the display order of the endpoints: nodes, then services, then clients. Each group is sorted by the
+    /// letters of the name and then by its number.
     pub fn order(&self) -> Vec<usize> {
         let mut order: Vec<usize> = (0..self.endpoints.len()).collect();
         order.sort_by_key(|&endpoint| {
@@ -353,7 +353,7 @@ fn intern(
     }
 }
 
-/// Returns a sort key by which `n10` comes after `n9`, and after every `m`.
+/// Returns a key for natural sort order, such as `m20`, `n9`, `n10`.
 fn sort_key(name: &str) -> (&str, Option<u64>, &str) {
     let letters = name.trim_end_matches(|c: char| c.is_ascii_digit());
     (letters, name[letters.len()..].parse().ok(), name)

@@ -1,7 +1,8 @@
 //! A replicated log whose follower commits entries on receipt while it is the leader's only in-sync replica.
 //!
-//! The follower must commit only the entry that it receives, not its whole log. A message from before a join may arrive
-//! after a later message, whose entry the new member must also store.
+//! The follower must commit only the entry that it receives, not its whole log. An entry that was sent before a node
+//! joined may arrive after a later entry. Committing the whole log would then commit that later entry, which the new
+//! member has not stored yet.
 //!
 //! The cluster is as small as the bug allows. n0 leads, n1 follows and n2 joins. A send gets an indefinite error before
 //! anything is replicated.

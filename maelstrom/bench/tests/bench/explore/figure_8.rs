@@ -1,8 +1,8 @@
 //! Figure 8 of the Raft paper (Ongaro and Ousterhout, 2014). A leader must not commit an entry from an earlier term by
 //! counting its replicas, because a server with a later entry may still be elected and overwrite it.
 //!
-//! The servers are as simple as the figure allows. Each request makes its server start an election, in which n1
-//! completes the majority. An append gets an indefinite error before it is replicated.
+//! The servers are as simple as the figure allows. Each request makes its server start an election, which it wins with
+//! the vote of n1. An append gets an indefinite error before it is replicated.
 
 use std::cell::{Cell, RefCell};
 
@@ -33,7 +33,7 @@ enum Reply {
 }
 
 struct Server {
-    /// Whether a new leader appends an entry of its own term, whose replicas it may count.
+    /// Whether a new leader first appends an entry of its own term, which it may commit by counting replicas.
     begins_with_own_entry: bool,
     term: Cell<u64>,
     log: RefCell<Vec<Entry>>,
@@ -74,7 +74,7 @@ impl Server {
         Err(Error::timeout("not replicated yet"))
     }
 
-    /// Replicates the log to n1, which commits it, and returns its values.
+    /// Commits the log by replicating it to n1, and returns the log's values.
     async fn read(&self, cx: &Context) -> Result<Vec<u64>> {
         let term = self.campaign(cx).await?;
         if self.begins_with_own_entry {

@@ -1,7 +1,7 @@
 //! The replicated register of Attiya, Bar-Noy and Dolev (1995), in which a read must write back the value that it
 //! returns.
 //!
-//! Without that, a read may return a value that only one node has, and a later read may miss this node.
+//! Without the write-back, a read may return a value that only one node has, and a later read may miss that value.
 
 use std::cell::RefCell;
 

@@ -48,7 +48,7 @@ impl Database for RollsBack {
     }
 }
 
-/// Writes in place, step by step.
+/// Writes in place, one micro-operation at a time.
 #[derive(Default)]
 pub struct StepByStep(RefCell<Registers>);
 

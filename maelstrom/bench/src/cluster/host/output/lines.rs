@@ -65,7 +65,7 @@ impl Lines {
 }
 
 fn text(bytes: &[u8]) -> String {
-    // The strict check is several times faster than the lossy conversion.
+    // Try the strict conversion first, because it is several times faster than the lossy conversion.
     String::from_utf8(bytes.to_vec())
         .unwrap_or_else(|_| String::from_utf8_lossy(bytes).into_owned())
 }

@@ -20,10 +20,10 @@ const LAST_LINES: usize = 32;
 
 /// The log of one node, over all its incarnations.
 pub(super) struct NodeLog {
-    /// `None` if only the last lines are kept.
+    /// The log file and its path, or `None` if only the last lines are kept.
     file: Option<(PathBuf, File)>,
     logged: u64,
-    /// The number of bytes that did not fit.
+    /// The number of bytes that were left out because the log was full.
     pub(super) dropped: u64,
     /// The last lines of this incarnation, oldest first, excluding state reports and logged messages.
     pub(super) last: VecDeque<String>,
@@ -86,7 +86,7 @@ impl NodeLog {
         if let Some((_, file)) = &mut self.file
             && fitting > 0
         {
-            // A full disk must not end the run, which does not need the log.
+            // Ignore write errors, such as a full disk, because the run can continue without the log.
             let _ = file.write_all((lines[..fitting].join("\n") + "\n").as_bytes());
         }
     }

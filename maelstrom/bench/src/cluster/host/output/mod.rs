@@ -25,7 +25,7 @@ use lines::Lines;
 use log::{NodeLog, remember};
 pub(crate) use report::cause_in_log;
 
-/// The number of characters that an error shows of a line that is too long.
+/// The number of characters of an overlong line that are quoted in the error message.
 const EXCERPT_CHARS: usize = 60;
 
 /// The output of all nodes of a run, over all their restarts.
@@ -123,7 +123,7 @@ impl Outputs {
         Ok(lines)
     }
 
-    /// Returns the last line of a stdout that was closed without a line break.
+    /// Handles the end of a node's stdout. Returns the last line if it has no line break.
     pub(super) fn end_stdout(&mut self, node: usize) -> Option<String> {
         let line = self.change(node, |output| output.stdout.take_unfinished());
         remember(&mut self.nodes[node].last_stdout, line.as_slice());
@@ -147,7 +147,7 @@ impl Outputs {
         self.check_backlog()
     }
 
-    /// Logs the last line of a stderr that was closed without a line break.
+    /// Handles the end of a node's stderr. Logs the last line if it has no line break.
     pub(super) fn end_stderr(&mut self, node: usize, at: Duration) {
         let line = self.change(node, |output| output.stderr.take_unfinished());
         self.log(node, line.as_slice(), at);

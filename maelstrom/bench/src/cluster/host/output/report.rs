@@ -8,7 +8,7 @@ use signal_hook::low_level::signal_name;
 use super::Output;
 use super::traces::Traces;
 
-/// The number of recent stdout lines that are shown. More would push the stack trace off the screen.
+/// The number of recent stdout lines that are shown. Showing more lines would push the stack trace off the screen.
 const STDOUT_LINES: usize = 3;
 
 /// Describes a node's exit. The first line gives the likely reason, because lists of runs show only that line.

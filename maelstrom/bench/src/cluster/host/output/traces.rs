@@ -8,14 +8,14 @@ const CHARS_MAX: usize = 200;
 /// The prefixes that start a stack trace, by language.
 const HEADS: [&str; 9] = [
     "Traceback (most recent call last)", // Python
-    "Exception in thread \"", // The JVM; Python has no quotation mark, and a traceback follows
-    "Unhandled exception",    // C#, Dart
-    "panic: ",                // Go
-    "fatal error: ",          // Go
-    "terminate called after throwing", // C++
-    "Fatal error: exception ", // OCaml
-    "** (",                   // Elixir
-    "Uncaught ",              // JavaScript
+    "Exception in thread \"",            // JVM (Python's similar line has no quotation mark)
+    "Unhandled exception",               // C#, Dart
+    "panic: ",                           // Go
+    "fatal error: ",                     // Go
+    "terminate called after throwing",   // C++
+    "Fatal error: exception ",           // OCaml
+    "** (",                              // Elixir
+    "Uncaught ",                         // JavaScript
 ];
 
 /// The stack traces found in a log.

@@ -37,8 +37,9 @@ pub(super) struct Process {
 }
 
 impl Process {
-    /// Starts a process with non-blocking pipes and the data directory `data`. A watched node is asked to report its
-    /// state. The process inherits the working directory, so that its arguments can be relative paths.
+    /// Starts a process with non-blocking pipes and the data directory `data`. If `is_watched` is set, the node is
+    /// asked to report its state. The process inherits the working directory, so that its arguments can be relative
+    /// paths.
     ///
     /// # Errors
     ///
@@ -111,7 +112,7 @@ impl Process {
 
     /// Sends SIGKILL to the process and its descendants, without waiting for them to exit.
     pub(super) fn kill(&mut self) {
-        // The ID of a reaped process may have been reused.
+        // Look for descendants only while the process is running: once it is reaped, its ID may be reused.
         let descendants = match self.child.try_wait() {
             Ok(None) => descendants(self.group()),
             _ => Vec::new(),
@@ -142,7 +143,7 @@ impl Process {
                 Ok(count) => self.written += count,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => break,
-                // The process has stopped reading. Its exit is detected elsewhere.
+                // Discard the input, because the process has stopped reading. Its exit is detected elsewhere.
                 Err(_) => self.written = self.outgoing.len(),
             }
         }
@@ -171,7 +172,7 @@ impl Process {
     }
 }
 
-/// Returns the descendants of a process, including those that left its group. Only Linux lists them. Elsewhere, the
+/// Returns the descendants of a process, including those that left its group. This works only on Linux. Elsewhere, the
 /// [`Guard`] finds them when the run ends.
 fn descendants(root: Pid) -> Vec<Pid> {
     let mut found = Vec::new();

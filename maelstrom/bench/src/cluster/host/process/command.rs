@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 
-/// The maximum number of bytes read from a script's first line. Kernels read fewer.
+/// The maximum number of bytes read from a script's first line. The kernel's own limit for a `#!` line is lower.
 const MAX_FIRST_LINE: u64 = 4096;
 
-/// The extensions of source files that cannot run without a build, so that `chmod` would not help.
+/// The file extensions of compiled languages. For such a file, the error suggests a build instead of `chmod`.
 const COMPILED_LANGUAGES: [&str; 9] = ["go", "rs", "java", "kt", "c", "cc", "cpp", "cs", "zig"];
 
 /// The shell that runs scripts without a `#!` line, as `execvp` does.
@@ -55,7 +55,8 @@ impl Command {
                         "cannot run {shown} (--bin); build it first, or correct the path"
                     );
                 }
-                // A name such as `echo` rarely means the program on the PATH, so that is only suggested.
+                // A bare name such as `echo` rarely means the program on the PATH, so suggest that program instead of
+                // running it.
                 let found = on_path(program).map(|path| format!(", such as {}", path.display()));
                 let example = found.unwrap_or_default();
                 format!("cannot run {shown}: expected the path of a program (--bin){example}")
@@ -83,7 +84,7 @@ impl Command {
         let shown = self.program.display();
         let interpreter = interpreter(&self.program);
         match interpreter {
-            // The program exists, so its interpreter was not found.
+            // The program itself exists, so `NotFound` must refer to its interpreter.
             Some(interpreter) if error.kind() == ErrorKind::NotFound => {
                 let hint = if interpreter.ends_with('\r') {
                     " (the script has Windows line ends: convert them to Unix ones)"
@@ -112,8 +113,8 @@ impl Command {
     }
 }
 
-/// Returns a command with the environment of a node whose data directory is `data`. A watched node is asked to report
-/// its state.
+/// Returns a command with the environment of a node whose data directory is `data`. If `is_watched` is set, the node is
+/// asked to report its state.
 pub(in crate::cluster::host) fn node_command(
     program: &Path,
     data: &Path,

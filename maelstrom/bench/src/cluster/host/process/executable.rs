@@ -10,7 +10,8 @@ use std::process::{Command, Stdio};
 #[derive(Debug, PartialEq, Eq)]
 struct Target {
     os: &'static str,
-    /// `None` if the file format alone rules out running the binary, or if macOS would translate the code.
+    /// The architecture, or `None` if it does not matter: either the file format alone rules out running the binary, or
+    /// macOS translates the code.
     arch: Option<&'static str>,
 }
 
@@ -50,7 +51,7 @@ pub(in crate::cluster::host) fn go_arch() -> &'static str {
 /// emulators.
 fn native_arch() -> Option<&'static str> {
     if OS == "macos" {
-        // The key does not exist on an Intel Mac.
+        // This sysctl key exists only on Apple silicon.
         let sysctl = Command::new("/usr/sbin/sysctl")
             .args(["-n", "hw.optional.arm64"])
             .output();
@@ -111,7 +112,7 @@ fn is_emulated(program: &Path) -> bool {
     let Ok(mut child) = started else {
         return false;
     };
-    // It may have exited already.
+    // Ignore errors, because the child may have exited already.
     let _ = child.kill();
     let _ = child.wait();
     true

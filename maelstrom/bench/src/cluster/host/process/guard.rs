@@ -18,9 +18,10 @@ use crate::seed::Seed;
 /// The environment variable whose value identifies the processes of one run.
 pub(super) const MARKER: &str = "EDDY_RUN_ID";
 
-/// Reads `+ GROUP` and `- GROUP`. At the end of its input, it kills the groups that were not removed, and the processes
-/// whose variable `$1` has the value `$2`. On Linux, only processes that are younger than the script are examined.
-/// A marked process may fork while it is being killed, so the search is repeated.
+/// The guard script. It reads the lines `+ GROUP` and `- GROUP`, which add and remove a process group. At the end of
+/// its input, it kills the groups that were not removed, and the processes whose variable `$1` has the value `$2`. On
+/// Linux, only processes that are younger than the script are examined. A marked process may fork while it is being
+/// killed, so the search is repeated.
 const SCRIPT: &str = r#"
 trap '' INT TERM HUP
 name=$1 value=$2 groups=' '
@@ -95,7 +96,7 @@ impl Guard {
 
     fn write_change(&mut self, change: char, group: Pid) {
         if let Some(changes) = &mut self.changes {
-            // Without the script nodes are not guarded, but the run works.
+            // Ignore write errors: if the script has died, the nodes are unguarded, but the run still works.
             let _ = writeln!(changes, "{change} {}", group.as_raw_nonzero());
         }
     }

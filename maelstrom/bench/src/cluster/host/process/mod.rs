@@ -78,7 +78,7 @@ pub struct ProcessHost {
     /// Whether a line was not delivered because of [`BACKLOG_BYTES`]. The next wait ends the run.
     is_overloaded: bool,
     interrupts: Interrupts,
-    /// `None` if no other thread can wake the host.
+    /// The receiving end of the wake-up pipe, or `None` if no other thread can wake the host.
     wakes: Option<Wakes>,
     guard: Option<Guard>,
     /// Whether nodes are asked to report their state.
@@ -259,7 +259,7 @@ impl ProcessHost {
         let chunk = process.read(pipe, &mut self.buffer);
         let event = |line| Event::Line { node, line };
         match (pipe, &chunk) {
-            // The node's input is flushed with every wait.
+            // Stdin needs no action here, because every wait flushes the node's input.
             (Pipe::Stdin, _) | (_, Chunk::Nothing) => {}
             (Pipe::Stdout, Chunk::Bytes(bytes)) => {
                 let lines = self.outputs.stdout(node, bytes)?;
@@ -306,7 +306,7 @@ impl ProcessHost {
                 continue;
             };
             if let Ok(Some(status)) = process.child.try_wait() {
-                // The pipes still hold its last output.
+                // Read the node's last output, which is still in the pipes.
                 self.drain(number, Pipe::Stdout)?;
                 self.drain(number, Pipe::Stderr)?;
                 self.report_exit(number, status);
@@ -360,7 +360,8 @@ impl Host for ProcessHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        // Thousands of nodes take a while to start. A live cluster handles interrupts only while it waits.
+        // Check for an interrupt here, because thousands of nodes take a while to start. Skip the check for a live
+        // cluster, which handles interrupts only while it waits.
         if self.interrupts.arrived() && self.wakes.is_none() {
             return Err(Interrupted.into());
         }
@@ -394,7 +395,8 @@ impl Host for ProcessHost {
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
         self.check_backlog()?;
         loop {
-            // One poll can queue tens of thousands of lines from each node, which take seconds to handle.
+            // Check for an interrupt before each event. One poll can queue tens of thousands of lines from each node,
+            // which take seconds to handle.
             if self.interrupts.arrived() || self.is_canceled.load(Ordering::Relaxed) {
                 return Err(Interrupted.into());
             }
@@ -464,7 +466,7 @@ impl Drop for ProcessHost {
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
     fn drop(&mut self) {
         for node in 0..self.nodes.len() {
-            // The run is over, so neither a node that is down nor a limit matters.
+            // Ignore errors: once the run is over, it does not matter if a node is already down or exceeds a limit.
             let _ = self.kill(node);
         }
         let deadline = Instant::now() + REAP_TIMEOUT;
@@ -476,7 +478,7 @@ impl Drop for ProcessHost {
     }
 }
 
-/// Raises the limit of open files to what this many nodes need, as far as the system allows.
+/// Raises the limit on open files to the number that `nodes` nodes need, as far as the system allows.
 pub fn raise_file_limit(nodes: usize) {
     let needed = nodes as u64 * FILES_PER_NODE + OTHER_FILES;
     let mut limit = rustix::process::getrlimit(Resource::Nofile);

@@ -15,13 +15,14 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::{flag, low_level};
 
-/// How long after a signal further signals are ignored.
+/// The period after a signal during which further signals are ignored.
 const SAME_REQUEST: Duration = Duration::from_secs(1);
 
 /// The state of the signal handlers. It is global because handlers cannot be removed without leaving the signal
 /// ignored.
 struct Handlers {
-    /// Whether a signal arrived. The handler itself sets it, so that an interrupted system call finds it set.
+    /// Whether a signal arrived. The signal handler sets this flag directly, so that the flag is already set when an
+    /// interrupted system call returns.
     arrived: Arc<AtomicBool>,
     state: Mutex<State>,
 }
@@ -131,11 +132,11 @@ impl Handlers {
         if let Some(act) = exit_hook {
             act();
         }
-        // Signals do not terminate PID 1, the first process of a container.
+        // Exit explicitly as PID 1, the first process of a container, because signals do not terminate that process.
         if std::process::id() == 1 {
             std::process::exit(128 + signal);
         }
-        // The default handlers of SIGINT and SIGTERM do not return.
+        // This call terminates the process, which is the default action for SIGINT and SIGTERM.
         let _ = low_level::emulate_default_handler(signal);
     }
 

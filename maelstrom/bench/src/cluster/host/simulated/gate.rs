@@ -54,7 +54,7 @@ impl Instants {
     }
 }
 
-/// A node's future. It is not polled while its gate is closed, or once it spins.
+/// A node's future. It is not polled while its gate is closed, or after it has been found to spin.
 pub(super) struct Gated<F> {
     pub(super) node: usize,
     pub(super) gate: Rc<Gate>,
@@ -83,7 +83,7 @@ impl<F: Future> Future for Gated<F> {
         }
         self.polls += 1;
         if self.polls > MAX_POLLS {
-            // Stop polling it, so that the host can act.
+            // Stop polling the node, so that the host regains control and can report it.
             self.instants.spinning.set(Some(self.node));
             return Poll::Pending;
         }

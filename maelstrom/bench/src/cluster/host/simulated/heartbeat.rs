@@ -4,8 +4,8 @@
 //! therefore monitors all simulated hosts in the process. When a single poll of a node takes too long, the watcher
 //! reports the node. Once no other simulation is running, it exits the process, which would otherwise hang.
 //!
-//! The watcher counts its checks instead of reading a clock, so that a suspended process is not mistaken for a hung
-//! one.
+//! The watcher counts its checks instead of reading a clock, so that it does not mistake a suspended process for a hung
+//! process.
 
 use std::io::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -54,7 +54,7 @@ impl Heartbeat {
         static WATCHER: Once = Once::new();
         WATCHER.call_once(|| {
             let watcher = std::thread::Builder::new().name("eddy watcher".to_owned());
-            // Without the watcher an endless loop hangs the process, but everything else works.
+            // Ignore a failure to spawn the watcher. An endless loop then hangs the process, but everything else works.
             let _ = watcher.spawn(watch_all);
         });
         let (heartbeat, watched) = Heartbeat::new(seed, names);

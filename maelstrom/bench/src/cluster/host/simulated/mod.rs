@@ -294,7 +294,7 @@ impl Host for SimulatedHost {
 
     #[expect(clippy::print_stderr, reason = "the test harness captures it")]
     fn start(&mut self, node: usize) -> Result<()> {
-        // The incarnation number does not depend on the order in which nodes restart.
+        // Compute the incarnation number per node, so that it does not depend on the order in which nodes restart.
         let number = node as u64 + self.starts[node] * self.names.len() as u64;
         self.starts[node] += 1;
         let (to_node, inbound) = mpsc::unbounded_channel();
@@ -351,7 +351,7 @@ impl Host for SimulatedHost {
         let output = self.output.clone();
         self.tasks.spawn_local(async move {
             let problem = gated.await.err().map(|error| format!("{error:#}"));
-            // The receiver is gone once the run is over.
+            // Ignore the error, which means that the run is over and the receiver was dropped.
             let _ = output.send(Output::Ended(node, number, problem));
         });
         self.nodes[node] = Some(Node {
@@ -367,7 +367,7 @@ impl Host for SimulatedHost {
             return;
         };
         self.unread_bytes += line.len();
-        // A node that has just ended receives nothing.
+        // Ignore the error, which means that the node has just exited.
         let _ = running.to_node.send(line);
         if self.unread_bytes > MAX_UNREAD_BYTES {
             // Ignore the error, because a spinning node is detected again before time advances.
@@ -377,7 +377,8 @@ impl Host for SimulatedHost {
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
         let event = self.next_event(until);
-        // The runtime survives a panic in a handler or task, but the test must fail: it may be a failed assertion.
+        // The runtime survives a panic in a handler or task, but the test must fail, because the panic may be a failed
+        // assertion.
         match self.panic.get() {
             Some((node, panic)) => bail!("node {} {panic}", self.names[*node]),
             None => event,

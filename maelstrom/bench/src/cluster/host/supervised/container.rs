@@ -11,7 +11,8 @@ pub(super) fn instructions() -> String {
     instructions_for(go_arch(), env!("CARGO_PKG_REPOSITORY"), clone)
 }
 
-/// `arch` must be the machine's own, because an emulated container has no ptrace.
+/// Returns the instructions for an architecture. `arch` must be the machine's native architecture, because an emulated
+/// container has no ptrace.
 fn instructions_for(arch: &str, repository: &str, clone: Option<&Path>) -> String {
     let (place, source) = match clone {
         Some(clone) => {
@@ -30,8 +31,9 @@ fn instructions_for(arch: &str, repository: &str, clone: Option<&Path>) -> Strin
             )
         }
     };
-    // Docker's default seccomp profile does not let a process turn off address space randomization. The directory keeps
-    // its path and its owner, so that the reports and replay commands work outside the container too.
+    // Disable seccomp, because Docker's default profile does not let a process turn off address space randomization.
+    // Mount the working directory with the same path and owner, so that the reports and replay commands work outside
+    // the container too.
     format!(
         "Simulation needs Linux with ptrace, which a container provides. Build Eddy's image once{place}:\n  \
          docker build --platform linux/{arch} -t eddy {source}\n\

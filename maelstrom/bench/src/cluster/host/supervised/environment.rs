@@ -26,7 +26,7 @@ const SESSION_PREFIXES: &[&str] = &[
     "EDDY_RESULTS", "EDDY_SHRINK",
 ];
 
-/// The full names of other such variables.
+/// The exact names of further variables that describe the session.
 const SESSION_NAMES: &[&str] = &["_", "OLDPWD", "SHLVL", "COLUMNS", "LINES", "WINDOWID"];
 
 /// The environment is padded to a multiple of this number of bytes. Most environments have 2 to 8 KiB.
@@ -62,7 +62,7 @@ impl Machine {
 /// Returns the command for the node whose data directory is called `file_name`. The command may write to Python's
 /// bytecode cache.
 pub(super) fn caching_command(command: &Command, file_name: &str) -> std::process::Command {
-    // Reporting state takes no virtual time, so it is always enabled.
+    // Always ask the node to report its state, because the reports take no virtual time.
     let mut node = node_command(&command.program, &Path::new(DATA).join(file_name), true);
     node.args(&command.arguments).env("TMPDIR", TEMPORARY);
     node
@@ -71,7 +71,8 @@ pub(super) fn caching_command(command: &Command, file_name: &str) -> std::proces
 /// Returns the command for the node whose data directory is called `file_name`, with a reproducible environment.
 pub(super) fn replayable_command(command: &Command, file_name: &str) -> std::process::Command {
     let mut node = caching_command(command, file_name);
-    // A module that is first imported in the middle of a run would be compiled only in the first run.
+    // Do not write bytecode. Otherwise a module that is first imported in the middle of a run would be compiled in the
+    // first run but not in its replays.
     node.env("PYTHONDONTWRITEBYTECODE", "1");
 
     let mut variables: BTreeMap<OsString, OsString> = std::env::vars_os()
@@ -93,12 +94,13 @@ fn describes_session(name: &str) -> bool {
             .any(|prefix| name.starts_with(prefix))
 }
 
-/// Adds variables until the environment takes a fixed amount of space. A program's stack begins below its environment,
-/// and Lua and others seed their hash tables with an address on the stack.
+/// Adds variables until the environment takes a fixed amount of space. This fixes the address of the program's stack,
+/// which begins below the environment. Lua and other runtimes seed their hash tables with an address on the stack.
 fn pad(variables: &mut BTreeMap<OsString, OsString>) {
     const PADDING: &str = "EDDY_PADDING";
     variables.insert(PADDING.into(), OsString::new());
-    // The kernel aligns the strings and the pointers to them separately, to 16 bytes.
+    // Make the number of variables even, because the kernel aligns the strings and their pointers to 16 bytes
+    // separately.
     if variables.len() % 2 == 1 {
         variables.insert("EDDY_PADDING_2".into(), OsString::new());
     }

@@ -30,7 +30,7 @@ use warm_up::warm_up;
 pub use refusal::{CannotSimulate, TooManyMessages};
 
 /// The most lines that a node may write to stdout in one virtual second. Computation takes no virtual time, so nothing
-/// else slows down a node that floods the network. No official test needs a twentieth of this.
+/// else slows down a node that floods the network. Every official test stays below a twentieth of this limit.
 const LINES_PER_SECOND_MAX: u64 = 100_000;
 
 /// Runs one process for each node, in virtual time. It confines its thread to one core until it is dropped.
@@ -106,7 +106,7 @@ impl SupervisedHost {
             second: 0,
             lines_in_second: 0,
         };
-        // Each core may run a cluster of its own.
+        // Allow enough open files for one cluster per core, because runs may execute in parallel.
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(names.len() * cores);
         Ok(SupervisedHost {
@@ -212,7 +212,7 @@ impl Node {
         if self.lines_in_second <= LINES_PER_SECOND_MAX {
             return Ok(());
         }
-        // A flood of lines that are not messages is a bug on any harness.
+        // Report a flood of non-message lines as a bug in the node, because it would fail in real time too.
         if let Some(line) = lines.first()
             && let Err(problem) = parse_line(line)
         {
@@ -236,7 +236,7 @@ impl Host for SupervisedHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        // A large cluster takes a while to start.
+        // Check for an interrupt here, because a large cluster takes a while to start.
         if self.interrupts.arrived() {
             return Err(Interrupted.into());
         }
@@ -265,7 +265,8 @@ impl Host for SupervisedHost {
             return;
         };
         process.write_line(&line, self.now);
-        // The total can exceed the limit only if some node exceeds its share, and that is cheaper to check.
+        // Check this node's share of the limit first, which is cheap. The total can exceed the limit only if some node
+        // exceeds its share.
         if BACKLOG_BYTES.is_exceeded_by(process.unread_bytes() * self.nodes.len()) {
             let processes = self.nodes.iter().filter_map(|node| node.process.as_ref());
             if BACKLOG_BYTES.is_exceeded_by(processes.map(Process::unread_bytes).sum()) {

@@ -8,11 +8,11 @@ use glomers::stable_hash_with;
 use crate::seed::Seed;
 
 /// The longest delay between the arrival of a message and its delivery to the node, in microseconds. It models the pipe
-/// and scheduler delays of a real run, and is about as large.
+/// and scheduler delays of a real run, which are of similar length.
 ///
-/// Without it, an operation at latency 0 would end in the instant in which it began. No two operations would ever
-/// overlap, and two nodes that keep answering each other would stop the clock. A much larger delay would show in the
-/// stable latencies.
+/// Without this delay, an operation at latency 0 would take no time at all. No two operations would ever overlap, and
+/// two nodes that keep answering each other would stop the clock. A much larger delay would show in the stable
+/// latencies.
 const WAKE_DELAY_MAX_US: u64 = 400;
 
 /// The longest time that a node takes to start, in nanoseconds. Real processes start milliseconds apart.
@@ -54,7 +54,7 @@ impl Process {
         self.input.extend_from_slice(line);
         self.input.push(b'\n');
         // The delay is a function of the time rather than a random stream, so that leaving a message out while
-        // shrinking does not change the delays of all later ones.
+        // shrinking does not change the delays of later messages.
         self.input_due.get_or_insert_with(|| {
             let hash = stable_hash_with(self.seed.0, &now.as_nanos().to_le_bytes());
             now + Duration::from_micros(1 + hash % WAKE_DELAY_MAX_US)

@@ -1,7 +1,7 @@
 //! Fills a program's caches before its first run.
 //!
-//! `go run`, `uv run` and Python compile or install something when they first start. That moves addresses and takes
-//! virtual time, so the first run would differ from its replays.
+//! `go run`, `uv run` and Python compile or install something when they first start. This work changes memory addresses
+//! and takes virtual time, so the first run would differ from its replays.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -26,7 +26,7 @@ static STARTED: Mutex<BTreeSet<(PathBuf, Vec<String>)>> = Mutex::new(BTreeSet::n
 /// Starts a program until its caches are full, unless this process has done so before. The program receives no message,
 /// and its output is discarded. If it fails, the run itself will fail too, and report why.
 pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupts) -> Result<()> {
-    // Runs on other threads wait until the caches are full.
+    // Hold the lock throughout, so that runs on other threads wait until the caches are full.
     let mut started = STARTED.lock().unwrap_or_else(PoisonError::into_inner);
     if !started.insert((command.program.clone(), command.arguments.clone())) {
         return Ok(());

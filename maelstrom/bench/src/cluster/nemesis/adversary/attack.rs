@@ -21,7 +21,8 @@ use crate::seed::{ChaCha8Rng, Seed};
 /// The failover time that is assumed until one has been measured, or if the cluster needs no failover.
 const FAILOVER_ASSUMED: Duration = Duration::from_millis(700);
 
-/// The minimum failover time. With a lower value, the rounds of a fast cluster would consist only of requests.
+/// The minimum failover time. With a lower value, the rounds of a fast cluster would be filled with requests and leave
+/// time for nothing else.
 const FAILOVER_MIN: Duration = Duration::from_millis(100);
 
 /// How long the first acknowledgement and the first failover may take. Election timeouts of 2 to 4 s are common, and a
@@ -52,7 +53,7 @@ enum Task {
     Stall(u64, f64),
     /// Ends the given round's stall.
     EndStall(u64),
-    /// Times out the given round if its ending has not occurred.
+    /// Times out the given round if the event that ends it has not occurred.
     TimeOut(u64),
     /// Ends the given round.
     EndRound(u64),
@@ -83,7 +84,7 @@ pub(crate) struct Attack {
     failover: Option<Duration>,
     round: Round,
     round_began: Duration,
-    /// Whether the round is still waiting for its ending.
+    /// Whether the round is still waiting for the event that ends it.
     is_waiting: bool,
     stall: stall::Progress,
     /// The number of messages that connected nodes have sent in this round.
@@ -171,7 +172,8 @@ impl Attack {
                 self.candidate = Some(from);
                 self.advance_stall();
             }
-            // A leader's replies to late messages can look like an election.
+            // Ignore a repeated takeover by the same node, because a leader's replies to late messages can look like an
+            // election.
             Sign::Takeover(first_id) if self.took_over.replace(from) != Some(from) => {
                 self.after(Duration::ZERO, Task::TookOver(from, first_id));
             }
@@ -312,7 +314,7 @@ impl Attack {
         }
     }
 
-    /// Ends the round, immediately or after a short delay, because its ending has occurred.
+    /// Ends the round, immediately or after a short delay, because the event that it was waiting for has occurred.
     fn end_round(&mut self) {
         if !std::mem::take(&mut self.is_waiting) {
             return;

@@ -16,13 +16,13 @@ const IDS_PER_ROUND: u64 = 32;
 pub(crate) enum Move {
     /// The round itself: its cut, and the writes until one is acknowledged.
     Round,
-    /// Writing from the start of the round, instead of waiting until a node has taken over.
+    /// Writes from the start of the round, instead of waiting until a node has taken over.
     EarlyWrites,
-    /// Reading the key that was acknowledged last, along with each write.
+    /// A read of the most recently acknowledged key, sent with each write.
     Audit,
-    /// Reading another key, along with each write.
+    /// A read of another key, sent with each write.
     Read,
-    /// Reading each acknowledged write back on the isolated nodes.
+    /// A read of each acknowledged write on the isolated nodes.
     ReadBack,
     Stall,
     Loss,
@@ -81,7 +81,7 @@ pub struct Moves {
     kept: Kept,
     /// When each move was first made.
     pub(crate) made: BTreeMap<MoveId, Duration>,
-    /// The move behind each request, by the index of its invocation in the history.
+    /// The move that caused each request, keyed by the index of its invocation in the history.
     pub(crate) operations: BTreeMap<usize, MoveId>,
 }
 

@@ -84,7 +84,7 @@ pub(super) enum Stall {
     /// Starts at `after` and lasts for `length`, both multiples of the failover time. Requests time out, and
     /// acknowledgements are stale when they arrive.
     Timed { after: f64, length: f64 },
-    /// From one candidacy to the next, so that there are rival candidates.
+    /// Lasts from one candidacy to the next, which produces rival candidates.
     AtCandidacy,
 }
 
@@ -107,7 +107,7 @@ pub(super) struct Round {
     pub burst: Burst,
     pub ending: Ending,
     pub stall: Option<Stall>,
-    /// How long the round continues after its ending occurs.
+    /// How long the round continues after the event in `ending` occurs.
     pub linger: Option<f64>,
     /// The key that is read in addition to the most recently acknowledged key.
     pub read_key: u64,
@@ -182,7 +182,8 @@ impl Round {
                 length: rng.random_range(0.3..1.5),
             }
         });
-        // If two rivals both win, they depose each other unless they are separated at once.
+        // With rival candidates, end the round at the takeover. If both win, they depose each other unless they are
+        // separated at once.
         let has_rivals = stall == Some(Stall::AtCandidacy) && rng.random_bool(0.8);
         let ending = match rng.random_range(0..20) {
             _ if cut != isolation.cut => Ending::Time(rng.random_range(0.0..2.0)),
@@ -195,7 +196,8 @@ impl Round {
         let linger = match ending {
             _ if has_rivals => None,
             Ending::Acknowledgement => chance(rng, 0.3, |rng| rng.random_range(0.0..0.6)),
-            // A new leader needs a few heartbeats to replicate the entries of earlier terms.
+            // Extend the round more often after a takeover, because a new leader needs a few heartbeats to replicate
+            // the entries of earlier terms.
             Ending::Takeover => chance(rng, 0.5, |rng| rng.random_range(0.0..1.0)),
             Ending::Answer | Ending::Time(_) => None,
         };

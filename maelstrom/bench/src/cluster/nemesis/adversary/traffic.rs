@@ -12,14 +12,14 @@ use serde_json::value::RawValue;
 use crate::net::{Body, Message, is_reply};
 
 /// The longest time between two messages of one broadcast. In real time, a node that starts a thread for each peer
-/// needs about this long. Much more would also join the retries to different peers.
+/// needs about this long. A much longer span would mistake separate retries to different peers for a broadcast.
 const BROADCAST_SPAN: Duration = Duration::from_millis(2);
 
 /// The number of recent messages among which the busiest sender is chosen.
 const RECENT_SENDERS: usize = 6;
 
-/// The number of levels of nested objects in a shape. Two levels see through an envelope. More would reach into the
-/// replicated data.
+/// The number of levels of nested objects in a shape. Two levels cover a message that is wrapped in an envelope. A
+/// third level would include the replicated data.
 const SHAPE_DEPTH: usize = 2;
 
 /// The field names and the `type` of a message.
@@ -46,7 +46,8 @@ impl Shape {
         }
     }
 
-    /// Returns whether two messages are of the same kind. A subset matches, because many encoders omit empty fields.
+    /// Returns whether two messages are of the same kind. A shape also matches a subset of its fields, because many
+    /// encoders omit empty fields.
     fn resembles(&self, other: &Shape) -> bool {
         self.0.is_subset(&other.0) || other.0.is_subset(&self.0)
     }

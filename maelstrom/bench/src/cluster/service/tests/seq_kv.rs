@@ -51,7 +51,7 @@ fn cas_is_evaluated_on_a_stale_state() {
         let mut kv = TestClient::<SeqKv>::new(seed);
         kv.write("n0", "k", 1);
         kv.write("n0", "k", 2);
-        // It would succeed on the newest state.
+        // This compare-and-set would succeed on the newest state.
         let outcome = kv.cas("n1", "k", 2, 3);
         let index = kv.service.index("n1");
         match outcome {
@@ -75,7 +75,8 @@ fn change_that_the_newest_state_refuses_still_appends_a_state() {
         let mut kv = TestClient::<SeqKv>::new(seed);
         kv.write("n0", "k", 1);
         kv.write("n0", "k", 2);
-        // It would succeed only on state 1, so it is evaluated again on state 2.
+        // This compare-and-set would succeed only on state 1. If that state is chosen, the request is evaluated again
+        // on state 2.
         if kv.cas("n1", "k", 1, 3) == 22 && kv.service.newest == 3 {
             refused += 1;
             assert_eq!(kv.service.index("n1"), 3);

@@ -42,7 +42,7 @@ impl Polls {
 }
 
 impl Attack {
-    /// Starts polling after a short delay. Polling continues until the round's ending occurs.
+    /// Starts polling after a short delay. Polling continues until the event that ends the round.
     pub(super) fn start_polling(&mut self) {
         self.polls.series += 1;
         let wait = self.scaled_between(0.05, 0.5);
@@ -131,13 +131,13 @@ impl Attack {
             }
             self.end_round();
         } else if self.round.ending == Ending::Takeover && !self.is_waiting {
-            // The round was lingering for this acknowledgement.
+            // The round was extended only to wait for this acknowledgement, so end it now.
             self.after(Duration::ZERO, Task::EndRound(self.round.number));
         }
     }
 
-    /// Writes the other keys, because a read of a missing key proves little. Meanwhile, the adversary learns which
-    /// broadcasts are routine.
+    /// Ends the opening round by writing the remaining keys, because a read of a missing key proves little. Meanwhile,
+    /// the adversary learns which broadcasts are routine.
     fn end_opening(&mut self, node: usize) {
         self.polls.stop();
         self.is_waiting = false;
@@ -145,7 +145,8 @@ impl Attack {
         for key in 1..KEYS {
             self.send(Duration::ZERO, Move::Burst(key), node, Access::Write(key));
         }
-        // An election took at most this long, and heartbeats are more frequent than elections.
+        // Wait at least as long as the opening has taken so far. That time included an election, so it is long enough
+        // to observe a heartbeat.
         let wait = (self.now - self.round_began).max(FAILOVER_ASSUMED / 2);
         self.after(wait, Task::EndRound(0));
     }

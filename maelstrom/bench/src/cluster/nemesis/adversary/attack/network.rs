@@ -14,8 +14,8 @@ use crate::text::counted;
 /// The fraction of messages on healthy links that a lossy round drops.
 const LOSS: f64 = 0.2;
 
-/// The fraction of the chosen messages that are delivered late. Delivering all of them would mostly restore their
-/// order.
+/// The fraction of the chosen messages that are delivered late. Delivering all of them would largely preserve their
+/// original order.
 const LATE_SHARE: f64 = 0.25;
 
 /// The number of dropped messages that count as recent. It covers about two rounds of a three-node Raft cluster.
