@@ -69,14 +69,14 @@ impl Example<'_> {
 
     /// Returns the history, with an invocation directly before each completion that has none.
     fn history(&self) -> History {
-        let mut open = Vec::new();
+        let mut pending_processes = Vec::new();
         let mut entries = Vec::new();
         for line in &self.lines {
             let entry = with_node(notation::operation(line));
             if entry.kind == Kind::Invoke {
-                open.push(entry.process);
-            } else if open.contains(&entry.process) {
-                open.retain(|process| *process != entry.process);
+                pending_processes.push(entry.process);
+            } else if pending_processes.contains(&entry.process) {
+                pending_processes.retain(|process| *process != entry.process);
             } else {
                 entries.push(invocation_of(&entry));
             }

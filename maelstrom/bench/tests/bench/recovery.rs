@@ -39,7 +39,7 @@ fn refusal() -> Value {
 
 /// How the nodes of a set spread its elements.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Spread {
+enum Replication {
     /// Every node sends its whole set to every other node at this interval.
     Gossip(Duration),
     /// A node sends its whole set once after each write.
@@ -67,18 +67,18 @@ enum SetRequest {
 }
 
 struct Set {
-    spread: Spread,
+    replication: Replication,
     elements: Rc<RefCell<BTreeSet<i64>>>,
     reads: RefCell<u64>,
     started: Instant,
 }
 
 impl Set {
-    fn start(spread: Spread, cx: &Context) -> Set {
+    fn start(replication: Replication, cx: &Context) -> Set {
         let elements: Rc<RefCell<BTreeSet<i64>>> = Rc::default();
-        let interval = match spread {
-            Spread::Gossip(interval) => Some(interval),
-            Spread::OnWrite | Spread::ImpatientRetries => None,
+        let interval = match replication {
+            Replication::Gossip(interval) => Some(interval),
+            Replication::OnWrite | Replication::ImpatientRetries => None,
             _ => Some(ms(500)),
         };
         if let Some(interval) = interval {
@@ -86,7 +86,11 @@ impl Set {
             cx.spawn(async move {
                 for round in 1.. {
                     task_cx.sleep(interval).await;
-                    let copies = if spread == Spread::Storm { round } else { 1 };
+                    let copies = if replication == Replication::Storm {
+                        round
+                    } else {
+                        1
+                    };
                     for _ in 0..copies {
                         send_to_peers(&elements.borrow(), &task_cx);
                     }
@@ -94,7 +98,7 @@ impl Set {
             });
         }
         Set {
-            spread,
+            replication,
             elements,
             reads: RefCell::default(),
             started: Instant::now(),
@@ -132,22 +136,25 @@ impl Node for Set {
         Ok(match request {
             SetRequest::Add { element } => {
                 let is_late = self.started.elapsed() > secs(10);
-                assert!(!(self.spread == Spread::PanicsLater && is_late), "too old");
-                if self.spread != Spread::DropsValue || element != 3 {
+                assert!(
+                    !(self.replication == Replication::PanicsLater && is_late),
+                    "too old"
+                );
+                if self.replication != Replication::DropsValue || element != 3 {
                     elements.insert(element);
                 }
-                match self.spread {
-                    Spread::OnWrite => send_to_peers(&elements, cx),
-                    Spread::ImpatientRetries => retry_impatiently(element, cx),
+                match self.replication {
+                    Replication::OnWrite => send_to_peers(&elements, cx),
+                    Replication::ImpatientRetries => retry_impatiently(element, cx),
                     _ => {}
                 }
                 json!({ "type": "add_ok" })
             }
             SetRequest::Read => {
                 let reads = self.reads.replace_with(|reads| *reads + 1);
-                match self.spread {
-                    Spread::OneReader if cx.id() != "n0" => refusal(),
-                    Spread::FewReads if !reads.is_multiple_of(5) => refusal(),
+                match self.replication {
+                    Replication::OneReader if cx.id() != "n0" => refusal(),
+                    Replication::FewReads if !reads.is_multiple_of(5) => refusal(),
                     _ => json!({ "type": "read_ok", "value": *elements }),
                 }
             }
@@ -159,9 +166,9 @@ impl Node for Set {
     }
 }
 
-fn sets(spread: Spread) -> Simulation {
+fn sets(replication: Replication) -> Simulation {
     Simulation::new(1)
-        .nodes(3, move |cx: &Context| Set::start(spread, cx))
+        .nodes(3, move |cx: &Context| Set::start(replication, cx))
         .check_convergence()
 }
 
@@ -175,29 +182,29 @@ fn partitioned(simulation: Simulation) -> Simulation {
 
 #[test]
 fn late_gossip_is_slow_and_a_dropped_value_is_lost() {
-    let prompt = partitioned(sets(Spread::Gossip(secs(1)))).run(additions());
+    let prompt = partitioned(sets(Replication::Gossip(secs(1)))).run(additions());
     prompt.assert_valid();
     assert_status(&prompt, RecoveryStatus::Recovered, "");
 
-    let late = partitioned(sets(Spread::Gossip(secs(25)))).run(additions());
+    let late = partitioned(sets(Replication::Gossip(secs(25)))).run(additions());
     assert_eq!(late.verdict(), Verdict::Invalid);
     assert_eq!(kinds(&late), [WarningKind::LateValues]);
     assert!((secs(21)..secs(28)).contains(&late.recovery().time));
 
-    let lost = partitioned(sets(Spread::DropsValue)).run(additions());
+    let lost = partitioned(sets(Replication::DropsValue)).run(additions());
     assert_status(&lost, RecoveryStatus::Lost, "lacked value 3");
 }
 
 #[test]
 fn values_that_only_a_write_would_repair_are_stuck() {
-    let run = partitioned(sets(Spread::OnWrite)).run(additions());
+    let run = partitioned(sets(Replication::OnWrite)).run(additions());
     assert!(run.net().dropped > 0);
     assert_status(&run, RecoveryStatus::Stuck, "had it, with no progress");
 }
 
 #[test]
 fn check_changes_neither_history_nor_verdict_nor_message_counts() {
-    let make = |cx: &Context| Set::start(Spread::Gossip(secs(25)), cx);
+    let make = |cx: &Context| Set::start(Replication::Gossip(secs(25)), cx);
     let cluster = || partitioned(Simulation::new(1).nodes(3, make));
     let plain = cluster().run(additions());
     let checked = cluster().outages([Outage::Restart]).run(additions());
@@ -208,17 +215,17 @@ fn check_changes_neither_history_nor_verdict_nor_message_counts() {
 
 #[test]
 fn replica_that_refuses_reads_is_not_serving() {
-    let never = sets(Spread::OneReader).run(additions());
+    let never = sets(Replication::OneReader).run(additions());
     let evidence = "n1 and n2 refused every read for 6";
     assert_status(&never, RecoveryStatus::Stuck, evidence);
 
-    let rarely = sets(Spread::FewReads).run(additions());
+    let rarely = sets(Replication::FewReads).run(additions());
     assert_status(&rarely, RecoveryStatus::Stuck, "of 16 read requests");
 }
 
 #[test]
 fn crash_after_the_run_is_noted_and_keeps_the_verdict() {
-    let run = sets(Spread::PanicsLater).run(additions());
+    let run = sets(Replication::PanicsLater).run(additions());
     run.assert_valid();
     assert_eq!(run.try_recovery(), None);
     let note = warning(&run, WarningKind::AbortedCheck).unwrap();
@@ -228,7 +235,7 @@ fn crash_after_the_run_is_noted_and_keeps_the_verdict() {
 #[test]
 fn outages_measure_the_gossip_interval() {
     let outages = [Outage::Partition(secs(30)), Outage::Restart, Outage::Crash];
-    let run = sets(Spread::Gossip(secs(4)))
+    let run = sets(Replication::Gossip(secs(4)))
         .outages(outages)
         .run(additions());
     let recovery = run.recovery();
@@ -240,7 +247,7 @@ fn outages_measure_the_gossip_interval() {
 
 #[test]
 fn node_that_stays_empty_after_a_restart_is_stuck() {
-    let run = sets(Spread::ImpatientRetries)
+    let run = sets(Replication::ImpatientRetries)
         .outages([Outage::Restart])
         .run(additions());
     run.assert_valid();
@@ -249,29 +256,29 @@ fn node_that_stays_empty_after_a_restart_is_stuck() {
 
 #[test]
 fn retries_that_never_end_under_lag_are_noted() {
-    let retries = |spread| {
-        let run = sets(spread).outages([Outage::Lag]).run(additions());
+    let retries = |replication| {
+        let run = sets(replication).outages([Outage::Lag]).run(additions());
         assert_status(&run, RecoveryStatus::Recovered, "");
         warning(&run, WarningKind::EndlessRetry).is_some_and(|it| it.contains("1200 ms"))
     };
-    assert!(retries(Spread::ImpatientRetries));
-    assert!(!retries(Spread::Gossip(ms(500))));
+    assert!(retries(Replication::ImpatientRetries));
+    assert!(!retries(Replication::Gossip(ms(500))));
 }
 
 #[test]
 fn growing_traffic_is_noted_and_steady_gossip_is_not() {
-    let grows = |spread| {
-        let run = sets(spread).run(additions());
+    let grows = |replication| {
+        let run = sets(replication).run(additions());
         assert_status(&run, RecoveryStatus::Recovered, "");
         warning(&run, WarningKind::GrowingTraffic).is_some()
     };
-    assert!(grows(Spread::Storm));
-    assert!(!grows(Spread::Gossip(ms(20))));
+    assert!(grows(Replication::Storm));
+    assert!(!grows(Replication::Gossip(ms(20))));
 }
 
 /// Which requests the nodes of a register serve. They share their memory, so they are always linearizable.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Service {
+enum ServingPolicy {
     /// n0 serves, and the others redirect.
     Leader,
     /// Like `Leader`, but n0 takes half a second per request.
@@ -300,7 +307,7 @@ enum KvRequest {
 }
 
 struct Register {
-    service: Service,
+    policy: ServingPolicy,
     values: Rc<RefCell<BTreeMap<u64, u64>>>,
     started: Instant,
     requests: RefCell<u64>,
@@ -310,25 +317,25 @@ impl Register {
     async fn serves(&self, key: u64, cx: &Context) -> bool {
         let (name, age) = (cx.id(), self.started.elapsed());
         let count = self.requests.replace_with(|count| *count + 1);
-        let answers = async |peer: &str, timeout| {
+        let is_reachable = async |peer: &str, timeout| {
             let ping = || cx.call_within::<Value>(timeout, peer, &KvRequest::Ping);
             peer == name || ping().await.is_ok()
         };
-        match self.service {
-            Service::Leader => name == "n0",
-            Service::SlowLeader if name == "n0" => {
+        match self.policy {
+            ServingPolicy::Leader => name == "n0",
+            ServingPolicy::SlowLeader if name == "n0" => {
                 cx.sleep(ms(500)).await;
                 true
             }
-            Service::SlowLeader => false,
-            Service::Shards => name == format!("n{}", 1 + key % 2),
-            Service::PausesUntil(end) => !(secs(2)..end).contains(&age),
-            Service::LosesOneNode => name != "n2" || age < secs(8),
-            Service::Rarely => count.is_multiple_of(20),
-            Service::AsksPeer(timeout) => {
-                answers("n0", timeout).await && answers("n1", timeout).await
+            ServingPolicy::SlowLeader => false,
+            ServingPolicy::Shards => name == format!("n{}", 1 + key % 2),
+            ServingPolicy::PausesUntil(end) => !(secs(2)..end).contains(&age),
+            ServingPolicy::LosesOneNode => name != "n2" || age < secs(8),
+            ServingPolicy::Rarely => count.is_multiple_of(20),
+            ServingPolicy::AsksPeer(timeout) => {
+                is_reachable("n0", timeout).await && is_reachable("n1", timeout).await
             }
-            Service::NeedsLeader => answers("n0", ms(300)).await,
+            ServingPolicy::NeedsLeader => is_reachable("n0", ms(300)).await,
         }
     }
 }
@@ -363,10 +370,10 @@ impl Node for Register {
     }
 }
 
-fn registers(seed: u64, service: Service) -> Simulation {
+fn registers(seed: u64, policy: ServingPolicy) -> Simulation {
     let values = Rc::default();
     let make = move |_: &Context| Register {
-        service,
+        policy,
         values: Rc::clone(&values),
         started: Instant::now(),
         requests: RefCell::default(),
@@ -382,8 +389,12 @@ fn operations(seconds: u64) -> Load {
 
 #[test]
 fn nodes_that_redirect_have_recovered() {
-    for service in [Service::Leader, Service::SlowLeader, Service::Shards] {
-        let run = registers(1, service).run(operations(20));
+    for policy in [
+        ServingPolicy::Leader,
+        ServingPolicy::SlowLeader,
+        ServingPolicy::Shards,
+    ] {
+        let run = registers(1, policy).run(operations(20));
         assert!(run.ok_fraction() < 0.6, "{}", run.ok_fraction());
         assert_status(&run, RecoveryStatus::Recovered, "");
     }
@@ -391,14 +402,14 @@ fn nodes_that_redirect_have_recovered() {
 
 #[test]
 fn shards_have_recovered_although_most_requests_go_to_a_node_that_owns_none() {
-    let run = registers(1, Service::Shards).run(operations(30).concurrency(24));
+    let run = registers(1, ServingPolicy::Shards).run(operations(30).concurrency(24));
     assert!(run.ok_fraction() < 0.15, "{}", run.ok_fraction());
     assert_status(&run, RecoveryStatus::Recovered, "");
 }
 
 #[test]
 fn pause_in_service_is_recovered_slow_or_stuck_by_its_length() {
-    let run = |end| registers(1, Service::PausesUntil(secs(end))).run(operations(5));
+    let run = |end| registers(1, ServingPolicy::PausesUntil(secs(end))).run(operations(5));
     assert_status(&run(8), RecoveryStatus::Recovered, "");
     assert_status(&run(40), RecoveryStatus::Slow, "full service returned");
     let evidence = "n0, n1 and n2 refused every read for 6";
@@ -407,7 +418,7 @@ fn pause_in_service_is_recovered_slow_or_stuck_by_its_length() {
 
 #[test]
 fn single_node_that_stops_serving_is_stuck() {
-    let run = registers(1, Service::LosesOneNode).run(operations(10));
+    let run = registers(1, ServingPolicy::LosesOneNode).run(operations(10));
     run.assert_valid();
     assert_status(&run, RecoveryStatus::Stuck, "n2 refused every write");
 }
@@ -415,7 +426,7 @@ fn single_node_that_stops_serving_is_stuck() {
 #[test]
 fn cluster_that_serves_only_now_and_then_is_refusing() {
     for (seconds, evidence) in [(20, "of a run without faults"), (5, "one at a time")] {
-        let run = registers(1, Service::Rarely).run(operations(seconds));
+        let run = registers(1, ServingPolicy::Rarely).run(operations(seconds));
         assert!(kinds(&run).contains(&WarningKind::RefusedRequests));
         assert_status(&run, RecoveryStatus::Stuck, evidence);
     }
@@ -423,7 +434,7 @@ fn cluster_that_serves_only_now_and_then_is_refusing() {
 
 #[test]
 fn timeout_that_is_too_short_for_the_latency_is_slow() {
-    let cluster = registers(1, Service::AsksPeer(ms(50))).latency(Latency::constant(ms(80)));
+    let cluster = registers(1, ServingPolicy::AsksPeer(ms(50))).latency(Latency::constant(ms(80)));
     let run = cluster.run(operations(5));
     assert_status(&run, RecoveryStatus::Slow, "lowered the latency");
 }
@@ -432,7 +443,7 @@ fn timeout_that_is_too_short_for_the_latency_is_slow() {
 fn majority_that_needs_a_dead_leader_only_gets_a_warning() {
     let mut victims = BTreeSet::new();
     for seed in 1..=6 {
-        let cluster = registers(seed, Service::NeedsLeader);
+        let cluster = registers(seed, ServingPolicy::NeedsLeader);
         let run = cluster.outages([Outage::Crash]).run(operations(2));
         assert_status(&run, RecoveryStatus::Recovered, "");
         let failover = &run.recovery().failovers[0];

@@ -73,11 +73,11 @@ impl Node for Flood {
     }
 }
 
-fn storm(seed: u64) -> Run {
-    storm_in(Simulation::new(seed))
+fn run_with_all_faults(seed: u64) -> Run {
+    add_faults_and_run(Simulation::new(seed))
 }
 
-fn storm_in(simulation: Simulation) -> Run {
+fn add_faults_and_run(simulation: Simulation) -> Run {
     simulation
         .nodes(5, |_: &Context| Flood::default())
         .latency(Latency::exponential(ms(50)))
@@ -99,8 +99,8 @@ fn storm_in(simulation: Simulation) -> Run {
 /// Faults are part of the run, so they must be reproduced too.
 #[test]
 fn same_seed_gives_same_messages() {
-    let first = storm(7);
-    first.assert_same(&storm(7));
+    let first = run_with_all_faults(7);
+    first.assert_same(&run_with_all_faults(7));
     let events = first.journal().events();
     assert!(events.len() > 1000, "only {} events", events.len());
     let counts = first.net();
@@ -112,17 +112,17 @@ fn same_seed_gives_same_messages() {
 /// Each state report has the timestamp of the message that caused it, to the microsecond.
 #[test]
 fn watching_states_records_them_without_changing_the_run() {
-    let watched = storm_in(Simulation::new(7).watch_states());
-    watched.assert_same(&storm(7));
-    let place = tempfile::tempdir().unwrap();
-    let page = watched.write_report(place.path()).unwrap();
+    let watched = add_faults_and_run(Simulation::new(7).watch_states());
+    watched.assert_same(&run_with_all_faults(7));
+    let directory = tempfile::tempdir().unwrap();
+    let page = watched.write_report(directory.path()).unwrap();
     let file = std::fs::read(page.with_file_name("states.jsonl")).unwrap();
     let states = NodeState::read_all(&file[..]).unwrap();
     assert!(states.len() > 100, "only {} states", states.len());
     assert_eq!(states, watched.states());
     let messages = std::fs::read(page.with_file_name("messages.jsonl")).unwrap();
     let messages = MessageTable::read(&messages[..]).unwrap();
-    let follows_at_once = |NodeState { at_us, node, state }: &&NodeState| {
+    let matches_message_time = |NodeState { at_us, node, state }: &&NodeState| {
         let value = state.replace("last", "message");
         messages.rows.iter().any(|row| {
             row.received_us == Some(*at_us)
@@ -131,10 +131,10 @@ fn watching_states_records_them_without_changing_the_run() {
         })
     };
     // A paused node reports its state only after it resumes.
-    let at_once = states.iter().filter(follows_at_once).count();
+    let matching_count = states.iter().filter(matches_message_time).count();
     assert!(
-        at_once * 10 > states.len() * 8,
-        "{at_once} of {}",
+        matching_count * 10 > states.len() * 8,
+        "{matching_count} of {}",
         states.len()
     );
 }
@@ -142,7 +142,7 @@ fn watching_states_records_them_without_changing_the_run() {
 #[test]
 #[should_panic(expected = "differs: Some(")]
 fn different_seed_gives_a_different_run() {
-    storm(7).assert_same(&storm(8));
+    run_with_all_faults(7).assert_same(&run_with_all_faults(8));
 }
 
 /// A node that yields in an endless loop, so that virtual time never advances.
@@ -185,8 +185,8 @@ impl Node for PingPong {
     type Request = Value;
     type Reply = Option<Value>;
 
-    async fn handle(&self, ball: Value, cx: &Context) -> Result<Option<Value>> {
-        cx.send(&cx.peers()[0], &ball);
+    async fn handle(&self, request: Value, cx: &Context) -> Result<Option<Value>> {
+        cx.send(&cx.peers()[0], &request);
         Ok(None)
     }
 }
@@ -249,8 +249,8 @@ fn paused_node_does_not_tick_and_killed_node_starts_from_zero() {
                 .time_limit(secs(10)),
         )
     };
-    let whole = ticks(&simulate(None));
-    assert!((990..=1001).contains(&whole), "{whole}");
+    let uninterrupted = ticks(&simulate(None));
+    assert!((990..=1001).contains(&uninterrupted), "{uninterrupted}");
     let paused = ticks(&simulate(Some(Pause::one().between(secs(1), secs(3)))));
     assert!((790..=802).contains(&paused), "{paused}");
     let killed = ticks(&simulate(Some(Kill::one().between(secs(1), secs(2)))));

@@ -115,7 +115,7 @@ impl Node for SavesOnDrop {
 #[test]
 fn killed_node_runs_no_destructor() {
     let disk = Rc::new(RefCell::new(Vec::new()));
-    let of_node = disk.clone();
+    let node_disk = disk.clone();
     let schedule = r#"{"at":1,"do":"request","node":"n0","body":{"type":"broadcast","message":7}}
                       {"at":2,"do":"kill","node":"n0"}
                       {"at":3,"do":"restart","node":"n0"}
@@ -125,9 +125,9 @@ fn killed_node_runs_no_destructor() {
     let run = Simulation::new(3)
         .nodes(1, move |_: &Context| SavesOnDrop {
             node: Gossip {
-                values: of_node.borrow().clone().into(),
+                values: node_disk.borrow().clone().into(),
             },
-            disk: of_node.clone(),
+            disk: node_disk.clone(),
         })
         .commands(schedule)
         .run(Load::of(workload::Broadcast).rate(0.0).time_limit(secs(60)));
@@ -163,19 +163,19 @@ fn commands_after_the_end_of_a_run_cause_a_warning() {
 
 #[test]
 fn manual_faults_last_until_they_are_ended() {
-    let value = |at: u32, node: u32| {
+    let broadcast_command = |at: u32, node: u32| {
         format!(
             r#"{{"at":{at},"do":"request","node":"n{node}","body":{{"type":"broadcast","message":{at}}}}}"#
         )
     };
     let schedule = [
         r#"{"at":1,"do":"cut","groups":[["n0"],["n1","n2"]]}"#.to_owned(),
-        value(2, 0),
+        broadcast_command(2, 0),
         r#"{"at":3,"do":"heal"}"#.to_owned(),
-        value(4, 0),
+        broadcast_command(4, 0),
         r#"{"at":5,"do":"kill","node":"n2"}"#.to_owned(),
-        value(6, 2),
-        value(7, 0),
+        broadcast_command(6, 2),
+        broadcast_command(7, 0),
         r#"{"at":8,"do":"stop"}"#.to_owned(),
     ];
     let run = run(&schedule.join("\n"));
@@ -251,10 +251,20 @@ fn command_changes_the_future_and_not_the_past() {
     let schedule = r#"{"at":0,"do":"traffic","rate":20}
                       {"at":9,"do":"stop"}"#;
     let killed = format!("{schedule}\n{}", r#"{"at":5,"do":"kill","node":"n1"}"#);
-    let [left, broken] = [run(schedule), run(&killed)].map(|run| completions(&run));
-    let same = left.iter().zip(&broken).take_while(|(a, b)| a == b).count();
-    assert!(same > 80, "only {same} operations are the same");
-    assert!(same < left.len(), "the kill changed nothing");
+    let [undisturbed, after_kill] = [run(schedule), run(&killed)].map(|run| completions(&run));
+    let common_prefix = undisturbed
+        .iter()
+        .zip(&after_kill)
+        .take_while(|(a, b)| a == b)
+        .count();
+    assert!(
+        common_prefix > 80,
+        "only {common_prefix} operations are the same"
+    );
+    assert!(
+        common_prefix < undisturbed.len(),
+        "the kill changed nothing"
+    );
 }
 
 #[test]

@@ -90,11 +90,11 @@ impl Replica {
                 writes.extend(value.map(|value| (key, value)));
                 continue;
             }
-            let own = writes
+            let own_write = writes
                 .get(&key)
                 .filter(|_| self.flaw != Flaw::IgnoresOwnWrites);
             let default = (self.flaw == Flaw::ReadsZeroForMissingKeys).then_some(0);
-            *value = own.copied().or(self.get(&key)).or(default);
+            *value = own_write.copied().or(self.get(&key)).or(default);
         }
         self.write(writes, cx);
     }

@@ -14,9 +14,9 @@ use glomers::prelude::*;
 use serde_json::json;
 
 /// A node that computes each reply with a stateful closure.
-struct Plain<F>(RefCell<F>);
+struct ClosureNode<F>(RefCell<F>);
 
-impl<F: FnMut(&Value) -> Value + 'static> Node for Plain<F> {
+impl<F: FnMut(&Value) -> Value + 'static> Node for ClosureNode<F> {
     type Request = Value;
     type Reply = Value;
 
@@ -39,7 +39,7 @@ where
     F: FnMut(&Value) -> Value + 'static,
 {
     let run = Simulation::new(seed)
-        .nodes(1, move |_: &Context| Plain(RefCell::new(node())))
+        .nodes(1, move |_: &Context| ClosureNode(RefCell::new(node())))
         .run(load);
     assert!(run.failure().is_none(), "{:?}", run.failure());
     assert_eq!(run.protocol_violations(), 0);
@@ -49,9 +49,9 @@ where
 /// Asserts that all operations succeeded, except those whose function is in `exceptions`.
 fn assert_ok_except(run: &Run, exceptions: &[&str]) {
     for operation in run.history().clients() {
-        let excepted = exceptions.contains(&operation.f.as_ref());
+        let is_exempt = exceptions.contains(&operation.f.as_ref());
         let ended_ok = matches!(operation.kind, Kind::Invoke | Kind::Ok);
-        assert!(ended_ok || excepted, "{operation:?}");
+        assert!(ended_ok || is_exempt, "{operation:?}");
     }
     assert_ne!(run.verdict(), Verdict::Invalid);
 }
@@ -103,7 +103,7 @@ fn serial_transactions_are_accepted() {
         let mut store = BTreeMap::<String, Value>::new();
         move |request: &Value| {
             let micro_ops = request["txn"].as_array().expect("a list").iter();
-            let done = micro_ops.map(|micro_op| {
+            let results = micro_ops.map(|micro_op| {
                 let value = store.entry(micro_op[1].to_string()).or_default();
                 match micro_op[0].as_str() {
                     Some("r") => return json!(["r", micro_op[1], value]),
@@ -116,7 +116,7 @@ fn serial_transactions_are_accepted() {
                 }
                 micro_op.clone()
             });
-            json!({ "txn": done.collect::<Vec<_>>() })
+            json!({ "txn": results.collect::<Vec<_>>() })
         }
     };
     let workloads: [AnyWorkload; 2] = [
@@ -206,8 +206,8 @@ fn lin_kv_service_behind_three_nodes_is_accepted() {
         assert_eq!(run.protocol_violations(), 0);
         // A compare-and-set fails if the key has a different value, and a read fails if the key does not exist.
         assert_ok_except(&run, &["cas", "read"]);
-        let denied = run.history().clients().filter_map(|op| op.error.as_ref());
-        for error in denied {
+        let errors = run.history().clients().filter_map(|op| op.error.as_ref());
+        for error in errors {
             let name = error.as_seq().and_then(|error| error[0].as_keyword());
             assert!(
                 matches!(name, Some("precondition-failed" | "key-does-not-exist")),

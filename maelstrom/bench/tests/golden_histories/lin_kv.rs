@@ -46,7 +46,7 @@ fn every_key_of_every_run_gets_maelstroms_verdict() {
 fn first_impossible_operation_matches_maelstroms() {
     for run in recordings_of("lin-kv") {
         let ours = linearizable::check(&run.history).to_edn();
-        let named = |workload: &Value| -> Vec<(Value, Option<Value>, Option<Value>)> {
+        let first_failures = |workload: &Value| -> Vec<(Value, Option<Value>, Option<Value>)> {
             let results = workload
                 .get("results")
                 .and_then(Value::as_map)
@@ -55,12 +55,17 @@ fn first_impossible_operation_matches_maelstroms() {
                 .iter()
                 .map(|(key, result)| {
                     let linearizable = result.get("linearizable").expect("a :linearizable");
-                    let of = |name| linearizable.get(name).cloned();
-                    (key.clone(), of("op"), of("previous-ok"))
+                    let field = |name| linearizable.get(name).cloned();
+                    (key.clone(), field("op"), field("previous-ok"))
                 })
                 .collect()
         };
         let maelstrom = run.workload_results();
-        assert_eq!(named(&ours), named(maelstrom), "{}", run.name);
+        assert_eq!(
+            first_failures(&ours),
+            first_failures(maelstrom),
+            "{}",
+            run.name
+        );
     }
 }

@@ -9,18 +9,18 @@ use eddy_bench::edn::Value;
 use crate::{Recording, recordings_of};
 
 /// A recorded run, and Eddy's results for it.
-struct Checked {
+struct CheckedRun {
     run: Recording,
     analysis: TxnAnalysis,
 }
 
-fn checked_runs(workload: &str) -> Vec<Checked> {
+fn checked_runs(workload: &str) -> Vec<CheckedRun> {
     let check = |history: &_, models: &[String]| match workload {
         "txn-list-append" => list_append::check(history, models),
         _ => rw_register::check(history, models).with_dependencies_demanded(),
     };
     let runs = recordings_of(workload).into_iter();
-    runs.map(|run| Checked {
+    runs.map(|run| CheckedRun {
         analysis: check(&run.history, &run.models),
         run,
     })
@@ -55,7 +55,11 @@ fn class(anomaly: &str) -> Option<(&str, &str)> {
 fn implies(class: (&str, &str), other: (&str, &str)) -> bool {
     let flow = ["G0", "G1c"];
     let anti = ["G-single-item", "G-nonadjacent-item", "G2-item"];
-    let rank = |shapes: &[&str], shape: &str| shapes.iter().position(|known| *known == shape);
+    let rank = |shapes: &[&str], shape: &str| {
+        shapes
+            .iter()
+            .position(|listed_shape| *listed_shape == shape)
+    };
     let shape = [&flow[..], &anti].iter().any(|shapes| {
         rank(shapes, class.0)
             .zip(rank(shapes, other.0))
@@ -64,15 +68,15 @@ fn implies(class: (&str, &str), other: (&str, &str)) -> bool {
     shape && (class.1.is_empty() || class.1 == other.1 || other.1 == "realtime")
 }
 
-impl Checked {
+impl CheckedRun {
     /// Returns the anomalies that Maelstrom reported, by name.
     fn expected(&self) -> BTreeMap<String, Value> {
-        reported(self.run.workload_results())
+        reported_anomalies(self.run.workload_results())
     }
 
     fn compare(&self) {
         self.compare_verdicts();
-        self.compare_anomalies_without_search();
+        self.compare_non_cycle_anomalies();
         self.compare_models();
         self.compare_cycles();
     }
@@ -87,27 +91,27 @@ impl Checked {
         let others = self.run.results.as_map().expect("results").iter();
         let others = others.filter(|(key, _)| key.as_keyword() != Some("workload"));
         let others = others.filter(|(_, value)| value.as_map().is_some());
-        let whole = others
+        let overall_verdict = others
             .map(|(_, value)| verdict(value))
             .chain([self.analysis.verdict()])
             .max();
-        let whole = whole.expect("there is a verdict");
+        let overall_verdict = overall_verdict.expect("there is a verdict");
         assert_eq!(
-            u64::from(whole.exit_code()),
+            u64::from(overall_verdict.exit_code()),
             self.run.exit_code,
             "{}",
             self.run.name
         );
         assert_eq!(
             self.analysis.explanation().is_some(),
-            whole != Verdict::Valid,
+            overall_verdict != Verdict::Valid,
             "{}",
             self.run.name
         );
     }
 
     /// Asserts that the non-cycle anomalies match, including every example.
-    fn compare_anomalies_without_search(&self) {
+    fn compare_non_cycle_anomalies(&self) {
         let examples = |anomalies: BTreeMap<String, Value>| -> BTreeMap<String, BTreeSet<Value>> {
             let others = anomalies
                 .into_iter()
@@ -124,10 +128,10 @@ impl Checked {
                 })
                 .collect()
         };
-        let mut found = examples(reported(&self.analysis.to_edn()));
+        let mut found = examples(reported_anomalies(&self.analysis.to_edn()));
         found
             .entry("internal".into())
-            .and_modify(|all| all.retain(|example| !after_nil(example)));
+            .and_modify(|all| all.retain(|example| !is_read_after_nil(example)));
         found.retain(|_, all| !all.is_empty());
         assert_eq!(found, examples(self.expected()), "{}", self.run.name);
     }
@@ -135,9 +139,9 @@ impl Checked {
     /// Returns whether Eddy found an anomaly that Elle reports only since 0.2.7: a transaction read a value after it
     /// had read `nil` for the same key.
     fn reports_changes_after_nil(&self) -> bool {
-        let found = reported(&self.analysis.to_edn());
+        let found = reported_anomalies(&self.analysis.to_edn());
         let internal = found.get("internal").and_then(Value::as_seq);
-        internal.is_some_and(|all| all.iter().any(after_nil))
+        internal.is_some_and(|all| all.iter().any(is_read_after_nil))
     }
 
     fn compare_models(&self) {
@@ -176,7 +180,7 @@ impl Checked {
                 self.run.name
             );
         }
-        if !CUT_SHORT_OR_MIXED.contains(&self.run.name.as_str()) {
+        if !RUNS_WITH_DIFFERENT_CYCLE_COUNTS.contains(&self.run.name.as_str()) {
             let counts = self.analysis.anomalies();
             for (name, examples) in expected.iter().filter(|(name, _)| class(name).is_some()) {
                 let count = examples.as_seq().expect("examples").len();
@@ -192,14 +196,14 @@ impl Checked {
 }
 
 /// The runs in which Maelstrom classified some cycles differently, or timed out before finding them.
-const CUT_SHORT_OR_MIXED: [&str; 3] = [
+const RUNS_WITH_DIFFERENT_CYCLE_COUNTS: [&str; 3] = [
     "list-append-noisolation-strict",
     "list-append-stale-strict",
     "rw-register-free-for-all",
 ];
 
 /// Returns the anomalies in the results of a workload, with their examples.
-fn reported(results: &Value) -> BTreeMap<String, Value> {
+fn reported_anomalies(results: &Value) -> BTreeMap<String, Value> {
     let anomalies = results
         .get("anomalies")
         .and_then(Value::as_map)
@@ -212,7 +216,7 @@ fn reported(results: &Value) -> BTreeMap<String, Value> {
 }
 
 /// Returns whether an example of an internal anomaly is a value that was read after `nil`.
-fn after_nil(example: &Value) -> bool {
+fn is_read_after_nil(example: &Value) -> bool {
     let expected = example.get("expected");
     expected.is_some_and(|expected| expected.is_nil() || expected.as_seq() == Some(&[]))
 }
@@ -241,12 +245,12 @@ fn comparable(anomaly: &str, example: &Value) -> Value {
 fn lists_get_maelstroms_verdicts() {
     checked_runs("txn-list-append")
         .iter()
-        .for_each(Checked::compare);
+        .for_each(CheckedRun::compare);
 }
 
 #[test]
 fn registers_get_maelstroms_verdicts() {
     checked_runs("txn-rw-register")
         .iter()
-        .for_each(Checked::compare);
+        .for_each(CheckedRun::compare);
 }

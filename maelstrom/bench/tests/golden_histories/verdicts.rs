@@ -15,12 +15,12 @@ type Compare = fn(&Recording, &Value, &Value, &mut Vec<String>);
 
 /// The workloads whose own results are compared here.
 const COMPARED: [(&str, Compare); 6] = [
-    ("echo", echoes),
-    ("unique-ids", unique_ids),
-    ("broadcast", sets),
-    ("g-set", exactly),
-    ("g-counter", exactly),
-    ("pn-counter", exactly),
+    ("echo", compare_echoes),
+    ("unique-ids", compare_unique_ids),
+    ("broadcast", compare_sets),
+    ("g-set", compare_exactly),
+    ("g-counter", compare_exactly),
+    ("pn-counter", compare_exactly),
 ];
 
 fn check(run: &Recording) -> Results {
@@ -42,7 +42,7 @@ fn check_as_maelstrom(run: &Recording) -> Results {
 }
 
 /// Panics with every difference that `compare` finds in the runs of a workload.
-fn golden(workload: &str) {
+fn assert_matches_maelstrom(workload: &str) {
     let (_, compare) = COMPARED
         .into_iter()
         .find(|(compared, _)| *compared == workload)
@@ -54,22 +54,27 @@ fn golden(workload: &str) {
         let mut found = Vec::new();
         match (run.results.get("workload"), actual.get("workload")) {
             (Some(expected), Some(actual)) => compare(&run, expected, actual, &mut found),
-            (expected, actual) => differ(":workload", &expected, &actual, &mut found),
+            (expected, actual) => record_difference(":workload", &expected, &actual, &mut found),
         }
         let verdicts = (run.results.get("valid?"), actual.get("valid?"));
         if verdicts.0 != verdicts.1 {
-            differ(":valid?", &verdicts.0, &verdicts.1, &mut found);
+            record_difference(":valid?", &verdicts.0, &verdicts.1, &mut found);
         }
         let exit_code = u64::from(results.verdict().exit_code());
         if exit_code != run.exit_code {
-            differ("exit code", &run.exit_code, &exit_code, &mut found);
+            record_difference("exit code", &run.exit_code, &exit_code, &mut found);
         }
         differences.extend(found.into_iter().map(|line| format!("{} {line}", run.name)));
     }
     assert!(differences.is_empty(), "\n{}\n", differences.join("\n"));
 }
 
-fn differ<T: std::fmt::Debug>(path: &str, expected: &T, actual: &T, found: &mut Vec<String>) {
+fn record_difference<T: std::fmt::Debug>(
+    path: &str,
+    expected: &T,
+    actual: &T,
+    found: &mut Vec<String>,
+) {
     found.push(format!(
         "{path}: Maelstrom has {expected:?}, Eddy has {actual:?}"
     ));
@@ -107,18 +112,18 @@ fn diff(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     }
 }
 
-fn exactly(_: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
+fn compare_exactly(_: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     diff(":workload", expected, actual, found);
 }
 
 /// Compares exactly, except for the flags that [`check_as_maelstrom`] removed from the operations.
-fn sets(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
-    exactly(run, expected, actual, found);
+fn compare_sets(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
+    compare_exactly(run, expected, actual, found);
     found.retain(|difference| !difference.ends_with(":final?: Maelstrom has true"));
 }
 
 /// Compares exactly, except for the order of the errors, which is arbitrary in Maelstrom.
-fn echoes(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
+fn compare_echoes(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     let sorted = |results: &Value| {
         let entries = results.as_map().expect("results are a map").iter();
         let entries = entries.map(|(key, value)| {
@@ -130,12 +135,12 @@ fn echoes(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<Str
         });
         Value::Map(entries.collect())
     };
-    exactly(run, &sorted(expected), &sorted(actual), found);
+    compare_exactly(run, &sorted(expected), &sorted(actual), found);
 }
 
 /// Compares exactly, except for the text of a failed checker's error, and whether a bound of the range is written as 1
 /// or 1.0.
-fn unique_ids(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
+fn compare_unique_ids(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     let comparable = |results: &Value| {
         let entries = results.as_map().expect("results are a map").iter();
         let entries = entries.map(|(key, value)| {
@@ -148,7 +153,7 @@ fn unique_ids(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec
         });
         Value::Map(entries.collect())
     };
-    exactly(run, &comparable(expected), &comparable(actual), found);
+    compare_exactly(run, &comparable(expected), &comparable(actual), found);
 }
 
 fn as_float(value: &Value) -> Value {
@@ -160,17 +165,17 @@ fn as_float(value: &Value) -> Value {
 
 #[test]
 fn echo_results_match_maelstrom() {
-    golden("echo");
+    assert_matches_maelstrom("echo");
 }
 
 #[test]
 fn unique_ids_results_match_maelstrom() {
-    golden("unique-ids");
+    assert_matches_maelstrom("unique-ids");
 }
 
 #[test]
 fn broadcast_results_match_maelstrom() {
-    golden("broadcast");
+    assert_matches_maelstrom("broadcast");
 }
 
 #[test]
@@ -188,17 +193,17 @@ fn broadcast_verdicts_with_final_flags_match_maelstrom() {
 
 #[test]
 fn g_set_results_match_maelstrom() {
-    golden("g-set");
+    assert_matches_maelstrom("g-set");
 }
 
 #[test]
 fn g_counter_results_match_maelstrom() {
-    golden("g-counter");
+    assert_matches_maelstrom("g-counter");
 }
 
 #[test]
 fn pn_counter_results_match_maelstrom() {
-    golden("pn-counter");
+    assert_matches_maelstrom("pn-counter");
 }
 
 #[test]

@@ -33,7 +33,7 @@ enum Flaw {
     /// Reads list only the latest hundred values.
     ForgetsOldValues,
     /// The hub forwards values only to the first of its leaves.
-    LeavesSomeOut,
+    HubForwardsToOneLeaf,
 }
 
 pub static SPECIMENS: Specimens = Specimens::new(
@@ -50,13 +50,13 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "forward each value only once",
             world: World::Loss,
             anomaly: "lost",
-            run: flood,
+            run: run_flood,
         },
         Mutant {
             flaw: "forward each value only once",
             world: World::Partitions,
             anomaly: "lost",
-            run: flood,
+            run: run_flood,
         },
         Mutant {
             flaw: "acknowledge one value in ten without storing it",
@@ -86,7 +86,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "forward values only to the first leaf as the hub",
             world: World::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::LeavesSomeOut, world, seed),
+            run: |world, seed| run(Flaw::HubForwardsToOneLeaf, world, seed),
         },
     ],
 );
@@ -101,28 +101,28 @@ enum Request {
     Seen { values: BTreeSet<i64> },
 }
 
-struct Leaky {
+struct StarNode {
     flaw: Flaw,
     values: RefCell<BTreeSet<i64>>,
     /// The values that each neighbor has not acknowledged.
-    open: RefCell<BTreeMap<NodeId, BTreeSet<i64>>>,
+    unacknowledged: RefCell<BTreeMap<NodeId, BTreeSet<i64>>>,
 }
 
-impl Leaky {
+impl StarNode {
     fn new(flaw: Flaw) -> Self {
         Self {
             flaw,
             values: RefCell::default(),
-            open: RefCell::default(),
+            unacknowledged: RefCell::default(),
         }
     }
 
-    fn neighbours<'a>(&self, cx: &'a Context) -> &'a [NodeId] {
+    fn neighbors<'a>(&self, cx: &'a Context) -> &'a [NodeId] {
         let is_hub = *cx.nodes()[0] == *cx.id();
         match self.flaw {
             Flaw::NeverReplicates => &[],
             Flaw::HubDoesNotForward if is_hub => &[],
-            Flaw::LeavesSomeOut if is_hub => &cx.peers()[..cx.peers().len().min(1)],
+            Flaw::HubForwardsToOneLeaf if is_hub => &cx.peers()[..cx.peers().len().min(1)],
             _ if is_hub => cx.peers(),
             _ => &cx.nodes()[..1],
         }
@@ -135,13 +135,16 @@ impl Leaky {
             return;
         }
         self.values.borrow_mut().extend(&new);
-        for neighbour in self.neighbours(cx) {
-            if **neighbour == *cx.sender() {
+        for neighbor in self.neighbors(cx) {
+            if **neighbor == *cx.sender() {
                 continue;
             }
-            cx.send(neighbour, &json!({ "type": "values", "values": new }));
-            let mut open = self.open.borrow_mut();
-            open.entry(neighbour.clone()).or_default().extend(&new);
+            cx.send(neighbor, &json!({ "type": "values", "values": new }));
+            let mut unacknowledged = self.unacknowledged.borrow_mut();
+            unacknowledged
+                .entry(neighbor.clone())
+                .or_default()
+                .extend(&new);
         }
     }
 
@@ -155,7 +158,7 @@ impl Leaky {
     }
 }
 
-impl Node for Leaky {
+impl Node for StarNode {
     type Request = Request;
     type Reply = Option<Value>;
 
@@ -181,8 +184,9 @@ impl Node for Leaky {
                 None
             }
             Request::Seen { values } => {
-                if let Some(open) = self.open.borrow_mut().get_mut(cx.sender()) {
-                    open.retain(|value| !values.contains(value));
+                if let Some(unacknowledged) = self.unacknowledged.borrow_mut().get_mut(cx.sender())
+                {
+                    unacknowledged.retain(|value| !values.contains(value));
                 }
                 None
             }
@@ -192,9 +196,9 @@ impl Node for Leaky {
     async fn background(&self, cx: &Context) {
         loop {
             sleep(ms(1000)).await;
-            for (neighbour, values) in self.open.borrow().iter() {
+            for (neighbor, values) in self.unacknowledged.borrow().iter() {
                 if !values.is_empty() {
-                    cx.send(neighbour, &json!({ "type": "values", "values": values }));
+                    cx.send(neighbor, &json!({ "type": "values", "values": values }));
                 }
             }
         }
@@ -202,21 +206,21 @@ impl Node for Leaky {
 }
 
 fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
-    load(
+    run_workload(
         world,
-        Simulation::new(seed).nodes(5, move |_: &Context| Leaky::new(flaw)),
+        Simulation::new(seed).nodes(5, move |_: &Context| StarNode::new(flaw)),
     )
 }
 
 /// Runs the first step of the lesson.
-fn flood(world: World, seed: Seed) -> Run {
-    load(
+fn run_flood(world: World, seed: Seed) -> Run {
+    run_workload(
         world,
         Simulation::new(seed).nodes(5, |cx: &Context| Strategy::Flood.node(cx)),
     )
 }
 
-fn load(world: World, nodes: Simulation) -> Run {
+fn run_workload(world: World, nodes: Simulation) -> Run {
     let load = Load::of(workload::Broadcast)
         .rate(30.0)
         .time_limit(secs(10));
@@ -230,7 +234,7 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_star_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }
 
 /// In-memory broadcast loses a value if the only node that holds it is killed.

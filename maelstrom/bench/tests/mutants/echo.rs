@@ -83,10 +83,10 @@ impl Node for Echo {
     type Reply = Value;
 
     async fn handle(&self, Request::Echo { echo }: Request, _: &Context) -> Result<Value> {
-        let before = self.last.replace(echo.clone());
+        let previous_text = self.last.replace(echo.clone());
         let echo = match self.flaw {
             Flaw::None => echo,
-            Flaw::EchoesPreviousRequest => before,
+            Flaw::EchoesPreviousRequest => previous_text,
             Flaw::SharesState => {
                 sleep(ms(20)).await;
                 self.last.borrow().clone()
@@ -116,5 +116,5 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_echo_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }

@@ -26,9 +26,9 @@ const UNPOISONED: &str = "no thread panics while holding the lock";
 struct Tally {
     rejected: u64,
     /// The number of runs that were not rejected, by reason.
-    others: BTreeMap<&'static str, u64>,
+    other_outcomes: BTreeMap<&'static str, u64>,
     /// The seeds of runs that were accepted although their clients saw something wrong.
-    escaped: Vec<u64>,
+    false_negatives: Vec<u64>,
 }
 
 impl Tally {
@@ -43,23 +43,23 @@ impl Tally {
     fn add(&mut self, seed: u64, run: &Run) {
         match (run.verdict(), witness(run)) {
             (Verdict::Invalid, _) => self.rejected += 1,
-            (Verdict::Unknown, _) => *self.others.entry("undecided").or_default() += 1,
-            (Verdict::Valid, Ok(seen)) => *self.others.entry(seen).or_default() += 1,
-            (Verdict::Valid, Err(_)) => self.escaped.push(seed),
+            (Verdict::Unknown, _) => *self.other_outcomes.entry("undecided").or_default() += 1,
+            (Verdict::Valid, Ok(reason)) => *self.other_outcomes.entry(reason).or_default() += 1,
+            (Verdict::Valid, Err(_)) => self.false_negatives.push(seed),
         }
     }
 
     /// Returns the result cells of the mutant's row.
     fn row(&self, seeds: u64) -> String {
-        let others = self.others.iter();
-        let others: Vec<String> = others
+        let other_outcomes = self.other_outcomes.iter();
+        let other_outcomes: Vec<String> = other_outcomes
             .map(|(why, count)| format!("{count}: {why}"))
             .collect();
-        let others = match others.is_empty() {
+        let other_outcomes = match other_outcomes.is_empty() {
             true => "–".to_owned(),
-            false => others.join("; "),
+            false => other_outcomes.join("; "),
         };
-        format!(" {} of {seeds} | {others} |", self.rejected)
+        format!(" {} of {seeds} | {other_outcomes} |", self.rejected)
     }
 }
 
@@ -84,7 +84,7 @@ fn mutant_is_accepted_only_where_clients_saw_nothing_wrong() {
         mutants.map(move |mutant| (*specimens, mutant))
     });
     let mutants = Mutex::new(mutants.filter(|(specimens, _)| is_chosen(specimens.workload.name())));
-    let escaped = Mutex::new(Vec::new());
+    let false_negatives = Mutex::new(Vec::new());
     let work = || {
         loop {
             let next = mutants.lock().expect(UNPOISONED).next();
@@ -92,9 +92,12 @@ fn mutant_is_accepted_only_where_clients_saw_nothing_wrong() {
                 break;
             };
             let tally = Tally::of(mutant, seeds);
-            if !tally.escaped.is_empty() {
-                let escapes = format!("nodes that {}: seeds {:?}", mutant.flaw, tally.escaped);
-                escaped.lock().expect(UNPOISONED).push(escapes);
+            if !tally.false_negatives.is_empty() {
+                let summary = format!(
+                    "nodes that {}: seeds {:?}",
+                    mutant.flaw, tally.false_negatives
+                );
+                false_negatives.lock().expect(UNPOISONED).push(summary);
             }
             eprintln!("{}{}", row_prefix(specimens, mutant), tally.row(seeds));
         }
@@ -105,10 +108,10 @@ fn mutant_is_accepted_only_where_clients_saw_nothing_wrong() {
             scope.spawn(work);
         }
     });
-    let escaped = escaped.into_inner().expect(UNPOISONED);
+    let false_negatives = false_negatives.into_inner().expect(UNPOISONED);
     assert!(
-        escaped.is_empty(),
+        false_negatives.is_empty(),
         "accepted despite an anomaly:\n{}",
-        escaped.join("\n")
+        false_negatives.join("\n")
     );
 }

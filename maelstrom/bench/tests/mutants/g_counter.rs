@@ -63,7 +63,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
 );
 
 fn run<M: Step + Default>(world: World, seed: Seed) -> Run {
-    load(
+    run_workload(
         world,
         Simulation::new(seed).nodes(3, |cx: &Context| {
             cx.set_call_timeout(secs(4));
@@ -74,7 +74,7 @@ fn run<M: Step + Default>(world: World, seed: Seed) -> Run {
 
 /// Runs one of the incorrect steps of the g-counter lesson.
 fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
-    load(
+    run_workload(
         world,
         Simulation::new(seed).nodes(3, move |cx: &Context| {
             cx.set_call_timeout(secs(4));
@@ -83,7 +83,7 @@ fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
     )
 }
 
-fn load(world: World, nodes: Simulation) -> Run {
+fn run_workload(world: World, nodes: Simulation) -> Run {
     let load = Load::of(workload::GCounter).rate(20.0).time_limit(secs(10));
     world.apply_to(nodes).run(load.concurrency(12))
 }
@@ -95,7 +95,7 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_counter_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }
 
 /// The correct counter: it keeps the sum in one register of lin-kv, and reports every error.
@@ -179,9 +179,9 @@ struct AddsTwice;
 
 impl Step for AddsTwice {
     async fn add(&self, delta: u64, cx: &Context) -> Result<()> {
-        let impatient = cx.lin_kv().within(ms(500));
+        let short_timeout_kv = cx.lin_kv().within(ms(500));
         let add = async || {
-            impatient
+            short_timeout_kv
                 .update("sum", |sum: Option<u64>| sum.unwrap_or(0) + delta)
                 .await
         };

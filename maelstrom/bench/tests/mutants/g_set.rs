@@ -22,7 +22,7 @@ enum Flaw {
     /// A node keeps the larger of two sets instead of their union.
     KeepsTheLarger,
     /// A node never resends an element, even if the message was lost.
-    NeverRepeats,
+    NeverResends,
     /// A node acknowledges an element before it sends it, and may be killed in between.
     AcknowledgesFirst,
     /// A node acknowledges one element in ten without storing it.
@@ -49,7 +49,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "consider every element that they sent delivered",
             world: World::Loss,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::NeverRepeats, world, seed),
+            run: |world, seed| run(Flaw::NeverResends, world, seed),
         },
         Mutant {
             flaw: "acknowledge an element before they send it to a peer",
@@ -143,7 +143,7 @@ impl Node for GSet {
         loop {
             sleep(ms(1000)).await;
             let elements = self.elements.borrow().clone();
-            if self.flaw == Flaw::NeverRepeats {
+            if self.flaw == Flaw::NeverResends {
                 self.send(&(&elements - &self.sent.borrow()), cx);
                 *self.sent.borrow_mut() = elements;
             } else {
@@ -166,5 +166,5 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_set_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }

@@ -9,13 +9,16 @@ use expect_test::expect_file;
 
 use crate::specimens::Specimens;
 
-fn assert_reviewed(specimens: &Specimens) {
+fn assert_headlines_match(specimens: &Specimens) {
     let mut text = String::new();
     for (mutant, needed) in specimens.mutants.iter().zip(specimens.seeds_needed()) {
         let seed = Seed(needed.as_ref().expect("the mutant is rejected") - 1);
-        let story = explain(|| (mutant.run)(mutant.world, seed));
-        let replay = story.as_ref().and_then(|story| story.replay_summary());
-        let headline = story.map_or("(no anomaly)".to_owned(), |story| story.headline());
+        let diagnosis = explain(|| (mutant.run)(mutant.world, seed));
+        let replay = diagnosis
+            .as_ref()
+            .and_then(|diagnosis| diagnosis.replay_summary());
+        let headline =
+            diagnosis.map_or("(no anomaly)".to_owned(), |diagnosis| diagnosis.headline());
         text += &format!("Nodes that {} [{}]\n", mutant.flaw, mutant.world);
         for line in [headline].into_iter().chain(replay) {
             text += &format!("  {line}\n");
@@ -26,16 +29,16 @@ fn assert_reviewed(specimens: &Specimens) {
 }
 
 /// Declares a test for each module of mutants.
-macro_rules! reviewed {
+macro_rules! headline_tests {
     ($($workload:ident)*) => {$(
         #[test]
         fn $workload() {
-            assert_reviewed(&crate::$workload::SPECIMENS);
+            assert_headlines_match(&crate::$workload::SPECIMENS);
         }
     )*};
 }
 
-reviewed! {
+headline_tests! {
     broadcast echo g_counter g_set jobs kafka leader_election lin_kv orders pn_counter txn_list_append txn_rw_register
     unique_ids
 }

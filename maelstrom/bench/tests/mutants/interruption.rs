@@ -16,22 +16,22 @@ const CUTS: usize = 6;
 const WORLDS: usize = 2;
 
 /// Asserts that evenly spaced prefixes of a run all get an unknown verdict.
-fn assert_undecided_when_cut(specimens: &Specimens, run: &Run) {
-    let whole = run.history();
+fn assert_prefixes_are_undecided(specimens: &Specimens, run: &Run) {
+    let full_history = run.history();
     for cut in 1..=CUTS {
-        let mut beginning = History::default();
-        for operation in whole.iter().take(whole.len() * cut / CUTS) {
-            beginning.push(operation.clone());
+        let mut prefix = History::default();
+        for operation in full_history.iter().take(full_history.len() * cut / CUTS) {
+            prefix.push(operation.clone());
         }
-        let end = beginning.iter().last().map(|operation| operation.time);
-        let mut results = check(&beginning, specimens.workload, run.settings(), None);
+        let end = prefix.iter().last().map(|operation| operation.time);
+        let mut results = check(&prefix, specimens.workload, run.settings(), None);
         results.interrupt(end.unwrap_or_default());
         assert_eq!(
             results.verdict(),
             Verdict::Unknown,
             "{}, after {} operations: {}",
             run.description(),
-            beginning.len(),
+            prefix.len(),
             results.explanation().unwrap_or_default()
         );
     }
@@ -43,7 +43,7 @@ fn interrupted_run_of_correct_nodes_is_undecided_in_every_workload() {
         for specimens in ALL {
             scope.spawn(|| {
                 let runs = specimens.correct_runs().take(WORLDS);
-                runs.for_each(|run| assert_undecided_when_cut(specimens, &run));
+                runs.for_each(|run| assert_prefixes_are_undecided(specimens, &run));
             });
         }
     });

@@ -21,7 +21,7 @@ enum Flaw {
     /// A job is acknowledged and never run.
     AcknowledgesOnly,
     /// A node reports itself as the worker of a job that another node ran.
-    NamesItself,
+    ReportsItselfAsWorker,
     /// Any number of jobs run at a time.
     IgnoresSlots,
     /// A job runs again if the worker's reply is late.
@@ -48,7 +48,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "name themselves for a job that another ran",
             world: World::Calm,
             anomaly: "wrong-worker",
-            run: |world, seed| run(Flaw::NamesItself, world, seed),
+            run: |world, seed| run(Flaw::ReportsItselfAsWorker, world, seed),
         },
         Mutant {
             flaw: "run more jobs at a time than they have slots",
@@ -84,7 +84,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
 );
 
 /// The timeout after which `RunsAgain` and `RefusesLate` consider a reply late.
-const LATE: Duration = ms(40);
+const REPLY_TIMEOUT: Duration = ms(40);
 
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -99,8 +99,8 @@ struct Balancer {
     flaw: Flaw,
     /// The slots, and the milliseconds that a unit takes.
     capacity: RefCell<(Rc<Semaphore>, u64)>,
-    taken: Cell<usize>,
-    ran: RefCell<BTreeMap<String, u64>>,
+    received_count: Cell<usize>,
+    run_counts: RefCell<BTreeMap<String, u64>>,
 }
 
 impl Balancer {
@@ -108,8 +108,8 @@ impl Balancer {
         Self {
             flaw,
             capacity: RefCell::new((Rc::new(Semaphore::new(0)), 0)),
-            taken: Cell::new(0),
-            ran: RefCell::default(),
+            received_count: Cell::new(0),
+            run_counts: RefCell::default(),
         }
     }
 
@@ -122,13 +122,13 @@ impl Balancer {
         };
         sleep(ms(units * ms_per_unit)).await;
         drop(slot);
-        *self.ran.borrow_mut().entry(job).or_default() += 1;
+        *self.run_counts.borrow_mut().entry(job).or_default() += 1;
     }
 
     /// Runs a job on this node or the next. Returns the worker to name in the reply.
     async fn balance(&self, job: String, units: u64, cx: &Context) -> Result<String> {
-        let count = self.taken.get();
-        self.taken.set(count + 1);
+        let count = self.received_count.get();
+        self.received_count.set(count + 1);
         if self.flaw == Flaw::AcknowledgesOnly && count % 8 == 7 {
             let (_, ms_per_unit) = *self.capacity.borrow();
             sleep(ms(units * ms_per_unit)).await;
@@ -143,12 +143,12 @@ impl Balancer {
         let next = &*cx.nodes()[next];
         let work = json!({ "type": "work", "job": job, "units": units });
         let call_timeout = match self.flaw {
-            Flaw::RunsAgain | Flaw::RefusesLate => LATE,
+            Flaw::RunsAgain | Flaw::RefusesLate => REPLY_TIMEOUT,
             _ => secs(60),
         };
-        let done = cx.call_within::<Value>(call_timeout, next, &work).await;
-        match (done, self.flaw) {
-            (Ok(_), Flaw::NamesItself) => Ok(cx.id().to_owned()),
+        let reply = cx.call_within::<Value>(call_timeout, next, &work).await;
+        match (reply, self.flaw) {
+            (Ok(_), Flaw::ReportsItselfAsWorker) => Ok(cx.id().to_owned()),
             (Ok(_), _) => Ok(next.to_owned()),
             (Err(_), Flaw::RunsAgain) => {
                 self.work(job, units).await;
@@ -183,7 +183,8 @@ impl Node for Balancer {
             }
             Request::Executed if self.flaw == Flaw::NeverReportsJobs => None,
             Request::Executed => {
-                let jobs: Vec<(String, u64)> = self.ran.borrow().clone().into_iter().collect();
+                let jobs: Vec<(String, u64)> =
+                    self.run_counts.borrow().clone().into_iter().collect();
                 Some(json!({ "type": "executed_ok", "jobs": jobs }))
             }
         })
@@ -207,5 +208,5 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_balancer_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }

@@ -50,13 +50,13 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "retry a send that may have succeeded",
             world: World::HighLatency,
             anomaly: "duplicate",
-            run: run::<RepeatsSends>,
+            run: run::<RetriesSends>,
         },
         Mutant {
             flaw: "report a definite error for a send that may have succeeded",
             world: World::HighLatency,
             anomaly: "G1a",
-            run: run::<DeniesSends>,
+            run: run::<ReportsFalseFailures>,
         },
         Mutant {
             flaw: "skip a message between two polls",
@@ -86,19 +86,19 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "have no messages at n1",
             world: World::Calm,
             anomaly: "unreached",
-            run: run::<DeafNode>,
+            run: run::<EmptyPollsOnOneNode>,
         },
         Mutant {
             flaw: "show a message again",
             world: World::Calm,
             anomaly: "nonmonotonic-poll",
-            run: run::<GoesBack>,
+            run: run::<RereadsMessages>,
         },
         Mutant {
             flaw: "show a message before it is sent",
             world: World::Calm,
             anomaly: "G1c-realtime",
-            run: run_busy::<ForeseesMessages>,
+            run: run_busy::<ReturnsUnsentMessages>,
         },
     ],
 );
@@ -155,9 +155,9 @@ impl<M: Logs> Node for Broker<M> {
             Request::Poll { offsets } => {
                 let mut msgs = BTreeMap::new();
                 for (key, from) in offsets {
-                    let found = self.0.poll(&key, from, cx).await?;
-                    if !found.is_empty() {
-                        msgs.insert(key, found);
+                    let messages = self.0.poll(&key, from, cx).await?;
+                    if !messages.is_empty() {
+                        msgs.insert(key, messages);
                     }
                 }
                 Reply::PollOk { msgs }
@@ -171,7 +171,7 @@ impl<M: Logs> Node for Broker<M> {
 }
 
 fn run<M: Logs>(world: World, seed: Seed) -> Run {
-    load(
+    run_workload(
         world,
         Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default()),
     )
@@ -186,13 +186,13 @@ fn run_busy<M: Logs>(world: World, seed: Seed) -> Run {
 
 /// Runs one of the incorrect steps of the kafka lesson.
 fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
-    load(
+    run_workload(
         world,
         Simulation::new(seed).nodes(2, move |cx: &Context| step.node(cx)),
     )
 }
 
-fn load(world: World, nodes: Simulation) -> Run {
+fn run_workload(world: World, nodes: Simulation) -> Run {
     let load = Load::of(workload::Kafka).rate(100.0).time_limit(secs(10));
     world.apply_to(nodes).run(load.concurrency(4))
 }
@@ -204,7 +204,7 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_logs_are_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }
 
 /// The correct logs: each is stored under its key in lin-kv, and every error is reported.

@@ -98,23 +98,23 @@ struct State {
     term: u64,
     voted_for: String,
     /// Until this time, the node neither votes for another node nor requests votes.
-    bound_until: Instant,
+    promised_until: Instant,
     /// The leader of `term`, once it has announced itself.
     leader: Option<String>,
     /// The number of leaders since the node's start.
     leaders_seen: u64,
     /// The term and the time of the last request for votes.
-    asked: (u64, Instant),
+    last_request: (u64, Instant),
     round: u64,
     votes: BTreeSet<String>,
-    leads_until: Instant,
+    lease_end: Instant,
 }
 
 impl Election {
     fn new(flaw: Flaw, disks: &Disks, cx: &Context) -> Self {
         let now = Instant::now();
         let disk = disks.borrow().get(cx.id()).cloned();
-        let bound_until = disk.as_ref().map_or(now, |_| now + PROMISE);
+        let promised_until = disk.as_ref().map_or(now, |_| now + PROMISE);
         let (term, voted_for) = disk.unwrap_or_default();
         Self {
             flaw,
@@ -122,13 +122,13 @@ impl Election {
             state: RefCell::new(State {
                 term,
                 voted_for,
-                bound_until,
+                promised_until,
                 leader: None,
                 leaders_seen: 0,
-                asked: (0, now),
+                last_request: (0, now),
                 round: 0,
                 votes: BTreeSet::new(),
-                leads_until: now,
+                lease_end: now,
             }),
         }
     }
@@ -143,16 +143,16 @@ impl Election {
     }
 
     /// Requests votes for a new term, or renews them if this node is the leader.
-    fn ask(&self, cx: &Context) {
+    fn request_votes(&self, cx: &Context) {
         let now = Instant::now();
         let state = &mut *self.state.borrow_mut();
         let leads = state.leader.as_deref() == Some(cx.id());
-        if leads && now >= state.leads_until && self.flaw != Flaw::NeverResigns {
+        if leads && now >= state.lease_end && self.flaw != Flaw::NeverResigns {
             state.leader = None;
             return;
         }
         if !leads {
-            if now < state.bound_until {
+            if now < state.promised_until {
                 return;
             }
             state.leader = None;
@@ -160,7 +160,7 @@ impl Election {
             self.set_vote(cx, state, term, cx.id());
         }
         state.round += 1;
-        state.asked = (state.term, now);
+        state.last_request = (state.term, now);
         state.votes = BTreeSet::from([cx.id().to_owned()]);
         for peer in cx.peers() {
             let (term, round) = (state.term, state.round);
@@ -172,28 +172,28 @@ impl Election {
     }
 
     /// Votes for a candidate, or follows a leader.
-    fn asked(&self, cx: &Context, term: u64, round: u64, leads: bool) {
+    fn on_vote_request(&self, cx: &Context, term: u64, round: u64, leads: bool) {
         let now = Instant::now();
         let state = &mut *self.state.borrow_mut();
         let candidate = cx.sender();
         if term > state.term && state.leader.as_deref() == Some(cx.id()) {
             // Step down, because a node with a higher term would never follow this leader.
             state.leader = None;
-            state.leads_until = now;
+            state.lease_end = now;
         }
-        let is_free = now >= state.bound_until && now >= state.leads_until;
-        let votes = match term.cmp(&state.term) {
+        let is_free = now >= state.promised_until && now >= state.lease_end;
+        let grants_vote = match term.cmp(&state.term) {
             Ordering::Greater => is_free || leads,
             Ordering::Equal => {
                 state.voted_for == candidate || leads || self.flaw == Flaw::VotesTwice
             }
             Ordering::Less => false,
         };
-        if !votes {
+        if !grants_vote {
             return;
         }
         self.set_vote(cx, state, term, candidate);
-        state.bound_until = now + PROMISE;
+        state.promised_until = now + PROMISE;
         if leads && self.flaw != Flaw::NeverLearns {
             state.learn(candidate);
         }
@@ -203,9 +203,9 @@ impl Election {
         );
     }
 
-    fn voted(&self, cx: &Context, term: u64, round: u64) {
+    fn on_vote(&self, cx: &Context, term: u64, round: u64) {
         let state = &mut *self.state.borrow_mut();
-        if (term, round) != (state.asked.0, state.round) || term != state.term {
+        if (term, round) != (state.last_request.0, state.round) || term != state.term {
             return;
         }
         state.votes.insert(cx.sender().to_owned());
@@ -215,7 +215,7 @@ impl Election {
     fn answer(&self, cx: &Context) -> Result<Value> {
         let state = self.state.borrow();
         let leads = state.leader.as_deref() == Some(cx.id());
-        let has_ended = leads && Instant::now() >= state.leads_until;
+        let has_ended = leads && Instant::now() >= state.lease_end;
         let leader = state.leader.as_ref();
         let leader = leader.filter(|_| !has_ended || self.flaw == Flaw::NeverResigns);
         let leader = leader.ok_or_else(|| Error::temporarily_unavailable("no leader"))?;
@@ -232,7 +232,7 @@ impl State {
     fn count_votes(&mut self, cx: &Context) {
         if 2 * self.votes.len() > cx.nodes().len() {
             self.learn(cx.id());
-            self.leads_until = self.asked.1 + LEASE;
+            self.lease_end = self.last_request.1 + LEASE;
         }
     }
 
@@ -251,8 +251,8 @@ impl Node for Election {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Value>> {
         match request {
             Request::Leader => return self.answer(cx).map(Some),
-            Request::Ask { term, round, leads } => self.asked(cx, term, round, leads),
-            Request::Vote { term, round } => self.voted(cx, term, round),
+            Request::Ask { term, round, leads } => self.on_vote_request(cx, term, round, leads),
+            Request::Vote { term, round } => self.on_vote(cx, term, round),
         }
         Ok(None)
     }
@@ -261,7 +261,7 @@ impl Node for Election {
         loop {
             let pause = cx.rng().random_range(300..500);
             sleep(ms(pause)).await;
-            self.ask(cx);
+            self.request_votes(cx);
         }
     }
 }
@@ -282,5 +282,5 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_election_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }

@@ -185,10 +185,10 @@ impl Store {
                 return Ok(Reply::ReadOk { value });
             }
             Request::Write { key, value } => {
-                let before = self.registers.borrow_mut().insert(key, value);
+                let previous_value = self.registers.borrow_mut().insert(key, value);
                 if self.bug == Bug::DirtyRead && cx.rng().random_bool(0.3) {
                     sleep(ms(20)).await;
-                    self.undo(key, before);
+                    self.undo(key, previous_value);
                     return Err(Error::abort("the write was undone"));
                 }
                 Reply::WriteOk {}
@@ -214,9 +214,9 @@ impl Store {
         Ok(reply)
     }
 
-    fn undo(&self, key: u64, before: Option<u64>) {
+    fn undo(&self, key: u64, previous_value: Option<u64>) {
         let mut registers = self.registers.borrow_mut();
-        match before {
+        match previous_value {
             Some(value) => registers.insert(key, value),
             None => registers.remove(&key),
         };
@@ -246,5 +246,5 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_store_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }

@@ -119,7 +119,7 @@ struct Shop {
 }
 
 impl Shop {
-    fn has(&self, (product, quantity): &(String, i64)) -> bool {
+    fn has_stock(&self, (product, quantity): &(String, i64)) -> bool {
         self.stock
             .get(product)
             .is_some_and(|stock| stock >= quantity)
@@ -156,7 +156,7 @@ struct ShopNode {
     shop: RefCell<Shop>,
     copy: RefCell<Shop>,
     /// The orders that this node received.
-    counted: RefCell<Statistics>,
+    local_statistics: RefCell<Statistics>,
     requests: Cell<u64>,
 }
 
@@ -182,7 +182,7 @@ impl ShopNode {
     }
 
     async fn order(&self, id: String, lines: Vec<(String, i64)>) -> &'static str {
-        let word = |accepted| if accepted { "accepted" } else { "rejected" };
+        let status_name = |accepted| if accepted { "accepted" } else { "rejected" };
         let decided = self
             .shop
             .borrow()
@@ -193,12 +193,12 @@ impl ShopNode {
             if accepted && self.flaw == Flaw::CountsRepeatedOrders {
                 Shop::count(&mut self.shop.borrow_mut().statistics, &lines);
             }
-            return word(accepted);
+            return status_name(accepted);
         }
         if self.triggers(Flaw::DropsOrders, 10) {
             return "accepted";
         }
-        let mut accepted = lines.iter().all(|line| self.shop.borrow().has(line));
+        let mut accepted = lines.iter().all(|line| self.shop.borrow().has_stock(line));
         if self.flaw == Flaw::ChecksThenTakes {
             sleep(ms(100)).await;
         }
@@ -210,10 +210,10 @@ impl ShopNode {
         if accepted {
             lines.iter().for_each(|line| shop.take(line));
             Shop::count(&mut shop.statistics, &lines);
-        } else if self.flaw == Flaw::KeepsPartOfRejectedOrder && shop.has(&lines[0]) {
+        } else if self.flaw == Flaw::KeepsPartOfRejectedOrder && shop.has_stock(&lines[0]) {
             shop.take(&lines[0]);
         }
-        word(accepted)
+        status_name(accepted)
     }
 
     fn pay(&self, id: String, payment: String) -> &'static str {
@@ -276,11 +276,13 @@ impl ShopNode {
                 }
             }
             Request::Statistics { product } => {
-                let counted = match self.flaw {
-                    Flaw::CountsOnlyLocalOrders => self.counted.borrow().get(&product).copied(),
+                let totals = match self.flaw {
+                    Flaw::CountsOnlyLocalOrders => {
+                        self.local_statistics.borrow().get(&product).copied()
+                    }
                     _ => self.shop.borrow().statistics.get(&product).copied(),
                 };
-                let (orders, sold) = counted.unwrap_or_default();
+                let (orders, sold) = totals.unwrap_or_default();
                 json!({ "type": "statistics_ok", "orders": orders, "sold": sold })
             }
         }
@@ -294,7 +296,7 @@ impl ShopNode {
         if let (Request::Order { lines, .. }, "accepted") =
             (&request, reply["status"].as_str().unwrap_or_default())
         {
-            Shop::count(&mut self.counted.borrow_mut(), lines);
+            Shop::count(&mut self.local_statistics.borrow_mut(), lines);
         }
         Ok(reply)
     }
@@ -319,8 +321,8 @@ impl Node for ShopNode {
     async fn background(&self, _: &Context) {
         loop {
             sleep(LAG).await;
-            let now = self.shop.borrow().clone();
-            self.copy.replace(now);
+            let snapshot = self.shop.borrow().clone();
+            self.copy.replace(snapshot);
         }
     }
 }
@@ -341,5 +343,5 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_shop_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }

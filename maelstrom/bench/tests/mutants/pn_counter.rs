@@ -60,7 +60,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "send each change to the others only once",
             world: World::Partitions,
             anomaly: "impossible sum",
-            run: changes,
+            run: run_lesson_step,
         },
     ],
 );
@@ -70,7 +70,7 @@ type Totals = BTreeMap<String, (u64, i64)>;
 
 struct PnCounter {
     flaw: Flaw,
-    me: String,
+    incarnation_name: String,
     totals: RefCell<Totals>,
 }
 
@@ -90,7 +90,7 @@ impl PnCounter {
         };
         Self {
             flaw,
-            me: format!("{} {incarnation}", cx.id()),
+            incarnation_name: format!("{} {incarnation}", cx.id()),
             totals: RefCell::default(),
         }
     }
@@ -107,15 +107,15 @@ impl PnCounter {
     fn merge(&self, received: Totals) {
         let mut totals = self.totals.borrow_mut();
         for (name, (number, total)) in received {
-            if name == self.me {
+            if name == self.incarnation_name {
                 continue;
             }
-            let known = totals.entry(name).or_default();
+            let stored = totals.entry(name).or_default();
             match self.flaw {
-                Flaw::Maximum => *known = (number, total.max(known.1)),
-                Flaw::Sum if number > known.0 => *known = (number, total + known.1),
-                Flaw::LastArrival => *known = (number, total),
-                _ => *known = (*known).max((number, total)),
+                Flaw::Maximum => *stored = (number, total.max(stored.1)),
+                Flaw::Sum if number > stored.0 => *stored = (number, total + stored.1),
+                Flaw::LastArrival => *stored = (number, total),
+                _ => *stored = (*stored).max((number, total)),
             }
         }
     }
@@ -129,7 +129,7 @@ impl Node for PnCounter {
         match request {
             Request::Add { delta } => {
                 let mut totals = self.totals.borrow_mut();
-                let (number, total) = totals.entry(self.me.clone()).or_default();
+                let (number, total) = totals.entry(self.incarnation_name.clone()).or_default();
                 (*number, *total) = (*number + 1, *total + delta);
                 drop(totals);
                 self.send_totals(cx);
@@ -156,21 +156,21 @@ impl Node for PnCounter {
 }
 
 fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
-    load(
+    run_workload(
         world,
         Simulation::new(seed).nodes(3, move |cx: &Context| PnCounter::new(flaw, cx)),
     )
 }
 
 /// Runs the first step of the pn-counter lesson.
-fn changes(world: World, seed: Seed) -> Run {
-    load(
+fn run_lesson_step(world: World, seed: Seed) -> Run {
+    run_workload(
         world,
         Simulation::new(seed).nodes(3, |cx: &Context| Strategy::Changes.node(cx)),
     )
 }
 
-fn load(world: World, nodes: Simulation) -> Run {
+fn run_workload(world: World, nodes: Simulation) -> Run {
     let load = Load::of(workload::PnCounter)
         .rate(20.0)
         .time_limit(secs(10));
@@ -184,5 +184,5 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_counter_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }

@@ -77,12 +77,15 @@ impl Specimens {
 
     /// Returns the number of events that explain each mutant's smallest failing run, or `None` where the workload's
     /// checker accepts the run.
-    pub fn story_lengths(&self) -> Vec<Option<usize>> {
+    pub fn shrunk_event_counts(&self) -> Vec<Option<usize>> {
         let smallest = (0..self.mutants.len()).map(|number| self.smallest(number));
         let lengths = smallest.map(|smallest| {
-            let story = story(&smallest?);
-            assert!(!story.is_empty() && story.len() <= EVENTS_MAX, "{story:?}");
-            Some(story.len())
+            let events = story(&smallest?);
+            assert!(
+                !events.is_empty() && events.len() <= EVENTS_MAX,
+                "{events:?}"
+            );
+            Some(events.len())
         });
         lengths.collect()
     }
@@ -97,10 +100,13 @@ impl Specimens {
         let mutant = &self.mutants[number];
         let needed = self.seeds_needed()[number].as_ref().ok()?;
         let seed = Seed(needed.checked_sub(1)?);
-        let perform = |nodes: Scenario| move || nodes(mutant.world, seed);
-        let [smallest, sibling] =
-            shrink_beside(SHRINK_BUDGET, perform(mutant.run), perform(self.correct))?;
-        let results = sibling.results();
+        let runner_for = |nodes: Scenario| move || nodes(mutant.world, seed);
+        let [smallest, correct_run] = shrink_beside(
+            SHRINK_BUDGET,
+            runner_for(mutant.run),
+            runner_for(self.correct),
+        )?;
+        let results = correct_run.results();
         assert_ne!(
             results.workload().verdict(),
             Verdict::Invalid,
@@ -114,7 +120,7 @@ impl Specimens {
     /// Asserts that every mutant is rejected for its flaw.
     pub fn assert_rejected(&self) {
         let outcomes = self.mutants.iter().zip(self.seeds_needed());
-        let escaped: Vec<String> = outcomes
+        let undetected: Vec<String> = outcomes
             .filter_map(|(mutant, outcome)| {
                 let seen = outcome.as_ref().err()?;
                 Some(format!(
@@ -123,11 +129,11 @@ impl Specimens {
                 ))
             })
             .collect();
-        assert!(escaped.is_empty(), "{}", escaped.join("\n"));
+        assert!(undetected.is_empty(), "{}", undetected.join("\n"));
     }
 
     /// Asserts that the correct version passes under the faults of every mutant, with every seed that the mutant needs.
-    pub fn assert_sibling_accepted(&self) {
+    pub fn assert_correct_version_accepted(&self) {
         let mut tried = BTreeSet::new();
         for (mutant, needed) in self.mutants.iter().zip(self.seeds_needed()) {
             for seed in 0..*needed.as_ref().unwrap_or(&SEEDS) {
@@ -148,9 +154,9 @@ impl Mutant {
             assert!(run.failure().is_none(), "{:?}", run.failure());
             let anomalies = anomalies(&run);
             if anomalies.contains(self.anomaly) {
-                let why = run.results().explanation();
+                let explanation = run.results().explanation();
                 assert!(
-                    why.is_some_and(|why| !why.is_empty()),
+                    explanation.is_some_and(|text| !text.is_empty()),
                     "nodes that {} are rejected without a reason",
                     self.flaw
                 );

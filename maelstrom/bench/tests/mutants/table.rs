@@ -30,23 +30,23 @@ pub(crate) const ALL: [&Specimens; 13] = [
 ];
 
 /// Returns the table rows. `last_column` supplies the final cell of each row.
-fn rows(last: impl Fn(&'static Specimens) -> Vec<String> + Sync) -> String {
+fn rows(last_column: impl Fn(&'static Specimens) -> Vec<String> + Sync) -> String {
     let mut table = String::new();
-    let last = std::thread::scope(|scope| {
-        let threads = ALL.map(|specimens| scope.spawn(|| last(specimens)));
+    let last_cells = std::thread::scope(|scope| {
+        let threads = ALL.map(|specimens| scope.spawn(|| last_column(specimens)));
         threads.map(|thread| thread.join().expect("shrinking does not panic"))
     });
-    for (specimens, last) in ALL.iter().zip(last) {
+    for (specimens, cells) in ALL.iter().zip(last_cells) {
         let workload = specimens.workload.name();
         let file = workload.replace('-', "_");
-        let mut first = format!("[{workload}]({file}.rs)");
-        let outcomes = specimens.seeds_needed().iter().zip(last);
-        for (mutant, (needed, last)) in specimens.mutants.iter().zip(outcomes) {
+        let mut first_cell = format!("[{workload}]({file}.rs)");
+        let outcomes = specimens.seeds_needed().iter().zip(cells);
+        for (mutant, (needed, last_cell)) in specimens.mutants.iter().zip(outcomes) {
             let needed = needed.as_ref().map_or("never".to_owned(), u64::to_string);
             writeln!(
                 table,
-                "| {} | {} | {} | {} | {needed} |{last}",
-                std::mem::take(&mut first),
+                "| {} | {} | {} | {} | {needed} |{last_cell}",
+                std::mem::take(&mut first_cell),
                 mutant.flaw,
                 mutant.world,
                 mutant.anomaly,
@@ -85,7 +85,7 @@ fn readme_lists_every_mutant_with_its_anomaly() {
 #[ignore = "shrinks a run of each mutant, for half a minute"]
 fn readme_has_the_events_of_each_smallest_run() {
     let rows = rows(|specimens| {
-        let lengths = specimens.story_lengths().into_iter();
+        let lengths = specimens.shrunk_event_counts().into_iter();
         let text =
             lengths.map(|length| length.map_or("–".to_owned(), |length| length.to_string()));
         text.map(|length| format!(" {length} |")).collect()

@@ -146,8 +146,8 @@ impl Database {
                 sleep(ms(20)).await;
                 let written = written(&txn);
                 let mut lists = self.lists.borrow_mut();
-                let overtaken = written.iter().any(|key| lists.get(key) != before.get(key));
-                if self.bug == Bug::WriteSkew && overtaken {
+                let has_conflict = written.iter().any(|key| lists.get(key) != before.get(key));
+                if self.bug == Bug::WriteSkew && has_conflict {
                     return Err(Error::txn_conflict(
                         "another transaction wrote the same key",
                     ));
@@ -220,5 +220,5 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_database_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }

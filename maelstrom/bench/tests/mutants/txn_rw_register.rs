@@ -44,7 +44,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "read values before they are written (checked for read uncommitted)",
             world: World::Calm,
             anomaly: "cyclic-versions",
-            run: |world, seed| run::<AboutToWrite>("read-uncommitted", world, seed),
+            run: |world, seed| run::<ReadsPendingWrites>("read-uncommitted", world, seed),
         },
         Mutant {
             flaw: "do not see their own writes (checked for read atomic)",
@@ -167,25 +167,25 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn serial_database_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }
 
 /// Shows that no mutant is rejected for the wrong reason.
 #[test]
 fn every_mutant_is_accepted_at_the_strongest_level_it_satisfies() {
-    let accepted = |run: fn(&str, World, Seed) -> Run, level: &str| {
+    let assert_accepted = |run: fn(&str, World, Seed) -> Run, level: &str| {
         for seed in 0..2 {
             run(level, World::Calm, Seed(seed)).assert_safe();
         }
     };
-    accepted(run::<RollsBack>, "read-uncommitted");
-    accepted(run::<StepByStep>, "read-uncommitted");
-    accepted(run::<WritesFirst>, "read-uncommitted");
-    accepted(run::<IgnoresOwnWrites>, "monotonic-atomic-view");
-    accepted(run::<ReadsCommitted>, "monotonic-atomic-view");
-    accepted(run::<NoConflictCheck>, "read-atomic");
-    accepted(run::<Snapshots>, "snapshot-isolation");
-    accepted(run::<Stale>, "serializable");
+    assert_accepted(run::<RollsBack>, "read-uncommitted");
+    assert_accepted(run::<StepByStep>, "read-uncommitted");
+    assert_accepted(run::<WritesFirst>, "read-uncommitted");
+    assert_accepted(run::<IgnoresOwnWrites>, "monotonic-atomic-view");
+    assert_accepted(run::<ReadsCommitted>, "monotonic-atomic-view");
+    assert_accepted(run::<NoConflictCheck>, "read-atomic");
+    assert_accepted(run::<Snapshots>, "snapshot-isolation");
+    assert_accepted(run::<Stale>, "serializable");
 }
 
 /// Transactions that read each other's writes (G1c) need not show aborted or intermediate reads (G1a, G1b).

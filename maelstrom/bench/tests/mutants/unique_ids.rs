@@ -23,7 +23,7 @@ enum Scheme {
     FewBits,
     SameSeed,
     SharedCounter,
-    LagsBehind,
+    StaleCount,
 }
 
 pub static SPECIMENS: Specimens = Specimens::new(
@@ -82,7 +82,7 @@ pub static SPECIMENS: Specimens = Specimens::new(
             flaw: "continue from a stale count in lww-kv after a restart",
             world: World::Kills,
             anomaly: "duplicated",
-            run: |world, seed| run(Scheme::LagsBehind, world, seed),
+            run: |world, seed| run(Scheme::StaleCount, world, seed),
         },
     ],
 );
@@ -123,16 +123,18 @@ impl Ids {
     }
 
     async fn generate(&self, cx: &Context) -> Result<String> {
-        let me = cx.id();
+        let node_id = cx.id();
         let now_ms = cx.wall_clock().as_millis();
         Ok(match self.scheme {
-            Scheme::NodeIncarnationCount => format!("{me} {} {}", self.incarnation, self.next()),
+            Scheme::NodeIncarnationCount => {
+                format!("{node_id} {} {}", self.incarnation, self.next())
+            }
             Scheme::Clock => now_ms.to_string(),
             Scheme::NodeClockCount => {
                 if self.last_ms.replace(now_ms) != now_ms {
                     self.count.set(0);
                 }
-                format!("{me} {now_ms} {}", self.next())
+                format!("{node_id} {now_ms} {}", self.next())
             }
             Scheme::FewBits => cx.rng().random_range(0..1_u32 << 20).to_string(),
             Scheme::SameSeed => {
@@ -145,14 +147,14 @@ impl Ids {
                 cx.lin_kv().write("count", count + 1).await?;
                 count.to_string()
             }
-            Scheme::LagsBehind => {
+            Scheme::StaleCount => {
                 if self.count.get() == 0 {
-                    let count = cx.lww_kv().read::<u64>(me).await?.unwrap_or(0);
-                    self.count.update(|now| now.max(count));
+                    let count = cx.lww_kv().read::<u64>(node_id).await?.unwrap_or(0);
+                    self.count.update(|current| current.max(count));
                 }
                 let count = self.next();
-                cx.lww_kv().write(me, count + 1).await?;
-                format!("{me} {count}")
+                cx.lww_kv().write(node_id, count + 1).await?;
+                format!("{node_id} {count}")
             }
         })
     }
@@ -168,7 +170,7 @@ impl Node for Ids {
 }
 
 fn run(scheme: Scheme, world: World, seed: Seed) -> Run {
-    load(
+    run_workload(
         world,
         Simulation::new(seed).nodes(3, move |cx: &Context| Ids::new(scheme, cx)),
     )
@@ -176,13 +178,13 @@ fn run(scheme: Scheme, world: World, seed: Seed) -> Run {
 
 /// Runs one of the incorrect steps of the unique-ids lesson.
 fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
-    load(
+    run_workload(
         world,
         Simulation::new(seed).nodes(3, move |cx: &Context| step.node(cx)),
     )
 }
 
-fn load(world: World, nodes: Simulation) -> Run {
+fn run_workload(world: World, nodes: Simulation) -> Run {
     // Run for 30 s, because the clients of a killed node wait for a 5 s timeout before they send another request.
     let load = Load::of(workload::UniqueIds)
         .rate(100.0)
@@ -197,5 +199,5 @@ fn every_mutant_is_rejected_for_its_flaw() {
 
 #[test]
 fn correct_ids_are_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_sibling_accepted();
+    SPECIMENS.assert_correct_version_accepted();
 }

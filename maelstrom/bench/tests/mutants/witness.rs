@@ -9,23 +9,25 @@ use eddy_bench::simulation::Run;
 /// Returns the reason why a run is acceptable, or an error that describes the anomaly that its clients saw.
 pub fn witness(run: &Run) -> Result<&'static str, String> {
     match run.workload() {
-        "unique-ids" => ids(run),
-        "broadcast" => elements(run, "broadcast"),
-        "g-set" => elements(run, "add"),
-        "g-counter" | "pn-counter" => sums(run),
+        "unique-ids" => check_ids(run),
+        "broadcast" => check_elements(run, "broadcast"),
+        "g-set" => check_elements(run, "add"),
+        "g-counter" | "pn-counter" => check_sums(run),
         "lin-kv" => Ok("the history is linearizable"),
         _ => Ok("the history has no anomaly"),
     }
 }
 
-fn answers<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = &'a Operation> {
-    let answers = run.history().clients();
-    answers.filter(move |op| op.kind == Kind::Ok && op.f == f)
+fn successful_operations<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = &'a Operation> {
+    let operations = run.history().clients();
+    operations.filter(move |op| op.kind == Kind::Ok && op.f == f)
 }
 
 /// Returns the final reads, or `None` if some node has no successful final read.
 fn final_reads(run: &Run) -> Option<Vec<&Operation>> {
-    let reads: Vec<_> = answers(run, "read").filter(|op| op.is_final()).collect();
+    let reads: Vec<_> = successful_operations(run, "read")
+        .filter(|op| op.is_final())
+        .collect();
     let nodes = reads.iter().filter_map(|op| match op.process {
         Process::Client(process) => run.settings().node_of(process),
         Process::Nemesis => None,
@@ -34,32 +36,35 @@ fn final_reads(run: &Run) -> Option<Vec<&Operation>> {
     (nodes.len() == run.settings().nodes.len()).then_some(reads)
 }
 
-const NOT_READ: &str = "a node has no final read";
+const NO_FINAL_READ: &str = "a node has no final read";
 
-fn ids(run: &Run) -> Result<&'static str, String> {
+fn check_ids(run: &Run) -> Result<&'static str, String> {
     let mut seen = BTreeSet::new();
-    match answers(run, "generate").find(|op| !seen.insert(&op.value)) {
-        Some(twice) => Err(format!("{} was generated twice", twice.value)),
+    match successful_operations(run, "generate").find(|op| !seen.insert(&op.value)) {
+        Some(duplicate) => Err(format!("{} was generated twice", duplicate.value)),
         None => Ok("no id was generated twice"),
     }
 }
 
-fn elements(run: &Run, add: &str) -> Result<&'static str, String> {
+fn check_elements(run: &Run, add: &str) -> Result<&'static str, String> {
     let Some(reads) = final_reads(run) else {
-        return Ok(NOT_READ);
+        return Ok(NO_FINAL_READ);
     };
     for read in reads {
-        let shown: BTreeSet<&Value> = read.value.as_seq().unwrap_or_default().iter().collect();
-        if let Some(lost) = answers(run, add).find(|op| !shown.contains(&op.value)) {
+        let read_values: BTreeSet<&Value> =
+            read.value.as_seq().unwrap_or_default().iter().collect();
+        if let Some(lost) =
+            successful_operations(run, add).find(|op| !read_values.contains(&op.value))
+        {
             return Err(format!("{} is missing in a final read", lost.value));
         }
     }
     Ok("every final read had every element")
 }
 
-fn sums(run: &Run) -> Result<&'static str, String> {
+fn check_sums(run: &Run) -> Result<&'static str, String> {
     let Some(reads) = final_reads(run) else {
-        return Ok(NOT_READ);
+        return Ok(NO_FINAL_READ);
     };
     let adds = run.history().pairs().filter(|(add, _)| add.f == "add");
     let (mut sum, mut is_certain) = (0, true);

@@ -47,10 +47,10 @@ impl Stream for Mix {
     ///
     /// Panics if there are no streams.
     fn draw(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        let mut at = rng.random_range(0..self.total);
+        let mut remaining_weight = rng.random_range(0..self.total);
         for (weight, stream) in &mut self.streams {
-            match at.checked_sub(*weight) {
-                Some(rest) => at = rest,
+            match remaining_weight.checked_sub(*weight) {
+                Some(rest) => remaining_weight = rest,
                 None => return stream.draw(rng),
             }
         }
@@ -109,25 +109,28 @@ impl<S: Stream, F: FnMut(&Invocation) -> bool> Stream for Filter<S, F> {
 /// A hundred reads, at ten per second.
 /// ```
 pub struct Limit<G> {
-    left: u64,
+    remaining: u64,
     inner: G,
 }
 
 impl<G: Generator> Limit<G> {
     /// Ends `inner` after `count` operations.
     pub fn new(count: u64, inner: G) -> Limit<G> {
-        Limit { left: count, inner }
+        Limit {
+            remaining: count,
+            inner,
+        }
     }
 }
 
 impl<G: Generator> Generator for Limit<G> {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
-        if self.left == 0 {
+        if self.remaining == 0 {
             return Next::Done;
         }
         let next = self.inner.next(turn);
         if matches!(next, Next::Invoke { .. }) {
-            self.left -= 1;
+            self.remaining -= 1;
         }
         next
     }
@@ -243,7 +246,7 @@ mod tests {
     fn run(mut generator: impl Generator, end: Duration) -> (Vec<(String, u64)>, bool) {
         let mut threads = Threads::new(1);
         let mut rng = Seed(1).stream("generator");
-        let (mut now, mut seen) = (Duration::ZERO, Vec::new());
+        let (mut now, mut operations) = (Duration::ZERO, Vec::new());
         while now < end {
             let mut turn = Turn {
                 now,
@@ -254,21 +257,21 @@ mod tests {
                 Next::Invoke {
                     thread, invocation, ..
                 } => {
-                    seen.push((invocation.f.into_owned(), now.as_secs()));
+                    operations.push((invocation.f.into_owned(), now.as_secs()));
                     threads.dispatch(Some(thread));
                     threads.release(thread, false);
                 }
                 Next::Wait(until) => now = until.expect("a time to ask again"),
-                Next::Done => return (seen, true),
+                Next::Done => return (operations, true),
             }
         }
-        (seen, false)
+        (operations, false)
     }
 
     #[test]
     fn limit_ends_after_its_number_of_operations() {
-        let (seen, is_done) = run(Limit::new(3, AnyThread(ops("a"))), Duration::from_secs(1));
-        assert_eq!((seen.len(), is_done), (3, true));
+        let (operations, is_done) = run(Limit::new(3, AnyThread(ops("a"))), Duration::from_secs(1));
+        assert_eq!((operations.len(), is_done), (3, true));
     }
 
     #[test]
@@ -276,12 +279,12 @@ mod tests {
         let secs = Duration::from_secs;
         let slow = For::new(secs(5), Stagger::new(10.0, AnyThread(ops("slow"))));
         let fast = For::new(secs(2), Stagger::new(100.0, AnyThread(ops("fast"))));
-        let (seen, is_done) = run(Then::new(slow, fast), secs(60));
+        let (operations, is_done) = run(Then::new(slow, fast), secs(60));
         assert!(is_done);
-        let count = |f: &str| seen.iter().filter(|(name, _)| name == f).count();
+        let count = |f: &str| operations.iter().filter(|(name, _)| name == f).count();
         assert!((30..70).contains(&count("slow")), "{}", count("slow"));
         assert!((150..250).contains(&count("fast")), "{}", count("fast"));
-        let in_time = |(f, at): &(String, u64)| (f == "slow") == (*at < 5) && *at < 7;
-        assert!(seen.iter().all(in_time));
+        let is_in_its_phase = |(f, at): &(String, u64)| (f == "slow") == (*at < 5) && *at < 7;
+        assert!(operations.iter().all(is_in_its_phase));
     }
 }

@@ -10,15 +10,22 @@ pub struct EachNode {
     /// The request for each node, and the number of attempts left.
     requests: Vec<(Invocation, u32)>,
     /// The nodes whose request has not been sent yet or needs a retry.
-    open: Vec<usize>,
+    pending_nodes: Vec<usize>,
 }
 
 impl EachNode {
-    /// Creates a generator that sends each node the request that `ask` returns for it.
-    pub fn new(nodes: &[String], attempts: u32, ask: impl Fn(&str) -> Invocation) -> EachNode {
+    /// Creates a generator that sends each node the request that `request_for` returns for it.
+    pub fn new(
+        nodes: &[String],
+        attempts: u32,
+        request_for: impl Fn(&str) -> Invocation,
+    ) -> EachNode {
         EachNode {
-            requests: nodes.iter().map(|node| (ask(node), attempts)).collect(),
-            open: (0..nodes.len()).rev().collect(),
+            requests: nodes
+                .iter()
+                .map(|node| (request_for(node), attempts))
+                .collect(),
+            pending_nodes: (0..nodes.len()).rev().collect(),
         }
     }
 }
@@ -26,9 +33,9 @@ impl EachNode {
 impl Generator for EachNode {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
         let is_ready = |&node: &usize| self.requests[node].1 > 0 && turn.threads.is_free(node);
-        match self.open.iter().rposition(is_ready) {
+        match self.pending_nodes.iter().rposition(is_ready) {
             Some(position) => {
-                let node = self.open.remove(position);
+                let node = self.pending_nodes.remove(position);
                 let (request, attempts) = &mut self.requests[node];
                 *attempts -= 1;
                 Next::invoke(node, turn.now, request.clone())
@@ -45,6 +52,6 @@ impl Generator for EachNode {
         let mut requests = self.requests.iter();
         let node = requests
             .position(|(request, _)| request.f == operation.f && request.value == operation.value);
-        self.open.extend(node);
+        self.pending_nodes.extend(node);
     }
 }

@@ -52,13 +52,13 @@ impl KeyPool {
     pub fn draw(&mut self, rng: &mut ChaCha8Rng) -> Access {
         loop {
             let slot = self.sample_slot(rng);
-            let (key, last) = &mut self.slots[slot];
+            let (key, last_value) = &mut self.slots[slot];
             if rng.random() {
                 return Access::Read(*key);
             }
-            if *last < self.writes_max {
-                *last += 1;
-                return Access::Write(*key, *last);
+            if *last_value < self.writes_max {
+                *last_value += 1;
+                return Access::Write(*key, *last_value);
             }
             self.slots[slot] = (self.next_key, 0);
             self.next_key += 1;
@@ -70,8 +70,8 @@ impl KeyPool {
     fn sample_slot(&self, rng: &mut ChaCha8Rng) -> usize {
         let last = self.slots.len() - 1;
         loop {
-            let back = rng.next_u64().trailing_zeros() as usize;
-            if let Some(slot) = last.checked_sub(back) {
+            let distance = rng.next_u64().trailing_zeros() as usize;
+            if let Some(slot) = last.checked_sub(distance) {
                 return slot;
             }
         }
@@ -93,12 +93,12 @@ mod tests {
         for _ in 0..10_000 {
             counts[pool.sample_slot(&mut rng)] += 1;
         }
-        for (slot, &counts) in counts.iter().enumerate() {
+        for (slot, &count) in counts.iter().enumerate() {
             let expected = 10_000.0 * 2f64.powi(slot as i32) / 1023.0;
-            let deviation = (f64::from(counts) - expected).abs();
+            let deviation = (f64::from(count) - expected).abs();
             assert!(
                 deviation < 5.0 * expected.sqrt(),
-                "{counts} times place {slot}"
+                "slot {slot} was chosen {count} times"
             );
         }
     }
@@ -107,11 +107,11 @@ mod tests {
     fn fresh_key_is_read_first_as_often_as_written_first() {
         let mut rng = Seed(0).stream("keys");
         let mut pool = KeyPool::new(10, 1);
-        let mut known: BTreeSet<u64> = (0..10).collect();
+        let mut seen_keys: BTreeSet<u64> = (0..10).collect();
         let (mut fresh, mut read_first) = (0, 0);
         for _ in 0..4_000 {
             let access = pool.draw(&mut rng);
-            if known.insert(access.key()) {
+            if seen_keys.insert(access.key()) {
                 fresh += 1;
                 read_first += u32::from(matches!(access, Access::Read(_)));
             }

@@ -163,7 +163,7 @@ pub struct Stagger<G> {
     gap_max: Option<Duration>,
     next_at: Option<Duration>,
     /// Whether the inner generator had no operation ready when one was due.
-    held_up: bool,
+    was_blocked: bool,
 }
 
 impl<G> Stagger<G> {
@@ -173,7 +173,7 @@ impl<G> Stagger<G> {
             inner,
             gap_max: Duration::try_from_secs_f64(2.0 / rate).ok(),
             next_at: None,
-            held_up: false,
+            was_blocked: false,
         }
     }
 }
@@ -192,13 +192,13 @@ impl<G: Generator> Generator for Stagger<G> {
                 thread, invocation, ..
             } => {
                 // Use the due time, so that a slightly late poll does not shift the schedule.
-                let at = if self.held_up { turn.now } else { due };
-                self.held_up = false;
+                let at = if self.was_blocked { turn.now } else { due };
+                self.was_blocked = false;
                 self.next_at = Some(at + gap_max.mul_f64(turn.rng.random::<f64>()));
                 Next::invoke(thread, at, invocation)
             }
             Next::Wait(until) => {
-                self.held_up = true;
+                self.was_blocked = true;
                 Next::Wait(until)
             }
             Next::Done => Next::Done,
@@ -214,8 +214,8 @@ impl<G: Generator> Generator for Stagger<G> {
 pub struct OncePerThread {
     invocation: Invocation,
     /// Whether each thread has invoked the operation.
-    has_begun: Vec<bool>,
-    begun: usize,
+    has_started: Vec<bool>,
+    started_count: usize,
 }
 
 impl OncePerThread {
@@ -223,23 +223,23 @@ impl OncePerThread {
     pub fn new(invocation: Invocation) -> OncePerThread {
         OncePerThread {
             invocation,
-            has_begun: Vec::new(),
-            begun: 0,
+            has_started: Vec::new(),
+            started_count: 0,
         }
     }
 }
 
 impl Generator for OncePerThread {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
-        self.has_begun.resize(turn.threads.len(), false);
-        if self.begun == self.has_begun.len() {
+        self.has_started.resize(turn.threads.len(), false);
+        if self.started_count == self.has_started.len() {
             return Next::Done;
         }
-        let is_open = |thread: usize| !self.has_begun[thread];
-        match turn.threads.random_free_among(turn.rng, is_open) {
+        let is_pending = |thread: usize| !self.has_started[thread];
+        match turn.threads.random_free_among(turn.rng, is_pending) {
             Some(thread) => {
-                self.has_begun[thread] = true;
-                self.begun += 1;
+                self.has_started[thread] = true;
+                self.started_count += 1;
                 Next::invoke(thread, turn.now, self.invocation.clone())
             }
             None => Next::Wait(None),

@@ -72,11 +72,13 @@ impl Threads {
         self.next_free_among(|_| true)
     }
 
-    /// Returns the first free thread that satisfies `admits`, starting at the cursor and wrapping around.
-    pub fn next_free_among(&self, admits: impl Fn(usize) -> bool) -> Option<usize> {
+    /// Returns the first free thread that satisfies `is_eligible`, starting at the cursor and wrapping around.
+    pub fn next_free_among(&self, is_eligible: impl Fn(usize) -> bool) -> Option<usize> {
         let from_cursor = self.free_from(self.cursor);
         let from_start = self.free_from(0).take_while(|&thread| thread < self.cursor);
-        from_cursor.chain(from_start).find(|&thread| admits(thread))
+        from_cursor
+            .chain(from_start)
+            .find(|&thread| is_eligible(thread))
     }
 
     /// Returns a uniformly random free thread.
@@ -88,21 +90,22 @@ impl Threads {
         for (word, &bits) in self.free.iter().enumerate() {
             let count = bits.count_ones() as usize;
             if skip < count {
-                return ones(bits).nth(skip).map(|bit| word * WORD + bit);
+                return set_bits(bits).nth(skip).map(|bit| word * WORD + bit);
             }
             skip -= count;
         }
         unreachable!("as many bits are set as threads are free")
     }
 
-    /// Returns a uniformly random free thread that satisfies `admits`. Takes time linear in the number of free threads.
+    /// Returns a uniformly random free thread that satisfies `is_eligible`. Takes time linear in the number of free
+    /// threads.
     pub fn random_free_among(
         &self,
         rng: &mut ChaCha8Rng,
-        admits: impl Fn(usize) -> bool,
+        is_eligible: impl Fn(usize) -> bool,
     ) -> Option<usize> {
         self.free_from(0)
-            .filter(|&thread| admits(thread))
+            .filter(|&thread| is_eligible(thread))
             .choose(rng)
     }
 
@@ -110,7 +113,7 @@ impl Threads {
     fn free_from(&self, start: usize) -> impl Iterator<Item = usize> {
         let words = self.free.iter().enumerate().skip(start / WORD);
         words
-            .flat_map(|(word, &bits)| ones(bits).map(move |bit| word * WORD + bit))
+            .flat_map(|(word, &bits)| set_bits(bits).map(move |bit| word * WORD + bit))
             .skip_while(move |&thread| thread < start)
     }
 
@@ -159,7 +162,7 @@ impl Threads {
 }
 
 /// Returns the positions of the set bits.
-fn ones(mut bits: u64) -> impl Iterator<Item = usize> {
+fn set_bits(mut bits: u64) -> impl Iterator<Item = usize> {
     std::iter::from_fn(move || {
         let bit = bits.trailing_zeros() as usize;
         bits &= bits.checked_sub(1)?;

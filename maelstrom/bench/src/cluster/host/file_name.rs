@@ -28,10 +28,10 @@ pub fn file_names(names: &[String]) -> Vec<String> {
 
 fn file_name(name: &str, may_have_capitals: bool) -> String {
     let mut file_name = String::with_capacity(name.len());
-    for (at, byte) in name.bytes().enumerate() {
+    for (position, byte) in name.bytes().enumerate() {
         let is_letter = byte.is_ascii_lowercase() || may_have_capitals && byte.is_ascii_uppercase();
         let is_plain = is_letter || byte.is_ascii_digit() || matches!(byte, b'-' | b'_');
-        if is_plain || (byte == b'.' && at > 0) {
+        if is_plain || (byte == b'.' && position > 0) {
             file_name.push(char::from(byte));
         } else {
             write!(file_name, "%{byte:02X}").expect("writing to a string cannot fail");
@@ -55,7 +55,7 @@ mod tests {
 
     use super::*;
 
-    fn of(names: &[&str]) -> Vec<String> {
+    fn file_names_of(names: &[&str]) -> Vec<String> {
         file_names(
             &names
                 .iter()
@@ -66,13 +66,16 @@ mod tests {
 
     #[test]
     fn only_unusual_bytes_are_replaced() {
-        assert_eq!(of(&["n1", "N2", "../x"]), ["n1", "N2", "%2E.%2Fx"]);
+        assert_eq!(
+            file_names_of(&["n1", "N2", "../x"]),
+            ["n1", "N2", "%2E.%2Fx"]
+        );
     }
 
     #[test]
     fn names_that_differ_only_in_case_get_distinct_files() {
-        assert_eq!(of(&["n1", "N1", "N2"]), ["n1", "%4E1", "N2"]);
-        assert_eq!(of(&["Ab", "aB"]), ["%41b", "a%42"]);
+        assert_eq!(file_names_of(&["n1", "N1", "N2"]), ["n1", "%4E1", "N2"]);
+        assert_eq!(file_names_of(&["Ab", "aB"]), ["%41b", "a%42"]);
     }
 
     #[test]
@@ -84,7 +87,7 @@ mod tests {
             &long, &longer,
         ];
         let mut seen = BTreeSet::new();
-        for (name, file_name) in names.iter().zip(of(&names)) {
+        for (name, file_name) in names.iter().zip(file_names_of(&names)) {
             let components: Vec<_> = Path::new(&file_name).components().collect();
             assert!(
                 matches!(components[..], [Component::Normal(_)]),

@@ -118,7 +118,7 @@ impl Faults {
     pub fn add(&mut self, spec: FaultSpec) {
         let name = &spec.name;
         assert!(
-            self.iter().all(|known| known.name != *name),
+            self.iter().all(|existing| existing.name != *name),
             "two faults are called {name}"
         );
         self.0.push(spec);

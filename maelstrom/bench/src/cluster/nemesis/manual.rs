@@ -34,9 +34,9 @@ impl ManualFaults {
     ) -> Vec<FaultRecord> {
         match command {
             Command::Kill { node } => self.stop(node, KILL, cx),
-            Command::Restart { node } => self.revive(number(node, cx), KILL[1], cx),
+            Command::Restart { node } => self.revive(node_index(node, cx), KILL[1], cx),
             Command::Pause { node } => self.stop(node, PAUSE, cx),
-            Command::Resume { node } => self.revive(number(node, cx), PAUSE[1], cx),
+            Command::Resume { node } => self.revive(node_index(node, cx), PAUSE[1], cx),
             Command::Cut { groups, one_way } => self.cut(groups, *one_way, cx),
             Command::Lose { share } => replace(&mut self.loss, *share, Loss::of(*share), cx),
             Command::Duplicate { share } => {
@@ -61,24 +61,26 @@ impl ManualFaults {
     ) -> Vec<FaultRecord> {
         let mut faults = Faults::default();
         history.iter().for_each(|entry| faults.see(entry));
-        let number = |name: &String| number(name, cx);
+        let node_index = |name: &String| node_index(name, cx);
         for fault in faults.in_force() {
-            let nodes = fault.nodes.iter().map(number);
+            let nodes = fault.nodes.iter().map(node_index);
             match &*fault.name {
                 "kill" => self.stopped.extend(nodes.map(|node| (node, KILL[1]))),
                 "pause" => self.stopped.extend(nodes.map(|node| (node, PAUSE[1]))),
                 _ => {}
             }
             for (receiver, senders) in &fault.blocked {
-                let blocked = self.blocked.entry(number(receiver)).or_default();
-                blocked.extend(senders.iter().map(number));
+                let blocked = self.blocked.entry(node_index(receiver)).or_default();
+                blocked.extend(senders.iter().map(node_index));
             }
         }
         if !self.blocked.is_empty() {
             self.cut = Some(isolate(&self.blocked, cx).0);
         }
         let is_in_force = |name: &str| faults.in_force().any(|fault| fault.name == name);
-        let random = RANDOM.into_iter().filter(|(name, _)| is_in_force(name));
+        let random = RANDOM_FAULTS
+            .into_iter()
+            .filter(|(name, _)| is_in_force(name));
         let ended = random.map(|(_, f)| FaultRecord {
             f,
             request: Value::Nil,
@@ -105,7 +107,7 @@ impl ManualFaults {
         [stop, revive]: [Transition; 2],
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
-        let node = number(node, cx);
+        let node = node_index(node, cx);
         self.stopped.insert(node, revive);
         vec![record(cx, &[node], manual(), stop)]
     }
@@ -127,16 +129,16 @@ impl ManualFaults {
         one_way: bool,
         cx: &FaultContext<'_>,
     ) -> Vec<FaultRecord> {
-        for (at, receivers) in groups.iter().enumerate() {
+        for (group_index, receivers) in groups.iter().enumerate() {
             let senders = groups.iter().enumerate();
-            let senders = senders.filter(|(from, _)| match one_way {
-                true => *from == 0 && at > 0,
-                false => *from != at,
+            let senders = senders.filter(|(sender_group, _)| match one_way {
+                true => *sender_group == 0 && group_index > 0,
+                false => *sender_group != group_index,
             });
             let senders = senders.flat_map(|(_, group)| group);
-            let senders: BTreeSet<usize> = senders.map(|name| number(name, cx)).collect();
+            let senders: BTreeSet<usize> = senders.map(|name| node_index(name, cx)).collect();
             for receiver in receivers.iter().filter(|_| !senders.is_empty()) {
-                let blocked = self.blocked.entry(number(receiver, cx)).or_default();
+                let blocked = self.blocked.entry(node_index(receiver, cx)).or_default();
                 blocked.extend(&senders);
             }
         }
@@ -171,7 +173,7 @@ impl ManualFaults {
 }
 
 /// The faults that affect random messages, each with the `:f` that stops it.
-const RANDOM: [(&str, &str); 4] = [
+const RANDOM_FAULTS: [(&str, &str); 4] = [
     ("delays", "stop-delays"),
     ("duplication", "stop-duplication"),
     ("latency spike", "stop-latency-spike"),
@@ -180,19 +182,19 @@ const RANDOM: [(&str, &str); 4] = [
 
 /// Stops the active fault, if any, and starts `fault` in its place unless `share` is 0.
 fn replace(
-    place: &mut Option<Box<dyn Fault>>,
+    slot: &mut Option<Box<dyn Fault>>,
     share: f64,
     fault: impl Fault + 'static,
     cx: &mut FaultContext<'_>,
 ) -> Vec<FaultRecord> {
-    let mut records = Vec::from_iter(place.take().map(|mut earlier| earlier.stop(cx)));
+    let mut records = Vec::from_iter(slot.take().map(|mut earlier| earlier.stop(cx)));
     if share > 0.0 {
-        records.push(place.insert(Box::new(fault)).start(cx));
+        records.push(slot.insert(Box::new(fault)).start(cx));
     }
     records
 }
 
-fn number(name: &str, cx: &FaultContext<'_>) -> usize {
+fn node_index(name: &str, cx: &FaultContext<'_>) -> usize {
     let found = cx.nodes.iter().position(|node| node == name);
     found.expect("node names were validated with the command")
 }

@@ -223,11 +223,11 @@ impl Schedule {
     /// Starts or stops an omitted fault on a dummy network. This consumes the same random numbers as the real fault, so
     /// all later faults keep their times and targets.
     fn dry_run(&mut self, cx: &mut FaultContext<'_>) {
-        let mut unused = FaultContext::detached(cx.nodes, cx.rng);
+        let mut dummy_context = FaultContext::detached(cx.nodes, cx.rng);
         if self.active {
-            self.fault.start(&mut unused);
+            self.fault.start(&mut dummy_context);
         } else {
-            self.fault.stop(&mut unused);
+            self.fault.stop(&mut dummy_context);
         }
     }
 }
@@ -283,8 +283,8 @@ impl Nemesis {
 
     /// Returns whether no fault is active or scheduled.
     pub fn is_over(&self) -> bool {
-        let over = |schedule: &Schedule| !schedule.active && schedule.next_at.is_none();
-        self.schedules.iter().all(over)
+        let is_finished = |schedule: &Schedule| !schedule.active && schedule.next_at.is_none();
+        self.schedules.iter().all(is_finished)
     }
 
     /// Returns when the next fault starts or stops, counted from the run's origin.

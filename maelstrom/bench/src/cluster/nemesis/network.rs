@@ -74,12 +74,12 @@ impl Fault for AllLinks {
         if let Some(earlier) = self.id.replace(id) {
             cx.faults.borrow_mut().remove(earlier);
         }
-        let shown = match self.fault {
+        let parameter = match self.fault {
             LinkFault::Loss(share) | LinkFault::Duplication(share) => share.into(),
             LinkFault::Delay { probability, .. } => probability.into(),
             LinkFault::LatencyFactor(factor) => factor.into(),
         };
-        record(self.functions()[0], shown)
+        record(self.functions()[0], parameter)
     }
 
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {

@@ -86,13 +86,13 @@ fn small_ring(ring: &[usize]) -> Blocked {
     let window = |start: usize| (0..majority).map(move |k| ring[(start + k) % count]);
     (0..count)
         .map(|start| {
-            let heard: BTreeSet<usize> = window(start).collect();
-            let listener = ring[(start + majority / 2) % count];
+            let reachable: BTreeSet<usize> = window(start).collect();
+            let middle_node = ring[(start + majority / 2) % count];
             (
-                listener,
+                middle_node,
                 ring.iter()
                     .copied()
-                    .filter(|node| !heard.contains(node))
+                    .filter(|node| !reachable.contains(node))
                     .collect(),
             )
         })
@@ -161,14 +161,14 @@ impl Links {
         rng: &mut ChaCha8Rng,
     ) -> Option<usize> {
         let nodes = &self.by_degree[degree];
-        let admits =
+        let is_eligible =
             |node: &&usize| unlinked_to.is_none_or(|unlinked_to| !self.has(**node, unlinked_to));
         for _ in 0..MAX_SAMPLES {
-            if let Some(node) = Some(nodes.choose(rng)?).filter(admits) {
+            if let Some(node) = Some(nodes.choose(rng)?).filter(is_eligible) {
                 return Some(*node);
             }
         }
-        nodes.iter().filter(admits).choose(rng).copied()
+        nodes.iter().filter(is_eligible).choose(rng).copied()
     }
 
     fn add(&mut self, a: usize, b: usize) {
@@ -267,10 +267,10 @@ impl Fault for Partition {
 /// Cuts links. Returns the fault's ID and the value to record in the history.
 pub(super) fn isolate(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, Value) {
     let name = |node: &usize| Value::from(cx.nodes[*node].as_str());
-    let shown = blocked
+    let blocked_edn = blocked
         .iter()
         .map(|(node, blocked_senders)| (name(node), Value::set(blocked_senders.iter().map(name))));
-    let shown = Value::Map(shown.collect());
+    let blocked_edn = Value::Map(blocked_edn.collect());
     let endpoint = |node: &usize| EndpointId::of_node(*node);
     let cut = blocked.iter().map(|(node, blocked_senders)| {
         (
@@ -281,7 +281,7 @@ pub(super) fn isolate(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, Val
     let cut = cx.faults.borrow_mut().cut(cut.collect());
     (
         cut,
-        Value::Vector([Value::keyword("isolated"), shown].into()),
+        Value::Vector([Value::keyword("isolated"), blocked_edn].into()),
     )
 }
 
@@ -295,7 +295,7 @@ pub(super) fn healed() -> FaultRecord {
 }
 
 /// Returns a random subset of the nodes, of a random size from 1 to `size_max`.
-pub(super) fn some_of(count: usize, size_max: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
+pub(super) fn random_subset(count: usize, size_max: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
     let size = rng.random_range(1..=size_max.max(1)).min(count);
     let mut nodes: Vec<usize> = (0..count).sample(rng, size);
     nodes.sort();
@@ -355,8 +355,8 @@ mod tests {
         let count = 300;
         for blocked in samples(PartitionKind::MajoritiesRing, count).take(2) {
             for blocked_senders in blocked.values() {
-                let heard = count - blocked_senders.len();
-                assert!((151..=154).contains(&heard), "{heard}");
+                let reachable = count - blocked_senders.len();
+                assert!((151..=154).contains(&reachable), "{reachable}");
             }
         }
     }

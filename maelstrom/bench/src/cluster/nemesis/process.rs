@@ -4,7 +4,7 @@ use std::fmt;
 
 use rand::RngExt;
 
-use super::partition::some_of;
+use super::partition::random_subset;
 use super::{Action, Fault, FaultContext, FaultRecord, named_faults};
 use crate::edn::Value;
 use crate::seed::ChaCha8Rng;
@@ -24,8 +24,8 @@ pub enum Target {
 impl Target {
     fn sample(self, count: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
         match self {
-            Target::One => some_of(count, 1, rng),
-            Target::Minority => some_of(count, count.saturating_sub(1) / 2, rng),
+            Target::One => random_subset(count, 1, rng),
+            Target::Minority => random_subset(count, count.saturating_sub(1) / 2, rng),
             Target::Node(node) => vec![node],
         }
     }
@@ -65,7 +65,7 @@ pub(super) const PAUSE: [Transition; 2] = [
 /// Returns the action that is recorded as `f`, if it stops or revives a node.
 pub(crate) fn action_called(f: &str) -> Option<fn(usize) -> Action> {
     let mut transitions = [KILL, PAUSE].into_iter().flatten();
-    let transition = transitions.find(|(known, ..)| *known == f);
+    let transition = transitions.find(|(function, ..)| *function == f);
     transition.map(|(_, _, action)| action)
 }
 
@@ -76,7 +76,7 @@ pub(crate) fn crash(node: usize, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> 
     records.into()
 }
 
-named_faults! { Stop:
+named_faults! { NodeOutage:
     /// Kills nodes and restarts them without their in-memory state.
     Kill,
     /// Pauses nodes. They keep their memory, and continue as if no time had passed.
@@ -86,7 +86,7 @@ named_faults! { Stop:
 impl Kill {
     /// Kills the target nodes at each start.
     pub fn of(target: Target) -> Kill {
-        Kill(Stop::new(target, KILL))
+        Kill(NodeOutage::new(target, KILL))
     }
 
     /// Kills one node at a time.
@@ -98,7 +98,7 @@ impl Kill {
 impl Pause {
     /// Pauses the target nodes at each start.
     pub fn of(target: Target) -> Pause {
-        Pause(Stop::new(target, PAUSE))
+        Pause(NodeOutage::new(target, PAUSE))
     }
 
     /// Pauses one node at a time.
@@ -108,15 +108,15 @@ impl Pause {
 }
 
 /// Stops nodes and revives them later.
-struct Stop {
+struct NodeOutage {
     target: Target,
     transitions: [Transition; 2],
     nodes: Vec<usize>,
 }
 
-impl Stop {
-    fn new(target: Target, transitions: [Transition; 2]) -> Stop {
-        Stop {
+impl NodeOutage {
+    fn new(target: Target, transitions: [Transition; 2]) -> NodeOutage {
+        NodeOutage {
             target,
             transitions,
             nodes: Vec::new(),
@@ -124,7 +124,7 @@ impl Stop {
     }
 }
 
-impl Fault for Stop {
+impl Fault for NodeOutage {
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         self.nodes = self.target.sample(cx.nodes.len(), cx.rng);
         record(cx, &self.nodes, self.target.name(), self.transitions[0])

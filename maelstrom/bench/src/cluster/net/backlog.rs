@@ -10,7 +10,7 @@ const OVERHEAD_BYTES: usize = 128;
 
 /// The number of sent bytes between two measurements of the backlog. A measurement visits every queued message, so the
 /// interval is large: an eighth of the limit.
-const MEASURED_EVERY: usize = BACKLOG_BYTES.get() as usize / 8;
+const MEASUREMENT_INTERVAL_BYTES: usize = BACKLOG_BYTES.get() as usize / 8;
 
 pub(super) fn queued_bytes(body: &Body) -> usize {
     body.len() + OVERHEAD_BYTES
@@ -19,14 +19,16 @@ pub(super) fn queued_bytes(body: &Body) -> usize {
 impl Net {
     /// Fails if the queued messages exceed [`BACKLOG_BYTES`]. Most calls return immediately.
     pub(crate) fn check_backlog(&mut self) -> Result<()> {
-        if self.unmeasured_bytes < MEASURED_EVERY {
+        if self.unmeasured_bytes < MEASUREMENT_INTERVAL_BYTES {
             return Ok(());
         }
         self.unmeasured_bytes = 0;
         let inboxes = self.endpoints.iter().flat_map(|endpoint| &endpoint.inbox);
-        let waiting: usize = inboxes.map(|it| queued_bytes(&it.message.body)).sum();
+        let inbox_bytes: usize = inboxes
+            .map(|envelope| queued_bytes(&envelope.message.body))
+            .sum();
         let in_flight = self.in_flight.as_ref().map_or(0, InFlight::bytes);
-        if BACKLOG_BYTES.is_exceeded_by(waiting + in_flight) {
+        if BACKLOG_BYTES.is_exceeded_by(inbox_bytes + in_flight) {
             bail!(
                 "More than the limit of {BACKLOG_BYTES} of messages is waiting in the network: does a node \
                  send messages in a loop?"

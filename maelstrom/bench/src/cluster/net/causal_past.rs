@@ -86,18 +86,18 @@ mod tests {
             node: MAX_ENTRIES + 2,
             operation,
         };
-        let asked = nodes[MAX_ENTRIES + 2];
+        let contacted_node = nodes[MAX_ENTRIES + 2];
 
-        net.send_for(None, now, asked, nodes[0], "{}".into());
-        net.send_for(Some(7), now, client, asked, "{}".into());
-        assert!(net.past(asked).includes(request(7)));
-        assert!(!net.past(asked).includes(request(8)));
+        net.send_for(None, now, contacted_node, nodes[0], "{}".into());
+        net.send_for(Some(7), now, client, contacted_node, "{}".into());
+        assert!(net.past(contacted_node).includes(request(7)));
+        assert!(!net.past(contacted_node).includes(request(8)));
         assert!(
             !net.past(nodes[0]).includes(request(7)),
             "it was sent too early"
         );
 
-        net.note_author(asked, nodes[1]);
+        net.note_author(contacted_node, nodes[1]);
         net.send_for(None, now, nodes[1], nodes[0], "{}".into());
         assert!(net.past(nodes[0]).includes(request(7)));
     }

@@ -73,7 +73,7 @@ pub struct Faults {
     intervention: Option<Intervention>,
     pub(super) dropped: Dropped,
     /// The lowest ID of a message that a partition may drop while it is in flight.
-    pub(super) first_caught: u64,
+    pub(super) first_droppable_id: u64,
     /// The time at which the history began, on the network's clock.
     pub(super) origin: Duration,
 }
@@ -129,7 +129,7 @@ impl Faults {
 
     /// Prevents partitions from dropping in-flight messages with an ID below `id`.
     pub(crate) fn spare_messages_before(&mut self, id: u64) {
-        self.first_caught = id;
+        self.first_droppable_id = id;
     }
 
     /// Converts a time in the history to the network's clock.
@@ -221,22 +221,23 @@ impl Faults {
                 }
                 LinkFault::Duplication(probability) => {
                     if rng.random_bool(probability) {
-                        let later = Duration::from_millis(rng.random_range(0..MAX_COPY_DELAY_MS));
+                        let copy_delay =
+                            Duration::from_millis(rng.random_range(0..MAX_COPY_DELAY_MS));
                         if self.spares_next() {
                             continue;
                         }
                         self.counts.duplicated += 1;
-                        delays.push(delays[0] + later);
+                        delays.push(delays[0] + copy_delay);
                     }
                 }
                 LinkFault::Delay { probability, max } => {
                     if rng.random_bool(probability) {
-                        let held = max.mul_f64(rng.random());
+                        let extra_delay = max.mul_f64(rng.random());
                         if self.spares_next() {
                             continue;
                         }
                         self.counts.delayed += 1;
-                        delays.iter_mut().for_each(|delay| *delay += held);
+                        delays.iter_mut().for_each(|delay| *delay += extra_delay);
                     }
                 }
                 LinkFault::LatencyFactor(factor) => {

@@ -67,8 +67,8 @@ impl InFlight {
     /// Returns the messages in flight whose number is at least `number`.
     pub(crate) fn list_from(&self, number: u64) -> Vec<(u64, Message)> {
         let messages = self.0.borrow();
-        let listed = messages.by_number.range(number..);
-        listed
+        let entries = messages.by_number.range(number..);
+        entries
             .map(|(&number, pending)| (number, pending.message.clone()))
             .collect()
     }
@@ -77,7 +77,7 @@ impl InFlight {
     pub(super) fn bytes(&self) -> usize {
         let messages = self.0.borrow();
         let pending = messages.by_number.values();
-        pending.map(|it| queued_bytes(&it.message.body)).sum()
+        pending.map(|entry| queued_bytes(&entry.message.body)).sum()
     }
 
     /// Delivers the oldest message immediately. Returns false if no message is in flight.
@@ -112,9 +112,9 @@ impl InFlight {
     pub fn drop_message(&self, number: u64) -> bool {
         let mut messages = self.0.borrow_mut();
         let removed = messages.remove(number);
-        let was_there = removed.is_some();
+        let was_in_flight = removed.is_some();
         messages.dropped.extend(removed);
-        was_there
+        was_in_flight
     }
 
     /// Sets whether messages that are sent from now on are held back.
@@ -173,9 +173,9 @@ impl Messages {
         let Some(pending) = self.by_number.get_mut(&number) else {
             return false;
         };
-        let before = std::mem::replace(&mut pending.due, due);
-        if let Some(before) = before {
-            self.due.remove(&(before, number));
+        let previous_due = std::mem::replace(&mut pending.due, due);
+        if let Some(previous_due) = previous_due {
+            self.due.remove(&(previous_due, number));
         }
         self.due.extend(due.map(|due| (due, number)));
         true

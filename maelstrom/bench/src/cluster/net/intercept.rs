@@ -40,8 +40,8 @@ impl Net {
         loop {
             let (at, message) = in_flight.take_due(now)?;
             let mut faults = self.faults.borrow_mut();
-            let can_be_caught = self.intercepts && message.id >= faults.first_caught;
-            if !(can_be_caught && faults.is_partitioned(now, &message)) {
+            let is_droppable = self.intercepts && message.id >= faults.first_droppable_id;
+            if !(is_droppable && faults.is_partitioned(now, &message)) {
                 return Some((at, message));
             }
             drop(faults);

@@ -36,14 +36,14 @@ pub fn body_text(body: &Json) -> Body {
     let Some(fields) = body.as_object() else {
         return json_text(body).into();
     };
-    let place = |name: &str| match name {
+    let rank = |name: &str| match name {
         "type" => 0,
         "in_reply_to" => 2,
         "msg_id" => 3,
         _ => 1,
     };
     let mut ordered: Vec<(&String, &Json)> = fields.iter().collect();
-    ordered.sort_by_key(|(name, _)| place(name));
+    ordered.sort_by_key(|(name, _)| rank(name));
     let mut text = String::new();
     write_fields(ordered, &mut text);
     text.into()

@@ -412,8 +412,8 @@ impl Net {
 
     /// Returns how a message is counted. Client traffic has no latency.
     fn traffic(&self, message: &Message) -> Traffic {
-        let client = |id: EndpointId| self.endpoints[id.index()].counts_as_client;
-        if client(message.src) || client(message.dest) {
+        let is_client = |id: EndpointId| self.endpoints[id.index()].counts_as_client;
+        if is_client(message.src) || is_client(message.dest) {
             Traffic::Client
         } else {
             Traffic::Server

@@ -9,11 +9,11 @@ impl Net {
     }
 }
 
-const HUNDRED: Duration = Duration::from_millis(100);
+const LATENCY: Duration = Duration::from_millis(100);
 
 /// Returns a network of two nodes, a service and a receiving client, with a constant latency of 100 ms.
 fn net() -> (Net, [EndpointId; 4]) {
-    let mut net = Net::new(Latency::constant(HUNDRED), Seed(1), Recording::All);
+    let mut net = Net::new(Latency::constant(LATENCY), Seed(1), Recording::All);
     let ids = [
         net.register("n0", Role::Node),
         net.register("n1", Role::Node),
@@ -47,7 +47,7 @@ fn server_messages_have_latency_and_client_messages_do_not() {
     net.send(ms(0), n0, client, "c".into());
     assert_eq!(arrivals(&mut net, ms(0)), ["c"]);
     assert_eq!(arrivals(&mut net, ms(99)), [""; 0]);
-    assert_eq!(net.next_wake(), Some(HUNDRED));
+    assert_eq!(net.next_wake(), Some(LATENCY));
     assert_eq!(arrivals(&mut net, ms(100)), ["a", "b"]);
 }
 
@@ -166,12 +166,12 @@ fn node_that_goes_down_twice_receives_a_message_once() {
 fn removing_a_fault_keeps_others_of_its_kind_active() {
     let (mut net, [n0, n1, ..]) = net();
     let faults = net.faults();
-    let total = faults.borrow_mut().add(LinkFault::Loss(1.0));
-    let none = faults.borrow_mut().add(LinkFault::Loss(0.0));
-    faults.borrow_mut().remove(none);
+    let total_loss = faults.borrow_mut().add(LinkFault::Loss(1.0));
+    let zero_loss = faults.borrow_mut().add(LinkFault::Loss(0.0));
+    faults.borrow_mut().remove(zero_loss);
     net.send(ms(0), n0, n1, "lost".into());
     let slow = faults.borrow_mut().add(LinkFault::LatencyFactor(3));
-    faults.borrow_mut().remove(total);
+    faults.borrow_mut().remove(total_loss);
     net.send(ms(0), n0, n1, "slow".into());
     faults.borrow_mut().remove(slow);
     net.send(ms(0), n0, n1, "as usual".into());
@@ -227,7 +227,7 @@ fn reordered_message_does_not_wait_behind_a_later_one() {
     net.send(ms(0), n0, n1, "slow".into());
     net.send(ms(10), client, n1, "client".into());
     assert_eq!(arrivals(&mut net, ms(10)), ["client"]);
-    assert_eq!(net.next_wake(), Some(HUNDRED));
+    assert_eq!(net.next_wake(), Some(LATENCY));
     net.latency = Latency::constant(ms(20));
     net.send(ms(20), n0, n1, "quick".into());
     assert_eq!(arrivals(&mut net, ms(40)), ["quick"]);

@@ -81,7 +81,7 @@ impl Request {
         match (&self.action, current) {
             (Action::Read, Some(value)) => (json!({ "type": "read_ok", "value": value }), None),
             (Action::Write { value }, _) => (json!({ "type": "write_ok" }), Some(value.clone())),
-            (Action::Cas { from, to, .. }, Some(value)) if value == from => swapped(to),
+            (Action::Cas { from, to, .. }, Some(value)) if value == from => cas_success(to),
             (
                 Action::Cas {
                     from, is_quoted, ..
@@ -94,19 +94,19 @@ impl Request {
                     true => Value::from_json(from).to_string(),
                     false => clojure_text(from),
                 };
-                refused(22, &format!("current value {value} is not {from}"))
+                error_response(22, &format!("current value {value} is not {from}"))
             }
-            (Action::Cas { to, create, .. }, None) if *create => swapped(to),
-            (Action::Read | Action::Cas { .. }, None) => refused(20, "key does not exist"),
+            (Action::Cas { to, create, .. }, None) if *create => cas_success(to),
+            (Action::Read | Action::Cas { .. }, None) => error_response(20, "key does not exist"),
         }
     }
 }
 
-fn swapped(to: &Json) -> Effect {
+fn cas_success(to: &Json) -> Effect {
     (json!({ "type": "cas_ok" }), Some(to.clone()))
 }
 
-fn refused(code: u32, text: &str) -> Effect {
+fn error_response(code: u32, text: &str) -> Effect {
     let error = json!({ "type": "error", "code": code, "text": text });
     (error, None)
 }
@@ -129,9 +129,9 @@ pub struct LinKv {
 impl Service for LinKv {
     fn handle(&mut self, _: &str, body: &Json, _: &mut ChaCha8Rng) -> Option<Json> {
         let request = Request::parse(body)?;
-        let (response, assigned) = request.apply(self.values.get(&request.key));
+        let (response, written_value) = request.apply(self.values.get(&request.key));
         self.values
-            .extend(assigned.map(|value| (request.key, value)));
+            .extend(written_value.map(|value| (request.key, value)));
         Some(response)
     }
 }

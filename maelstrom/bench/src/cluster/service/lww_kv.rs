@@ -76,11 +76,11 @@ impl Service for LwwKv {
     fn handle(&mut self, _: &str, body: &Json, rng: &mut ChaCha8Rng) -> Option<Json> {
         let request = Request::parse(body)?.for_lww_kv();
         let mut sample = || rng.random_range(0..self.replicas.len());
-        let (source, destination, performer) = (sample(), sample(), sample());
-        if self.merges == Merges::Kept && performer != destination {
+        let (source, destination, serving_replica) = (sample(), sample(), sample());
+        if self.merges == Merges::Kept && serving_replica != destination {
             self.merge(source, destination);
         }
-        Some(self.replicas[performer].perform(request))
+        Some(self.replicas[serving_replica].perform(request))
     }
 }
 
@@ -102,8 +102,8 @@ impl LwwKv {
         destination.clock = destination.clock.max(source.clock);
         for key in std::mem::take(&mut source.unmerged) {
             let entry = &source.entries[&key];
-            let known = destination.entries.get(&key);
-            if known.is_none_or(|known| known.time <= entry.time) {
+            let existing = destination.entries.get(&key);
+            if existing.is_none_or(|existing| existing.time <= entry.time) {
                 destination.unmerged.remove(&key);
                 destination.entries.insert(key, entry.clone());
             }
@@ -114,8 +114,8 @@ impl LwwKv {
 impl Replica {
     fn perform(&mut self, request: Request) -> Json {
         let current = self.entries.get(&request.key).map(|entry| &entry.value);
-        let (response, assigned) = request.apply(current);
-        if let Some(value) = assigned {
+        let (response, written_value) = request.apply(current);
+        if let Some(value) = written_value {
             let time = self.clock;
             self.clock += 1;
             self.unmerged.insert(request.key.clone());

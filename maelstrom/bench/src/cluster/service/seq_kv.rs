@@ -41,15 +41,16 @@ impl Service for SeqKv {
     fn handle(&mut self, requester: &str, body: &Json, rng: &mut ChaCha8Rng) -> Option<Json> {
         let request = Request::parse(body)?;
         let index = rng.random_range(self.index(requester)..=self.newest);
-        let stale = self.value(&request.key, self.held(index));
-        let (response, assigned) = request.apply(stale);
-        let (index, response) = match assigned.is_none() || assigned.as_ref() == stale {
-            true => (index, response),
-            false => {
-                let response = self.append(request);
-                (self.newest, response)
-            }
-        };
+        let stale_value = self.value(&request.key, self.retained_state(index));
+        let (response, written_value) = request.apply(stale_value);
+        let (index, response) =
+            match written_value.is_none() || written_value.as_ref() == stale_value {
+                true => (index, response),
+                false => {
+                    let response = self.append(request);
+                    (self.newest, response)
+                }
+            };
         self.indices.insert(requester.to_owned(), index);
         Some(response)
     }
@@ -62,7 +63,7 @@ impl SeqKv {
     }
 
     /// Maps `index` to a retained state: the state itself, or the state that has replaced it in the ring.
-    fn held(&self, index: u64) -> u64 {
+    fn retained_state(&self, index: u64) -> u64 {
         let states_held = (self.newest + 1).min(STATES_HELD);
         self.newest - (self.newest - index) % states_held
     }

@@ -138,7 +138,7 @@ fn cas_creates_a_missing_key_only_on_request() {
 
 #[test]
 fn values_and_keys_are_distinguished_by_type_and_compared_deeply() {
-    let alike = [
+    let similar_values = [
         json!(1),
         json!(1.0),
         json!("1"),
@@ -146,15 +146,15 @@ fn values_and_keys_are_distinguished_by_type_and_compared_deeply() {
         json!({ "a": [1] }),
     ];
     let mut kv = TestClient::<LinKv>::new(0);
-    for (i, key) in alike.iter().enumerate() {
+    for (i, key) in similar_values.iter().enumerate() {
         kv.write("n0", key.clone(), i);
     }
-    for (i, key) in alike.iter().enumerate() {
+    for (i, key) in similar_values.iter().enumerate() {
         assert_eq!(kv.read("n0", key.clone()), json!(i));
     }
-    for value in &alike {
+    for value in &similar_values {
         kv.write("n0", "k", value.clone());
-        for other in alike.iter().filter(|other| *other != value) {
+        for other in similar_values.iter().filter(|other| *other != value) {
             assert_eq!(
                 kv.cas("n0", "k", other.clone(), 0),
                 22,
@@ -222,8 +222,8 @@ fn lww_kv_key_is_readable_only_on_the_replica_that_wrote_it() {
     // to the same replica as the write.
     for seed in 0..200 {
         for mut kv in [TestClient::new(seed), TestClient::merging(seed)] {
-            let mut peek = Seed(seed).stream("service");
-            let mut sample = || peek.random_range(0..2usize);
+            let mut mirror_rng = Seed(seed).stream("service");
+            let mut sample = || mirror_rng.random_range(0..2usize);
             let (_, _, writer) = (sample(), sample(), sample());
             let (_, _, reader) = (sample(), sample(), sample());
             kv.write("n0", "k", 7);
@@ -234,7 +234,7 @@ fn lww_kv_key_is_readable_only_on_the_replica_that_wrote_it() {
             };
             assert_eq!(kv.read("n0", "k"), expected);
             assert_eq!(
-                peek.next_u32(),
+                mirror_rng.next_u32(),
                 kv.rng.next_u32(),
                 "three samples per request"
             );

@@ -151,13 +151,13 @@ impl Command {
     /// Returns an error if the command names an unknown node or has an invalid argument. The message states what was
     /// expected.
     pub fn validate(&self, nodes: &[String]) -> Result<(), String> {
-        let require = |holds: bool, or: String| if holds { Ok(()) } else { Err(or) };
-        let known = |name: &String| {
+        let require = |condition: bool, error: String| if condition { Ok(()) } else { Err(error) };
+        let require_node = |name: &String| {
             let all = nodes.join(", ");
             let problem = format!("there is no node {name:?}; there are {all}");
             require(nodes.contains(name), problem)
         };
-        let fraction = |name: &str, number: f64| {
+        let require_fraction = |name: &str, number: f64| {
             let problem = format!("{name} must be a number from 0 to 1, not {number}");
             require((0.0..=1.0).contains(&number), problem)
         };
@@ -167,16 +167,16 @@ impl Command {
                     "a request is an object with a type, such as {{\"type\":\"read\"}}, not {body}"
                 );
                 require(body["type"].is_string(), problem)?;
-                known(node)
+                require_node(node)
             }
             Command::Kill { node }
             | Command::Restart { node }
             | Command::Pause { node }
-            | Command::Resume { node } => known(node),
+            | Command::Resume { node } => require_node(node),
             Command::Cut { groups, .. } => {
                 let mut seen = Vec::new();
                 for node in groups.iter().flatten() {
-                    known(node)?;
+                    require_node(node)?;
                     require(
                         !seen.contains(&node),
                         format!("node {node} is in two groups"),
@@ -189,17 +189,19 @@ impl Command {
                     "a cut needs at least two groups of nodes".to_owned(),
                 )
             }
-            Command::Lose { share } | Command::Duplicate { share } => fraction("share", *share),
+            Command::Lose { share } | Command::Duplicate { share } => {
+                require_fraction("share", *share)
+            }
             Command::Delay { share, up_to_ms } => {
                 let problem = format!("up_to_ms must be at most {MILLISECONDS}, not {up_to_ms}");
                 require(*up_to_ms <= MILLISECONDS.get(), problem)?;
-                fraction("share", *share)
+                require_fraction("share", *share)
             }
             Command::Traffic { rate } => {
                 let problem = format!("rate must be a non-negative number, not {rate}");
                 require(rate.is_finite() && *rate >= 0.0, problem)
             }
-            Command::Pace { pace } => fraction("pace", *pace),
+            Command::Pace { pace } => require_fraction("pace", *pace),
             Command::Hold { message }
             | Command::Drop { message }
             | Command::Deliver { message } => match message {
@@ -210,7 +212,7 @@ impl Command {
                 MessageName::OnLink { from, to, .. } => {
                     let is_server = |name: &&String| service::NAMES.contains(&name.as_str());
                     let mut ends = [from, to].into_iter().filter(|name| !is_server(name));
-                    ends.try_for_each(known)
+                    ends.try_for_each(require_node)
                 }
             },
             Command::Back { to: Some(to) } => {

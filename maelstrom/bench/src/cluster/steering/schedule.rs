@@ -140,10 +140,13 @@ impl Schedule {
     ///
     /// Returns an error that names the first rate above `max`.
     pub fn with_rates_up_to(self, max: f64) -> Result<Schedule, String> {
-        let excess = self.commands.iter().find_map(|due| match due.command {
-            Command::Traffic { rate } if rate > max => Some(rate),
-            _ => None,
-        });
+        let excess = self
+            .commands
+            .iter()
+            .find_map(|scheduled| match scheduled.command {
+                Command::Traffic { rate } if rate > max => Some(rate),
+                _ => None,
+            });
         excess.map_or(Ok(self), |rate| {
             Err(format!("rate must be from 0 to {max}, not {rate:?}"))
         })
@@ -202,7 +205,9 @@ mod tests {
 {"at":8,"do":"stop"}"#;
         let schedule = Schedule::parse(text, &nodes()).unwrap();
         let lines = schedule.commands.iter();
-        let written: String = lines.map(|one| format!("\n{}", one.to_line())).collect();
+        let written: String = lines
+            .map(|scheduled| format!("\n{}", scheduled.to_line()))
+            .collect();
         assert_eq!(written, text);
     }
 

@@ -67,8 +67,8 @@ impl<'a> MessageEvent<'a> {
             let Origin { origin } = serde_json::from_str(line)?;
             return Ok(Some(MessageEvent::HistoryBegan(origin)));
         }
-        let Line(at, id, first, dest, operation, body) = serde_json::from_str(line)?;
-        Ok(match (first, dest, body) {
+        let Line(at, id, src_or_fate, dest, operation, body) = serde_json::from_str(line)?;
+        Ok(match (src_or_fate, dest, body) {
             (Some(src), Some(dest), Some(body)) => Some(MessageEvent::Sent {
                 at,
                 id,

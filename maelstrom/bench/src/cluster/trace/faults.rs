@@ -69,9 +69,9 @@ impl FaultInterval {
 
     /// Returns whether the fault affected the node, one of its links, or the whole network.
     pub fn hits(&self, node: &str) -> bool {
-        let is_whole = self.nodes.is_empty() && self.blocked.is_empty();
+        let affects_whole_network = self.nodes.is_empty() && self.blocked.is_empty();
         let is_cut_off = |senders: &BTreeSet<String>| senders.contains(node);
-        is_whole
+        affects_whole_network
             || self.nodes.iter().any(|name| name == node)
             || self.blocked.values().any(is_cut_off)
     }
@@ -86,8 +86,11 @@ impl FaultInterval {
         self.effect = effect.clone();
         self.blocked = blocked(effect);
         (self.nodes, self.place) = match self.blocked.is_empty() {
-            true => (nodes(effect), listed(&nodes(effect))),
-            false => (in_order(self.blocked.keys()), sides(&self.blocked)),
+            true => (nodes(effect), node_list(&nodes(effect))),
+            false => (
+                sorted_names(self.blocked.keys()),
+                describe_partition(&self.blocked),
+            ),
         };
     }
 }
@@ -103,7 +106,7 @@ pub struct Faults {
     /// The `:f` and index of the last entry, if that entry requested an action. The next entry holds the result.
     requested: Option<(String, usize)>,
     /// For each kind, the number of starts minus the number of repairs.
-    open: BTreeMap<String, usize>,
+    active_counts: BTreeMap<String, usize>,
 }
 
 impl Faults {
@@ -121,21 +124,21 @@ impl Faults {
                 .extract_if(.., |fault| fault.repair.is_some());
             self.past.extend(repaired);
         }
-        let named = |matches_kind: fn(&Kind, &str) -> bool, prefix| {
+        let fault_name = |matches_kind: fn(&Kind, &str) -> bool, prefix| {
             let kind = KINDS.iter().find(|kind| matches_kind(kind, &entry.f));
             let other = || Some(entry.f.strip_prefix(prefix)?.replace('-', " "));
             kind.map(|(name, ..)| (*name).to_owned()).or_else(other)
         };
-        if let Some(name) = named(|(_, start, _), f| *start == f, "start-") {
+        if let Some(name) = fault_name(|(_, start, _), f| *start == f, "start-") {
             self.begin(name.into(), entry, request.is_some());
-        } else if let Some(name) = named(|(.., stop), f| *stop == f, "stop-") {
+        } else if let Some(name) = fault_name(|(.., stop), f| *stop == f, "stop-") {
             self.end(&name, entry, request);
         }
     }
 
     fn begin(&mut self, name: Cow<'static, str>, entry: &Operation, is_result: bool) {
         if !is_result {
-            *self.open.entry(name.to_string()).or_default() += 1;
+            *self.active_counts.entry(name.to_string()).or_default() += 1;
             self.intervals.push(FaultInterval {
                 name,
                 index: entry.index,
@@ -148,12 +151,12 @@ impl Faults {
                 place: String::new(),
             });
         }
-        if let Some(begun) = self.intervals.last_mut() {
-            begun.set_effect(&entry.value);
+        if let Some(latest_fault) = self.intervals.last_mut() {
+            latest_fault.set_effect(&entry.value);
         }
         // A node that is killed is no longer paused.
         if entry.f == "kill" {
-            self.end_on("pause", &nodes(&entry.value), entry);
+            self.end_for_nodes("pause", &nodes(&entry.value), entry);
         }
     }
 
@@ -164,13 +167,13 @@ impl Faults {
             fault.name == name && fault.repair.is_none() && is_stopped
         };
         if self.intervals.iter().any(targets_nodes) {
-            return self.end_on(name, &nodes(&entry.value), entry);
+            return self.end_for_nodes(name, &nodes(&entry.value), entry);
         }
         if request.is_none() {
             // The entries do not identify which of several faults ends, so all of them last until the final repair.
-            let open = self.open.entry(name.to_owned()).or_default();
-            *open = open.saturating_sub(1);
-            if *open > 0 {
+            let active_count = self.active_counts.entry(name.to_owned()).or_default();
+            *active_count = active_count.saturating_sub(1);
+            if *active_count > 0 {
                 return;
             }
         }
@@ -182,7 +185,7 @@ impl Faults {
     }
 
     /// Ends a kind of fault on some nodes. Nodes that were affected and repaired together share an interval.
-    fn end_on(&mut self, name: &str, nodes: &[String], entry: &Operation) {
+    fn end_for_nodes(&mut self, name: &str, nodes: &[String], entry: &Operation) {
         let mut ended = Vec::new();
         self.intervals.retain_mut(|fault| {
             let repaired = fault.nodes.iter().filter(|node| nodes.contains(node));
@@ -191,11 +194,11 @@ impl Faults {
                 return true;
             }
             fault.nodes.retain(|node| !nodes.contains(node));
-            fault.place = listed(&fault.nodes);
+            fault.place = node_list(&fault.nodes);
             ended.push(FaultInterval {
                 repair: Some(entry.index),
                 to: entry.time,
-                place: listed(&repaired),
+                place: node_list(&repaired),
                 nodes: repaired,
                 ..fault.clone()
             });
@@ -216,8 +219,8 @@ impl Faults {
             fault.to = fault.to.min(end.max(fault.from));
         }
         self.past.sort_by_key(|fault| {
-            let place = COLOURS.iter().position(|(name, _)| *name == fault.name);
-            (place.unwrap_or(COLOURS.len()), fault.index, fault.to)
+            let rank = COLOURS.iter().position(|(name, _)| *name == fault.name);
+            (rank.unwrap_or(COLOURS.len()), fault.index, fault.to)
         });
         self.past
     }
@@ -235,10 +238,10 @@ pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
 fn nodes(record: &Value) -> Vec<String> {
     let names = record.as_map().into_iter().flatten();
     let names: Vec<String> = names.filter_map(|(node, _)| name(node)).collect();
-    in_order(&names)
+    sorted_names(&names)
 }
 
-fn listed(nodes: &[String]) -> String {
+fn node_list(nodes: &[String]) -> String {
     shortened(&nodes.join(", "), MAX_PLACE_CHARS)
 }
 
@@ -261,7 +264,7 @@ fn name(value: &Value) -> Option<String> {
 }
 
 /// Returns names in an order in which `n10` comes after `n9`.
-fn in_order<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<String> {
+fn sorted_names<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<String> {
     let mut names: Vec<String> = names.into_iter().cloned().collect();
     names.sort_by_key(|name| (name.len(), name.clone()));
     names
@@ -269,14 +272,14 @@ fn in_order<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<String> {
 
 /// Describes a partition by grouping the nodes that are cut off from the same senders. Two groups that are cut off from
 /// each other are written `n0, n1 | n2`.
-fn sides(blocked: &BTreeMap<String, BTreeSet<String>>) -> String {
+fn describe_partition(blocked: &BTreeMap<String, BTreeSet<String>>) -> String {
     let mut groups: BTreeMap<Vec<String>, Vec<String>> = BTreeMap::new();
     for (receiver, senders) in blocked {
-        let group = groups.entry(in_order(senders)).or_default();
+        let group = groups.entry(sorted_names(senders)).or_default();
         group.push(receiver.clone());
     }
     let groups = groups.iter();
-    let groups = groups.map(|(senders, receivers)| (senders, in_order(receivers)));
+    let groups = groups.map(|(senders, receivers)| (senders, sorted_names(receivers)));
     let groups: Vec<_> = groups.collect();
     let text = match &groups[..] {
         [(a, b), (c, d)] if **a == *d && *b == **c => {

@@ -46,12 +46,12 @@ pub fn latencies(
         samples: Vec::new(),
     });
     for (invocation, completion) in history.pairs() {
-        let done = completion.filter(|op| op.kind == Kind::Ok && f.is_none_or(|f| op.f == f));
-        if let Some(done) = done {
-            let (from, to) = (invocation.time, done.time);
-            let is_disturbed = faults.iter().any(|fault| fault.is_between(from, to));
-            let took = to.saturating_sub(from).as_secs_f64() * 1000.0;
-            groups[usize::from(is_disturbed)].samples.push(took);
+        let success = completion.filter(|op| op.kind == Kind::Ok && f.is_none_or(|f| op.f == f));
+        if let Some(success) = success {
+            let (from, to) = (invocation.time, success.time);
+            let overlaps_fault = faults.iter().any(|fault| fault.is_between(from, to));
+            let latency_ms = to.saturating_sub(from).as_secs_f64() * 1000.0;
+            groups[usize::from(overlaps_fault)].samples.push(latency_ms);
         }
     }
     Chart::Distribution {

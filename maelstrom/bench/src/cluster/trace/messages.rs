@@ -341,12 +341,12 @@ fn micros(time: Duration) -> i64 {
 fn intern(
     name: &str,
     list: &mut Vec<String>,
-    known: &mut foldhash::HashMap<String, usize>,
+    indices: &mut foldhash::HashMap<String, usize>,
 ) -> usize {
-    match known.get(name) {
+    match indices.get(name) {
         Some(&index) => index,
         None => {
-            known.insert(name.to_owned(), list.len());
+            indices.insert(name.to_owned(), list.len());
             list.push(name.to_owned());
             list.len() - 1
         }

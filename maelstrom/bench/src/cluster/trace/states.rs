@@ -252,7 +252,10 @@ impl StateLog {
             report.node == node && matches!(report.update, StateUpdate::Whole(_))
         })?;
         let mut state = LatestState::default();
-        for report in earlier[last_whole..].iter().filter(|it| it.node == node) {
+        for report in earlier[last_whole..]
+            .iter()
+            .filter(|entry| entry.node == node)
+        {
             report.update.apply_to(&mut state);
         }
         state.as_str().parse().ok()

@@ -17,36 +17,37 @@ pub(super) fn header(version: u64) -> String {
     format!("{{\"version\":{version}}}")
 }
 
-/// Passes each line after the header to `take`, which returns the size of its entry. Returns the remaining quota.
-/// Ignores an incomplete last line and lines beyond the quota. `what` names the entries in errors.
+/// Passes each line after the header to `parse_entry`, which returns the size of its entry. Returns the remaining
+/// quota. Ignores an incomplete last line and lines beyond the quota. `entry_name` names the entries in errors.
 ///
 /// # Errors
 ///
 /// Returns an error if the file cannot be read, has a malformed line, or has a version above `latest`.
 pub(super) fn read(
     mut file: impl BufRead,
-    what: &str,
+    entry_name: &str,
     latest: u64,
     mut quota: Quota,
-    mut take: impl FnMut(&str) -> serde_json::Result<usize>,
+    mut parse_entry: impl FnMut(&str) -> serde_json::Result<usize>,
 ) -> Result<Quota> {
     let mut line = String::new();
     let mut number = 0;
     while !quota.is_used_up()
-        && read_record_line(&mut file, &mut line).with_context(|| format!("reading the {what}"))?
+        && read_record_line(&mut file, &mut line)
+            .with_context(|| format!("reading the {entry_name}"))?
     {
         number += 1;
         let read = if number == 1 {
             match serde_json::from_str(&line) {
                 Ok(Header { version }) if version > latest => {
                     bail!(
-                        "this Eddy reads {what} up to version {latest}, but the file's version is {version}"
+                        "this Eddy reads {entry_name} up to version {latest}, but the file's version is {version}"
                     )
                 }
                 header => header.map(drop),
             }
         } else {
-            take(&line).map(|bytes| {
+            parse_entry(&line).map(|bytes| {
                 quota.admit(bytes);
             })
         };

@@ -84,7 +84,7 @@ fn correct_raft_stays_linearizable_through_many_takeovers() {
         let run = attack(seed.0, None);
         run.assert_safe();
         let moves = adversary_moves(run.history());
-        assert!(moves.iter().any(|it| it.text.ends_with("took over.")));
+        assert!(moves.iter().any(|entry| entry.text.ends_with("took over.")));
         assert!(run.net().dropped > 0);
     });
 }
@@ -98,15 +98,15 @@ fn failure_shrinks_to_a_few_operations() {
 
 #[test]
 fn attack_is_a_function_of_the_seed_and_delivers_no_message_twice() {
-    let perform = || {
+    let simulate = || {
         Simulation::new(2)
             .nodes(3, |_: &Context| Raft::new(None))
             .nemesis(Adversary::new().always())
             .record_all_messages()
             .run(Load::of(LinKv).rate(0.0).time_limit(secs(10)))
     };
-    let run = perform();
-    run.assert_same(&perform());
+    let run = simulate();
+    run.assert_same(&simulate());
 
     let events = run.journal().events().iter();
     let mut arrivals = events.filter(|event| event.kind == EventKind::Receive);
@@ -116,7 +116,7 @@ fn attack_is_a_function_of_the_seed_and_delivers_no_message_twice() {
     assert!(
         adversary_moves(run.history())
             .iter()
-            .any(|it| is_late(it.text))
+            .any(|entry| is_late(entry.text))
     );
     assert!(run.history().iter().any(|op| op.kind == Kind::Ok));
 }
@@ -127,10 +127,15 @@ fn every_stall_delivers_its_held_messages() {
     for seed in 0..6 {
         let run = attack(seed, None);
         let moves = adversary_moves(run.history());
-        let count = |words: &str| moves.iter().filter(|it| it.text.contains(words)).count();
-        let begun = count("Began to hold back");
-        assert_eq!(begun, count("that were held back"), "seed {seed}");
-        stalls += begun;
+        let count = |words: &str| {
+            moves
+                .iter()
+                .filter(|entry| entry.text.contains(words))
+                .count()
+        };
+        let started_stalls = count("Began to hold back");
+        assert_eq!(started_stalls, count("that were held back"), "seed {seed}");
+        stalls += started_stalls;
     }
     assert!(stalls > 0);
 }

@@ -280,14 +280,14 @@ impl State {
     }
 
     fn vote(&mut self, is_current: bool, last: (u64, usize), cx: &Context) {
-        let is_fresh = match self.flaw {
+        let is_up_to_date = match self.flaw {
             Some(Flaw::VotesForAnyLog) => true,
             Some(Flaw::VotesByLength) => last.1 >= self.last().1,
             Some(Flaw::VotesByTerm) => last.0 >= self.last().0,
             _ => last >= self.last(),
         };
-        let is_free = self.voted_for.as_ref().is_none_or(|it| it == cx.sender());
-        let granted = is_current && is_fresh && (is_free || self.has(Flaw::VotesTwice));
+        let can_vote = self.voted_for.as_ref().is_none_or(|it| it == cx.sender());
+        let granted = is_current && is_up_to_date && (can_vote || self.has(Flaw::VotesTwice));
         if granted {
             self.voted_for = Some(cx.sender().to_owned());
             self.reset_timer(cx);
@@ -347,9 +347,9 @@ impl State {
         self.acknowledged_at.insert(follower, Instant::now());
         let mut lengths = Vec::from_iter(self.matched.values().copied().chain([self.log.len()]));
         lengths.sort_unstable();
-        let on_quorum = lengths[(lengths.len() - 1) / 2].min(self.log.len());
-        if self.term_at(on_quorum) == self.term || self.has(Flaw::CommitsOldTerm) {
-            self.commit = self.commit.max(on_quorum);
+        let quorum_length = lengths[(lengths.len() - 1) / 2].min(self.log.len());
+        if self.term_at(quorum_length) == self.term || self.has(Flaw::CommitsOldTerm) {
+            self.commit = self.commit.max(quorum_length);
         }
     }
 
@@ -358,11 +358,11 @@ impl State {
             let Entry { term, operation } = self.log[self.applied].clone();
             self.applied += 1;
             let mut reply = self.execute(&operation);
-            let Some((proposed_in, client)) = self.waiting.remove(&self.applied) else {
+            let Some((proposal_term, client)) = self.waiting.remove(&self.applied) else {
                 continue;
             };
             let is_write = matches!(operation, Operation::Write { .. });
-            if proposed_in != term && !(is_write && self.has(Flaw::ReplacedEntry)) {
+            if proposal_term != term && !(is_write && self.has(Flaw::ReplacedEntry)) {
                 reply = Err(unknown_outcome());
             }
             let _ = client.send(reply);

@@ -46,7 +46,7 @@ impl Server {
     }
 
     /// Advances to `term`, or fails if a later term is known.
-    fn enter(&self, term: u64) -> Result<()> {
+    fn advance_term(&self, term: u64) -> Result<()> {
         if term < self.term.get() {
             return Err(Error::abort("there is a later term"));
         }
@@ -56,15 +56,15 @@ impl Server {
 
     /// Wins an election with the vote of n1. Returns the term.
     async fn campaign(&self, cx: &Context) -> Result<u64> {
-        let own = cx.nodes().iter().position(|node| **node == *cx.id());
-        let own = own.expect("the node is in the cluster") as u64;
+        let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
+        let node_index = node_index.expect("the node is in the cluster") as u64;
         // No two servers are candidates in the same term.
-        let term = 3 * (self.term.get() / 3 + 1) + own;
+        let term = 3 * (self.term.get() / 3 + 1) + node_index;
         self.term.set(term);
         let (last, length) = self.last();
         let vote = Request::Vote { term, last, length };
         let _: Reply = cx.call(&cx.nodes()[1], &vote).await?;
-        self.enter(term)?;
+        self.advance_term(term)?;
         Ok(term)
     }
 
@@ -105,14 +105,14 @@ impl Node for Server {
                 Ok(Reply::TxnOk { txn })
             }
             Request::Vote { term, last, length } => {
-                self.enter(term)?;
+                self.advance_term(term)?;
                 match (last, length) >= self.last() {
                     true => Ok(Reply::Granted {}),
                     false => Err(Error::abort("this server has a newer log")),
                 }
             }
             Request::Append { term, log } => {
-                self.enter(term)?;
+                self.advance_term(term)?;
                 self.log.replace(log);
                 Ok(Reply::Appended {})
             }

@@ -73,15 +73,15 @@ impl Paxos {
 
     /// Proposes a value to a majority: this node and n1.
     async fn propose(&self, value: u64, cx: &Context) -> Result<Reply> {
-        let own = cx.nodes().iter().position(|node| **node == *cx.id());
-        let ballot = 1 + own.expect("the node is in the cluster") as u64;
+        let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
+        let ballot = 1 + node_index.expect("the node is in the cluster") as u64;
         let acceptor = &*cx.nodes()[1];
-        let own = self.prepare(ballot)?;
+        let locally_accepted = self.prepare(ballot)?;
         let promised = cx.call(acceptor, &Request::Prepare { ballot }).await?;
         let Reply::Promise { accepted } = promised else {
             return Err(Error::crash("no promise"));
         };
-        let latest = own.max(accepted);
+        let latest = locally_accepted.max(accepted);
         let chosen = latest.map_or(value, |(_, accepted)| accepted);
         self.accept(ballot, chosen)?;
         let accept = Request::Accept {
@@ -118,8 +118,8 @@ impl Node for Paxos {
 pub fn run(simulation: Simulation, is_broken: bool) {
     let disks: [Rc<RefCell<Acceptor>>; 3] = Default::default();
     let make = move |cx: &Context| {
-        let own = cx.nodes().iter().position(|node| **node == *cx.id());
-        let disk = disks[own.expect("the node is in the cluster")].clone();
+        let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
+        let disk = disks[node_index.expect("the node is in the cluster")].clone();
         let acceptor = RefCell::new(*disk.borrow());
         Paxos {
             forgets_promises: is_broken,

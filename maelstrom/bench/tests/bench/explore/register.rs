@@ -41,9 +41,9 @@ struct Register {
 
 impl Register {
     fn store(&self, version: Version) {
-        let mut own = self.version.borrow_mut();
-        if version > *own {
-            *own = version;
+        let mut current = self.version.borrow_mut();
+        if version > *current {
+            *current = version;
         }
     }
 
@@ -57,9 +57,9 @@ impl Register {
 
 /// Returns the previous node in the ring. Together with this node, it forms a majority of the three nodes.
 fn predecessor(cx: &Context) -> &str {
-    let own = cx.nodes().iter().position(|node| **node == *cx.id());
-    let own = own.expect("the node is in the cluster");
-    &cx.nodes()[(own + cx.nodes().len() - 1) % cx.nodes().len()]
+    let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
+    let node_index = node_index.expect("the node is in the cluster");
+    &cx.nodes()[(node_index + cx.nodes().len() - 1) % cx.nodes().len()]
 }
 
 impl Node for Register {

@@ -22,7 +22,7 @@ const BUGS: [(&str, Run, usize); 4] = [
 const RUNS_MAX: u64 = 40_000;
 
 /// Formats the mean number of runs needed to find a bug, given that `failed` of `runs` runs failed.
-fn needed(failed: u64, runs: u64) -> String {
+fn mean_runs_to_failure(failed: u64, runs: u64) -> String {
     match failed {
         0 => format!("> {runs}"),
         failed => format!("{:.0}", runs as f64 / failed as f64),
@@ -34,17 +34,17 @@ fn fails(run: Run, simulation: Simulation) -> bool {
 }
 
 /// Samples schedules through random latencies, as a swarm does.
-fn from_latencies(run: Run, crashes: usize, vary: fn(Simulation) -> Simulation) -> String {
+fn from_latencies(run: Run, crashes: usize, configure: fn(Simulation) -> Simulation) -> String {
     let failed = AtomicU64::new(0);
     let total = for_seeds(RUNS_MAX, |seed| {
-        let simulation = vary(Simulation::new(seed).latency(Latency::exponential(ms(50))));
+        let simulation = configure(Simulation::new(seed).latency(Latency::exponential(ms(50))));
         let simulation = match crashes {
             0 => simulation,
             _ => simulation.nemesis(Kill::one().every_for(ms(300), ms(5))),
         };
         failed.fetch_add(u64::from(fails(run, simulation)), Ordering::Relaxed);
     });
-    needed(failed.into_inner(), total.runs)
+    mean_runs_to_failure(failed.into_inner(), total.runs)
 }
 
 fn from_schedules(run: Run, crashes: usize, sampling: Sampling) -> String {
@@ -53,7 +53,7 @@ fn from_schedules(run: Run, crashes: usize, sampling: Sampling) -> String {
     let explored = sample(&scope, sampling, RUNS_MAX, |order| {
         failed.fetch_add(u64::from(fails(run, order.simulation())), Ordering::Relaxed);
     });
-    needed(failed.into_inner(), explored.runs)
+    mean_runs_to_failure(failed.into_inner(), explored.runs)
 }
 
 /// Prints a table, and asserts nothing.

@@ -8,7 +8,7 @@ use super::{Correct, Logs};
 pub trait Distortion: Default + 'static {
     const ONE_IN: u32;
 
-    fn distort(found: &mut Vec<(usize, Value)>);
+    fn distort(messages: &mut Vec<(usize, Value)>);
 }
 
 /// Correct logs whose polls are distorted.
@@ -17,11 +17,11 @@ pub struct Distorted<D>(D);
 
 impl<D: Distortion> Logs for Distorted<D> {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
-        let mut found = Correct.poll(key, from, cx).await?;
-        if !found.is_empty() && cx.rng().random_ratio(1, D::ONE_IN) {
-            D::distort(&mut found);
+        let mut messages = Correct.poll(key, from, cx).await?;
+        if !messages.is_empty() && cx.rng().random_ratio(1, D::ONE_IN) {
+            D::distort(&mut messages);
         }
-        Ok(found)
+        Ok(messages)
     }
 }
 
@@ -32,8 +32,8 @@ pub struct Skips;
 impl Distortion for Skips {
     const ONE_IN: u32 = 50;
 
-    fn distort(found: &mut Vec<(usize, Value)>) {
-        found.remove(0);
+    fn distort(messages: &mut Vec<(usize, Value)>) {
+        messages.remove(0);
     }
 }
 
@@ -44,9 +44,9 @@ pub struct LeavesGaps;
 impl Distortion for LeavesGaps {
     const ONE_IN: u32 = 50;
 
-    fn distort(found: &mut Vec<(usize, Value)>) {
-        if found.len() > 2 {
-            found.remove(1);
+    fn distort(messages: &mut Vec<(usize, Value)>) {
+        if messages.len() > 2 {
+            messages.remove(1);
         }
     }
 }
@@ -58,8 +58,8 @@ pub struct Reverses;
 impl Distortion for Reverses {
     const ONE_IN: u32 = 50;
 
-    fn distort(found: &mut Vec<(usize, Value)>) {
-        found.reverse();
+    fn distort(messages: &mut Vec<(usize, Value)>) {
+        messages.reverse();
     }
 }
 
@@ -70,16 +70,16 @@ pub struct HidesTheNewest;
 impl Distortion for HidesTheNewest {
     const ONE_IN: u32 = 1;
 
-    fn distort(found: &mut Vec<(usize, Value)>) {
-        found.pop();
+    fn distort(messages: &mut Vec<(usize, Value)>) {
+        messages.pop();
     }
 }
 
 /// Returns no messages on one node, as if that node never received the other nodes' writes.
 #[derive(Default)]
-pub struct DeafNode;
+pub struct EmptyPollsOnOneNode;
 
-impl Logs for DeafNode {
+impl Logs for EmptyPollsOnOneNode {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         match cx.id() {
             "n1" => Ok(Vec::new()),
@@ -90,9 +90,9 @@ impl Logs for DeafNode {
 
 /// Returns messages that the client has already seen.
 #[derive(Default)]
-pub struct GoesBack;
+pub struct RereadsMessages;
 
-impl Logs for GoesBack {
+impl Logs for RereadsMessages {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         let back = usize::from(cx.rng().random_ratio(1, 50));
         Correct.poll(key, from.saturating_sub(back), cx).await
@@ -101,20 +101,20 @@ impl Logs for GoesBack {
 
 /// Returns the next message before it is sent, by guessing it correctly.
 #[derive(Default)]
-pub struct ForeseesMessages;
+pub struct ReturnsUnsentMessages;
 
-impl Logs for ForeseesMessages {
+impl Logs for ReturnsUnsentMessages {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
-        let mut found = Correct.poll(key, from, cx).await?;
-        let guess = found
+        let mut messages = Correct.poll(key, from, cx).await?;
+        let guess = messages
             .last()
             .and_then(|(offset, msg)| Some((offset + 1, msg.as_u64()? + 1)));
         if let Some((offset, msg)) = guess
             && msg <= 16
             && cx.rng().random_ratio(1, 20)
         {
-            found.push((offset, msg.into()));
+            messages.push((offset, msg.into()));
         }
-        Ok(found)
+        Ok(messages)
     }
 }

@@ -23,37 +23,37 @@ impl Logs for LosesOneInAHundred {
     }
 
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
-        let mut found = Correct.poll(key, from, cx).await?;
-        found.retain(|(_, msg)| !msg.is_null());
-        Ok(found)
+        let mut messages = Correct.poll(key, from, cx).await?;
+        messages.retain(|(_, msg)| !msg.is_null());
+        Ok(messages)
     }
 }
 
 /// Retries a send that may have succeeded.
 #[derive(Default)]
-pub struct RepeatsSends;
+pub struct RetriesSends;
 
-impl Logs for RepeatsSends {
+impl Logs for RetriesSends {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
         let append = |log: Option<Log>| {
             let mut log = log.unwrap_or_default();
             log.push(msg.clone());
             log
         };
-        let impatient = cx.lin_kv().within(ms(300));
-        let send = async || impatient.update(key, append).await;
+        let short_timeout_kv = cx.lin_kv().within(ms(300));
+        let send = async || short_timeout_kv.update(key, append).await;
         Ok(cx.retry(Backoff::default(), send).await?.len() - 1)
     }
 }
 
 /// Reports a definite error for a send that may have succeeded.
 #[derive(Default)]
-pub struct DeniesSends;
+pub struct ReportsFalseFailures;
 
-impl Logs for DeniesSends {
+impl Logs for ReportsFalseFailures {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
-        let impatient = tokio::time::timeout(ms(400), Correct.send(key, msg, cx)).await;
-        impatient.unwrap_or_else(|_| Err(Error::temporarily_unavailable("lin-kv is slow")))
+        let result = tokio::time::timeout(ms(400), Correct.send(key, msg, cx)).await;
+        result.unwrap_or_else(|_| Err(Error::temporarily_unavailable("lin-kv is slow")))
     }
 }
 
@@ -69,7 +69,7 @@ impl KeptInMemory {
         log.len() - 1
     }
 
-    fn from(&self, key: &str, from: usize) -> Vec<(usize, Value)> {
+    fn read_from(&self, key: &str, from: usize) -> Vec<(usize, Value)> {
         let logs = self.0.borrow();
         let log = logs.get(key).into_iter().flatten();
         log.cloned().enumerate().skip(from).collect()
@@ -81,7 +81,7 @@ fn is_first(cx: &Context) -> bool {
 }
 
 /// Forwards a send to the first node.
-async fn forward(key: &str, msg: &Value, cx: &Context) -> Result<usize> {
+async fn forward_send(key: &str, msg: &Value, cx: &Context) -> Result<usize> {
     #[derive(Deserialize)]
     struct SendOk {
         offset: usize,
@@ -92,7 +92,7 @@ async fn forward(key: &str, msg: &Value, cx: &Context) -> Result<usize> {
 }
 
 /// Asks the first node for the messages of a key.
-async fn ask(key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
+async fn forward_poll(key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
     #[derive(Deserialize)]
     struct PollOk {
         msgs: BTreeMap<String, Vec<(usize, Value)>>,
@@ -106,14 +106,14 @@ impl Logs for KeptInMemory {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
         match is_first(cx) {
             true => Ok(self.append(key, msg)),
-            false => forward(key, &msg, cx).await,
+            false => forward_send(key, &msg, cx).await,
         }
     }
 
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         match is_first(cx) {
-            true => Ok(self.from(key, from)),
-            false => ask(key, from, cx).await,
+            true => Ok(self.read_from(key, from)),
+            false => forward_poll(key, from, cx).await,
         }
     }
 }

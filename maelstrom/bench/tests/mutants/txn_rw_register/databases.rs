@@ -87,25 +87,27 @@ impl Database for WritesFirst {
 /// This flaw shows up as a cyclic version order. Reads reveal nothing else about the order of writes, so it is the only
 /// anomaly for which this workload rejects a database at read uncommitted.
 #[derive(Default)]
-pub struct AboutToWrite {
+pub struct ReadsPendingWrites {
     next: Cell<u64>,
-    open: RefCell<BTreeMap<u64, Registers>>,
+    pending_writes: RefCell<BTreeMap<u64, Registers>>,
     registers: RefCell<Registers>,
 }
 
-impl Database for AboutToWrite {
+impl Database for ReadsPendingWrites {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
-        let me = self.next.replace(self.next.get() + 1);
-        self.open.borrow_mut().insert(me, last_writes(txn));
+        let txn_id = self.next.replace(self.next.get() + 1);
+        self.pending_writes
+            .borrow_mut()
+            .insert(txn_id, last_writes(txn));
         pause(cx).await;
         let writes = perform(txn, |key| {
-            let open = self.open.borrow();
-            let mut others = open.iter().filter(|(other, _)| **other != me);
-            let theirs = others.find_map(|(_, writes)| writes.get(&key).copied());
-            theirs.or_else(|| self.registers.borrow().get(&key).copied())
+            let pending_writes = self.pending_writes.borrow();
+            let mut others = pending_writes.iter().filter(|(other, _)| **other != txn_id);
+            let other_write = others.find_map(|(_, writes)| writes.get(&key).copied());
+            other_write.or_else(|| self.registers.borrow().get(&key).copied())
         });
         pause(cx).await;
-        self.open.borrow_mut().remove(&me);
+        self.pending_writes.borrow_mut().remove(&txn_id);
         self.registers.borrow_mut().extend(writes);
         Ok(())
     }
@@ -138,11 +140,11 @@ impl Database for ReadsCommitted {
             pause(cx).await;
             let key = step.1;
             let committed = self.0.borrow().get(&key).copied();
-            let held = writes.get(&key).or(seen.get(&key)).copied().or(committed);
-            if let Some(value) = held {
+            let visible_value = writes.get(&key).or(seen.get(&key)).copied().or(committed);
+            if let Some(value) = visible_value {
                 seen.insert(key, value);
             }
-            writes.extend(perform(std::slice::from_mut(step), |_| held));
+            writes.extend(perform(std::slice::from_mut(step), |_| visible_value));
         }
         self.0.borrow_mut().extend(writes);
         Ok(())

@@ -13,9 +13,9 @@ pub(super) struct Lines {
     /// The bytes after the last line break.
     buffer: Vec<u8>,
     /// The number of bytes at the start of the buffer that are known to contain no line break.
-    searched: usize,
+    searched_bytes: usize,
     /// Whether the last line ended with a carriage return, which may be the first half of a CRLF.
-    after_return: bool,
+    follows_carriage_return: bool,
 }
 
 impl Lines {
@@ -32,39 +32,39 @@ impl Lines {
 
     /// Ends the unfinished line and returns it, if there is one.
     pub(super) fn take_unfinished(&mut self) -> Option<String> {
-        self.searched = 0;
+        self.searched_bytes = 0;
         let line = std::mem::take(&mut self.buffer);
-        (!line.is_empty()).then(|| text(&line))
+        (!line.is_empty()).then(|| decode(&line))
     }
 
     /// Takes all complete lines out of the buffer.
     fn split(&mut self) -> Vec<String> {
         let mut lines = Vec::new();
         let mut start = 0;
-        while let Some(length) = memchr2(b'\n', b'\r', &self.buffer[self.searched..]) {
-            let end = self.searched + length;
-            let is_feed = self.buffer[end] == b'\n';
+        while let Some(length) = memchr2(b'\n', b'\r', &self.buffer[self.searched_bytes..]) {
+            let end = self.searched_bytes + length;
+            let is_line_feed = self.buffer[end] == b'\n';
             // Skip the line feed of a CRLF.
-            if !(is_feed && self.after_return && end == start) {
-                lines.push(text(&self.buffer[start..end]));
+            if !(is_line_feed && self.follows_carriage_return && end == start) {
+                lines.push(decode(&self.buffer[start..end]));
             }
-            self.after_return = !is_feed;
+            self.follows_carriage_return = !is_line_feed;
             start = end + 1;
-            self.searched = start;
+            self.searched_bytes = start;
         }
         if start < self.buffer.len() {
-            self.after_return = false;
+            self.follows_carriage_return = false;
         }
         if start > 0 {
             self.buffer.drain(..start);
             self.buffer.shrink_to(KEPT_CAPACITY);
         }
-        self.searched = self.buffer.len();
+        self.searched_bytes = self.buffer.len();
         lines
     }
 }
 
-fn text(bytes: &[u8]) -> String {
+fn decode(bytes: &[u8]) -> String {
     // Try the strict conversion first, because it is several times faster than the lossy conversion.
     String::from_utf8(bytes.to_vec())
         .unwrap_or_else(|_| String::from_utf8_lossy(bytes).into_owned())

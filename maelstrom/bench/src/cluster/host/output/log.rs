@@ -69,25 +69,25 @@ impl NodeLog {
 
     /// Appends lines until the log is full, and counts the bytes that do not fit.
     pub(super) fn append(&mut self, lines: &[String]) {
-        let is_own =
+        let is_log_text =
             |line: &&String| StateUpdate::in_log_line(line).is_none() && !repeats_message(line);
-        remember(&mut self.last, lines.iter().filter(is_own));
+        keep_last_lines(&mut self.last, lines.iter().filter(is_log_text));
         lines.iter().for_each(|line| self.traces.note(line));
-        let mut fitting = 0;
+        let mut fitting_lines = 0;
         for line in lines {
             let length = line.len() as u64 + 1;
             if self.dropped == 0 && self.logged + length <= NODE_LOG_BYTES.get() {
                 self.logged += length;
-                fitting += 1;
+                fitting_lines += 1;
             } else {
                 self.dropped += length;
             }
         }
         if let Some((_, file)) = &mut self.file
-            && fitting > 0
+            && fitting_lines > 0
         {
             // Ignore write errors, such as a full disk, because the run can continue without the log.
-            let _ = file.write_all((lines[..fitting].join("\n") + "\n").as_bytes());
+            let _ = file.write_all((lines[..fitting_lines].join("\n") + "\n").as_bytes());
         }
     }
 }
@@ -110,7 +110,7 @@ impl Drop for NodeLog {
 }
 
 /// Appends `lines` to `last`, truncating each line and keeping only the last [`LAST_LINES`].
-pub(super) fn remember<'a>(
+pub(super) fn keep_last_lines<'a>(
     last: &mut VecDeque<String>,
     lines: impl IntoIterator<Item = &'a String, IntoIter: DoubleEndedIterator>,
 ) {
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn copies_of_messages_and_states_do_not_push_out_the_last_lines() {
-        let own = [
+        let log_lines = [
             "stored 7",
             r#"2026/01/02 15:04:05 No handler for {"src":"c1","dest":"n0","body":{}}"#,
             r#"failed to send {"src":"n0","dest":"n1","body":{}}"#,
@@ -138,11 +138,11 @@ mod tests {
             r#"state {"count":1}"#,
         ];
         let mut log = NodeLog::create(None).unwrap();
-        log.append(&own.map(str::to_owned));
+        log.append(&log_lines.map(str::to_owned));
         for _ in 0..LAST_LINES {
             log.append(&noise.map(str::to_owned));
         }
-        assert_eq!(log.last, own);
+        assert_eq!(log.last, log_lines);
     }
 
     #[test]

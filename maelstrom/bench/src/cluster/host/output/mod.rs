@@ -22,7 +22,7 @@ use crate::limits::{BACKLOG_BYTES, LINE_BYTES, Quota, STDERR_LINE_BYTES};
 use crate::stderr::say;
 use crate::text::cut_off;
 use lines::Lines;
-use log::{NodeLog, remember};
+use log::{NodeLog, keep_last_lines};
 pub(crate) use report::cause_in_log;
 
 /// The number of characters of an overlong line that are quoted in the error message.
@@ -36,9 +36,9 @@ pub(super) struct Outputs {
     /// The total size of all unterminated lines.
     unfinished_bytes: usize,
     /// The lines of stderr that the runner has not taken yet.
-    untaken: Vec<StderrLine>,
-    /// Bounds `untaken`, because a supervised node can write any amount before control returns to the runner.
-    untaken_quota: Quota,
+    pending_stderr: Vec<StderrLine>,
+    /// Bounds `pending_stderr`, because a supervised node can write any amount before control returns to the runner.
+    pending_stderr_quota: Quota,
 }
 
 /// The output of one node.
@@ -82,8 +82,8 @@ impl Outputs {
             nodes: nodes.collect::<Result<_>>()?,
             echoes_stderr: false,
             unfinished_bytes: 0,
-            untaken: Vec::new(),
-            untaken_quota: Quota::STATES,
+            pending_stderr: Vec::new(),
+            pending_stderr_quota: Quota::STATES,
         })
     }
 
@@ -118,7 +118,7 @@ impl Outputs {
                 cut_off(&start, EXCERPT_CHARS)
             );
         }
-        remember(&mut output.last_stdout, &lines);
+        keep_last_lines(&mut output.last_stdout, &lines);
         self.check_backlog()?;
         Ok(lines)
     }
@@ -126,7 +126,7 @@ impl Outputs {
     /// Handles the end of a node's stdout. Returns the last line if it has no line break.
     pub(super) fn end_stdout(&mut self, node: usize) -> Option<String> {
         let line = self.change(node, |output| output.stdout.take_unfinished());
-        remember(&mut self.nodes[node].last_stdout, line.as_slice());
+        keep_last_lines(&mut self.nodes[node].last_stdout, line.as_slice());
         line
     }
 
@@ -155,13 +155,13 @@ impl Outputs {
 
     /// Returns whether there are lines to [take](Outputs::take_stderr).
     pub(super) fn has_stderr(&self) -> bool {
-        !self.untaken.is_empty()
+        !self.pending_stderr.is_empty()
     }
 
     /// Implements [`Host::take_stderr`](super::Host::take_stderr).
     pub(super) fn take_stderr(&mut self) -> Vec<StderrLine> {
-        self.untaken_quota = Quota::STATES;
-        std::mem::take(&mut self.untaken)
+        self.pending_stderr_quota = Quota::STATES;
+        std::mem::take(&mut self.pending_stderr)
     }
 
     /// Implements [`Host::recent_output`](super::Host::recent_output).
@@ -206,12 +206,13 @@ impl Outputs {
 
     fn check_backlog(&self) -> Result<()> {
         if BACKLOG_BYTES.is_exceeded_by(self.unfinished_bytes)
-            && let Some(worst) = self.nodes.iter().max_by_key(|node| node.unfinished_bytes())
+            && let Some(largest_writer) =
+                self.nodes.iter().max_by_key(|node| node.unfinished_bytes())
         {
             bail!(
                 "The nodes wrote more than the limit of {BACKLOG_BYTES} without a line break, {} the most: each \
                  message must end with a line break.",
-                worst.name
+                largest_writer.name
             );
         }
         Ok(())
@@ -224,9 +225,9 @@ impl Outputs {
             if self.echoes_stderr {
                 say(format_args!("{name}: {line}"));
             }
-            if self.untaken_quota.admit(line.len()) {
+            if self.pending_stderr_quota.admit(line.len()) {
                 let text = line.clone();
-                self.untaken.push(StderrLine { node, at, text });
+                self.pending_stderr.push(StderrLine { node, at, text });
             }
         }
     }

@@ -6,7 +6,7 @@ use crate::text::{first_chars, repeats_message};
 const CHARS_MAX: usize = 200;
 
 /// The prefixes that start a stack trace, by language.
-const HEADS: [&str; 9] = [
+const TRACE_PREFIXES: [&str; 9] = [
     "Traceback (most recent call last)", // Python
     "Exception in thread \"",            // JVM (Python's similar line has no quotation mark)
     "Unhandled exception",               // C#, Dart
@@ -40,8 +40,9 @@ impl Traces {
         // JVM languages, C# and JavaScript print a stack frame as "   at function (file:line)".
         let is_stack_frame =
             is_indented && line.trim_start().starts_with("at ") && line.contains(['(', ':']);
-        let is_rust = line.starts_with("thread '") && line.contains("panicked at");
-        let is_head = is_rust || HEADS.iter().any(|head| line.starts_with(head));
+        let is_rust_panic = line.starts_with("thread '") && line.contains("panicked at");
+        let starts_trace =
+            is_rust_panic || TRACE_PREFIXES.iter().any(|prefix| line.starts_with(prefix));
         if self.awaits_message && !is_indented && !line.trim().is_empty() {
             self.awaits_message = false;
             let first = self.found.as_mut().filter(|(count, _)| *count == 1);
@@ -50,9 +51,9 @@ impl Traces {
                 *trace += " ";
                 *trace += &shortened(line);
             }
-        } else if is_head {
+        } else if starts_trace {
             self.begin(line);
-            self.awaits_message = is_rust || line.starts_with("Traceback");
+            self.awaits_message = is_rust_panic || line.starts_with("Traceback");
             // The frames that follow belong to this trace.
             self.is_in_stack = true;
         } else if is_stack_frame && !self.is_in_stack {

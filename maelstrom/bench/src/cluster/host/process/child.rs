@@ -50,10 +50,10 @@ impl Process {
         is_watched: bool,
         guard: Option<&Guard>,
     ) -> Result<Process> {
-        let start = |program: &Path, first: Option<&Path>| {
+        let start = |program: &Path, script: Option<&Path>| {
             node_command(program, data, is_watched)
                 .envs(guard.map(|guard| (MARKER, guard.run_id())))
-                .args(first)
+                .args(script)
                 .args(&command.arguments)
                 .stdin(Stdio::piped())
                 .stdout(Stdio::piped())
@@ -203,10 +203,10 @@ pub(super) enum Chunk<'a> {
 
 /// Reads from a pipe, and drops the pipe at end of file.
 fn read_chunk<'a>(pipe: &mut Option<impl Read>, buffer: &'a mut [u8]) -> Chunk<'a> {
-    let Some(open) = pipe else {
+    let Some(reader) = pipe else {
         return Chunk::Nothing;
     };
-    match open.read(buffer) {
+    match reader.read(buffer) {
         Ok(count @ 1..) => Chunk::Bytes(&buffer[..count]),
         Err(error) if error.kind() == ErrorKind::WouldBlock => Chunk::Nothing,
         Err(error) if error.kind() == ErrorKind::Interrupted => Chunk::Bytes(&[]),

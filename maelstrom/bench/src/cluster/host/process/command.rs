@@ -45,43 +45,48 @@ impl Command {
     ///
     /// Returns an error if the file does not exist or cannot be executed.
     pub fn new(program: &Path, arguments: Vec<String>) -> Result<Command> {
-        let shown = program.display();
+        let display_path = program.display();
         // Do not resolve symlinks: Python finds its virtual environment through the path of the link.
         let program = std::path::absolute(program)
             .and_then(|path| path.metadata().map(|_| path))
             .with_context(|| {
                 if program.components().count() > 1 {
                     return format!(
-                        "cannot run {shown} (--bin); build it first, or correct the path"
+                        "cannot run {display_path} (--bin); build it first, or correct the path"
                     );
                 }
                 // A bare name such as `echo` rarely means the program on the PATH, so suggest that program instead of
                 // running it.
                 let found = on_path(program).map(|path| format!(", such as {}", path.display()));
                 let example = found.unwrap_or_default();
-                format!("cannot run {shown}: expected the path of a program (--bin){example}")
+                format!(
+                    "cannot run {display_path}: expected the path of a program (--bin){example}"
+                )
             })?;
         if program.is_dir() {
-            bail!("cannot run {shown}: it is a directory, expected a program (--bin)");
+            bail!("cannot run {display_path}: it is a directory, expected a program (--bin)");
         }
         if rustix::fs::access(&program, rustix::fs::Access::EXEC_OK).is_err() {
             let extension = program.extension().unwrap_or_default();
-            if COMPILED_LANGUAGES.iter().any(|known| extension == *known) {
+            if COMPILED_LANGUAGES
+                .iter()
+                .any(|language| extension == *language)
+            {
                 bail!(
-                    "cannot run {shown}: it is source code. Build it, and give the program to --bin"
+                    "cannot run {display_path}: it is source code. Build it, and give the program to --bin"
                 );
             }
-            bail!("cannot run {shown}: it is not executable (try: chmod +x {shown})");
+            bail!("cannot run {display_path}: it is not executable (try: chmod +x {display_path})");
         }
         if let Some(problem) = super::executable::foreign_system(&program) {
-            bail!("cannot run {shown}: {problem}");
+            bail!("cannot run {display_path}: {problem}");
         }
         Ok(Command { program, arguments })
     }
 
     /// Explains why an existing program could not be started.
     pub(in crate::cluster::host) fn explain(&self, error: std::io::Error) -> anyhow::Error {
-        let shown = self.program.display();
+        let display_path = self.program.display();
         let interpreter = interpreter(&self.program);
         match interpreter {
             // The program itself exists, so `NotFound` must refer to its interpreter.
@@ -92,11 +97,11 @@ impl Command {
                     ""
                 };
                 anyhow::anyhow!(
-                    "cannot run {shown}: its first line names the interpreter {interpreter:?}, \
+                    "cannot run {display_path}: its first line names the interpreter {interpreter:?}, \
                      which does not exist{hint}"
                 )
             }
-            _ => anyhow::Error::new(error).context(format!("cannot run {shown}")),
+            _ => anyhow::Error::new(error).context(format!("cannot run {display_path}")),
         }
     }
 
@@ -131,7 +136,7 @@ pub(in crate::cluster::host) fn node_command(
 /// Returns the first program of this name in the directories of the `PATH`.
 pub fn on_path(name: &Path) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
-    let mut files = std::env::split_paths(&path).map(|place| place.join(name));
+    let mut files = std::env::split_paths(&path).map(|directory| directory.join(name));
     files.find(|file| {
         file.is_file() && rustix::fs::access(file, rustix::fs::Access::EXEC_OK).is_ok()
     })

@@ -8,13 +8,13 @@ use rustix::process::{Resource, getrlimit};
 
 /// The run may use `1 / PARTS` of the address space. The rest is for checking the history, rendering the reports, and
 /// memory that the allocator reserves but does not use.
-const PARTS: u64 = 4;
+const SHARE_DIVISOR: u64 = 4;
 
 /// Fails if the run has used its share of a limited address space. It never fails without `/proc`.
 pub(super) fn check() -> Result<()> {
     if let Some(limit) = getrlimit(Resource::As).current
         && let Some(resident) = resident_bytes()
-        && resident > limit / PARTS
+        && resident > limit / SHARE_DIVISOR
     {
         bail!(
             "The run takes {} MiB of memory, and the rest of the limit of {} MiB (ulimit -v) is needed to \

@@ -28,7 +28,7 @@ use crate::clock::Clock;
 use crate::limits::BACKLOG_BYTES;
 use child::{Chunk, Pipe, Process};
 use guard::Guard;
-use waker::Wakes;
+use waker::WakeReceiver;
 
 pub use command::{Command, on_path};
 pub(super) use command::{SHELL_HINT, node_command};
@@ -79,7 +79,7 @@ pub struct ProcessHost {
     is_overloaded: bool,
     interrupts: Interrupts,
     /// The receiving end of the wake-up pipe, or `None` if no other thread can wake the host.
-    wakes: Option<Wakes>,
+    wake_receiver: Option<WakeReceiver>,
     guard: Option<Guard>,
     /// Whether nodes are asked to report their state.
     watches_states: bool,
@@ -103,13 +103,13 @@ impl ProcessHost {
     /// Returns an error if the files cannot be created or the signal handlers cannot be installed.
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
     pub fn new(command: Command, names: &[String], log_dir: &Path) -> Result<ProcessHost> {
-        let shown = |path: &Path| path.display().to_string();
+        let display_path = |path: &Path| path.display().to_string();
         raise_file_limit(names.len());
         let outputs = Outputs::create(names, Some(log_dir))?;
         let data_dir = std::path::absolute(log_dir.with_file_name("node-data"))?;
         let node = |(name, file_name): (&String, String)| -> Result<Node> {
             let data = data_dir.join(&file_name);
-            std::fs::create_dir_all(&data).with_context(|| shown(&data))?;
+            std::fs::create_dir_all(&data).with_context(|| display_path(&data))?;
             Ok(Node {
                 name: name.clone(),
                 data,
@@ -131,7 +131,7 @@ impl ProcessHost {
             unread_bytes: 0,
             is_overloaded: false,
             interrupts: Interrupts::watch()?,
-            wakes: None,
+            wake_receiver: None,
             guard: Guard::start(),
             watches_states: false,
             is_canceled: Arc::default(),
@@ -162,8 +162,8 @@ impl ProcessHost {
     ///
     /// Returns an error if a pipe cannot be created.
     pub fn waker(&mut self) -> Result<Waker> {
-        let (waker, wakes) = Wakes::new()?;
-        self.wakes = Some(wakes);
+        let (waker, wake_receiver) = WakeReceiver::new()?;
+        self.wake_receiver = Some(wake_receiver);
         Ok(waker)
     }
 
@@ -194,12 +194,12 @@ impl ProcessHost {
     fn check_backlog(&self) -> Result<()> {
         let unread = |node: &&Node| node.process.as_ref().map(Process::unread_bytes);
         if self.is_overloaded
-            && let Some(worst) = self.nodes.iter().max_by_key(unread)
+            && let Some(slowest_reader) = self.nodes.iter().max_by_key(unread)
         {
             bail!(
                 "The nodes left more than the limit of {BACKLOG_BYTES} of messages unread, {} the most: does \
                  it read its stdin, and does a node send messages in a loop?",
-                worst.name
+                slowest_reader.name
             );
         }
         Ok(())
@@ -228,7 +228,7 @@ impl ProcessHost {
             }
         }
         // Add the waker last, so that the indices of `fds` match those of `pipes`.
-        fds.extend(self.wakes.as_ref().map(Wakes::watch));
+        fds.extend(self.wake_receiver.as_ref().map(WakeReceiver::watch));
         match rustix::event::poll(&mut fds, Some(&timeout)) {
             Ok(_) | Err(rustix::io::Errno::INTR) => {}
             Err(error) => return Err(error).context("waiting for the nodes' pipes"),
@@ -243,8 +243,8 @@ impl ProcessHost {
                 self.read(node, pipe)?;
             }
         }
-        if let (true, Some(wakes)) = (is_woken, &self.wakes) {
-            wakes.clear();
+        if let (true, Some(wake_receiver)) = (is_woken, &self.wake_receiver) {
+            wake_receiver.clear();
             self.events.push_back(Event::Woken);
         }
         Ok(())
@@ -291,11 +291,11 @@ impl ProcessHost {
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
     fn check_exits(&mut self) -> Result<()> {
         let now = Instant::now();
-        let closed = |node: &Node| {
+        let has_closed_stdout = |node: &Node| {
             let process = node.process.as_ref();
             process.is_some_and(|process| process.stdout.is_none())
         };
-        if now < self.next_exit_check && !self.nodes.iter().any(closed) {
+        if now < self.next_exit_check && !self.nodes.iter().any(has_closed_stdout) {
             return Ok(());
         }
         memory::check()?;
@@ -362,7 +362,7 @@ impl Host for ProcessHost {
     fn start(&mut self, node: usize) -> Result<()> {
         // Check for an interrupt here, because thousands of nodes take a while to start. Skip the check for a live
         // cluster, which handles interrupts only while it waits.
-        if self.interrupts.arrived() && self.wakes.is_none() {
+        if self.interrupts.arrived() && self.wake_receiver.is_none() {
             return Err(Interrupted.into());
         }
         self.outputs.begin(node);

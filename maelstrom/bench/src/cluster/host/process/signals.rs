@@ -2,8 +2,8 @@
 //!
 //! While an [`Interrupts`] exists, a signal requests a graceful shutdown: the run stops, and its history is checked and
 //! saved. `timeout` signals a program and then its whole group, and people press Ctrl-C several times, so signals
-//! within [`SAME_REQUEST`] of the first count as one request. A later signal terminates this process, because the user
-//! does not want to wait for the analysis. Without an [`Interrupts`], every signal terminates the process.
+//! within [`DEBOUNCE_WINDOW`] of the first count as one request. A later signal terminates this process, because the
+//! user does not want to wait for the analysis. Without an [`Interrupts`], every signal terminates the process.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -16,7 +16,7 @@ use signal_hook::iterator::Signals;
 use signal_hook::{flag, low_level};
 
 /// The period after a signal during which further signals are ignored.
-const SAME_REQUEST: Duration = Duration::from_secs(1);
+const DEBOUNCE_WINDOW: Duration = Duration::from_secs(1);
 
 /// The state of the signal handlers. It is global because handlers cannot be removed without leaving the signal
 /// ignored.
@@ -67,12 +67,12 @@ impl Interrupts {
         }
         let state = self.0.state();
         let requested_at = state.requested_at.filter(|_| state.is_handled);
-        requested_at.is_none_or(|requested_at| requested_at.elapsed() >= SAME_REQUEST)
+        requested_at.is_none_or(|requested_at| requested_at.elapsed() >= DEBOUNCE_WINDOW)
     }
 
     /// Sets a callback that runs just before a second request terminates this process.
-    pub fn before_the_end(&self, act: impl FnOnce() + Send + 'static) {
-        self.0.state().exit_hook = Some(Box::new(act));
+    pub fn before_the_end(&self, hook: impl FnOnce() + Send + 'static) {
+        self.0.state().exit_hook = Some(Box::new(hook));
     }
 
     /// Runs `work` without letting a second request interrupt it. Removes the callback that was set with
@@ -119,7 +119,7 @@ impl Handlers {
         let now = Instant::now();
         if state.watchers > 0 {
             let requested_at = *state.requested_at.get_or_insert(now);
-            if now - requested_at < SAME_REQUEST {
+            if now - requested_at < DEBOUNCE_WINDOW {
                 return;
             }
             if std::mem::take(&mut state.is_handled) {
@@ -129,8 +129,8 @@ impl Handlers {
         }
         let exit_hook = state.exit_hook.take();
         drop(state);
-        if let Some(act) = exit_hook {
-            act();
+        if let Some(hook) = exit_hook {
+            hook();
         }
         // Exit explicitly as PID 1, the first process of a container, because signals do not terminate that process.
         if std::process::id() == 1 {

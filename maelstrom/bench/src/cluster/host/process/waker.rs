@@ -19,19 +19,19 @@ impl Waker {
 }
 
 /// The host's end of the wake-up pipe.
-pub(super) struct Wakes(PipeReader);
+pub(super) struct WakeReceiver(PipeReader);
 
-impl Wakes {
+impl WakeReceiver {
     /// Creates both ends.
     ///
     /// # Errors
     ///
     /// Returns an error if the pipe cannot be created.
-    pub(super) fn new() -> Result<(Waker, Wakes)> {
+    pub(super) fn new() -> Result<(Waker, WakeReceiver)> {
         let (reader, writer) = std::io::pipe().context("creating a pipe")?;
         rustix::io::ioctl_fionbio(&reader, true).context("making a pipe non-blocking")?;
         rustix::io::ioctl_fionbio(&writer, true).context("making a pipe non-blocking")?;
-        Ok((Waker(Arc::new(writer)), Wakes(reader)))
+        Ok((Waker(Arc::new(writer)), WakeReceiver(reader)))
     }
 
     pub(super) fn watch(&self) -> PollFd<'_> {

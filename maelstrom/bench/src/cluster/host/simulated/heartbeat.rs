@@ -38,15 +38,15 @@ pub(super) struct Heartbeat {
 }
 
 /// The watcher's record of a host.
-struct Watched {
+struct WatchedHost {
     heartbeat: Weak<Heartbeat>,
     beats: u64,
     /// The number of checks since `beats` was first seen with this value.
-    unchanged: u32,
+    checks_without_progress: u32,
     is_stuck: bool,
 }
 
-static HOSTS: Mutex<Vec<Watched>> = Mutex::new(Vec::new());
+static HOSTS: Mutex<Vec<WatchedHost>> = Mutex::new(Vec::new());
 
 impl Heartbeat {
     /// Creates the heartbeat of a host, and starts to watch it.
@@ -62,17 +62,17 @@ impl Heartbeat {
         heartbeat
     }
 
-    fn new(seed: Seed, names: &[String]) -> (Arc<Heartbeat>, Watched) {
+    fn new(seed: Seed, names: &[String]) -> (Arc<Heartbeat>, WatchedHost) {
         let heartbeat = Arc::new(Heartbeat {
             seed,
             names: names.to_vec(),
             beats: AtomicU64::new(0),
             node: AtomicU64::new(0),
         });
-        let watched = Watched {
+        let watched = WatchedHost {
             heartbeat: Arc::downgrade(&heartbeat),
             beats: 0,
-            unchanged: 0,
+            checks_without_progress: 0,
             is_stuck: false,
         };
         (heartbeat, watched)
@@ -101,38 +101,42 @@ impl Heartbeat {
     }
 }
 
-fn hosts() -> MutexGuard<'static, Vec<Watched>> {
+fn hosts() -> MutexGuard<'static, Vec<WatchedHost>> {
     HOSTS.lock().expect("watching hosts does not panic")
 }
 
 fn watch_all() {
-    let mut only_stuck_for = 0;
+    let mut all_stuck_checks = 0;
     loop {
         std::thread::sleep(CHECK_INTERVAL);
         let mut hosts = hosts();
-        hosts.retain_mut(Watched::check);
-        let only_stuck = !hosts.is_empty() && hosts.iter().all(|host| host.is_stuck);
+        hosts.retain_mut(WatchedHost::check);
+        let are_all_stuck = !hosts.is_empty() && hosts.iter().all(|host| host.is_stuck);
         drop(hosts);
-        only_stuck_for = if only_stuck { only_stuck_for + 1 } else { 0 };
-        if only_stuck_for > GRACE_CHECKS {
+        all_stuck_checks = if are_all_stuck {
+            all_stuck_checks + 1
+        } else {
+            0
+        };
+        if all_stuck_checks > GRACE_CHECKS {
             std::process::exit(EXIT_STATUS);
         }
     }
 }
 
-impl Watched {
+impl WatchedHost {
     /// Checks whether the host makes progress. Returns whether it still exists.
     fn check(&mut self) -> bool {
         let Some(heartbeat) = self.heartbeat.upgrade() else {
             return false;
         };
         let beats = heartbeat.beats.load(Ordering::Relaxed);
-        self.unchanged += 1;
+        self.checks_without_progress += 1;
         if beats != self.beats {
-            (self.beats, self.unchanged, self.is_stuck) = (beats, 0, false);
+            (self.beats, self.checks_without_progress, self.is_stuck) = (beats, 0, false);
         }
         let in_poll = beats % 2 == 1;
-        if in_poll && !self.is_stuck && self.unchanged > MAX_POLL_CHECKS {
+        if in_poll && !self.is_stuck && self.checks_without_progress > MAX_POLL_CHECKS {
             self.is_stuck = true;
             heartbeat.report();
         }

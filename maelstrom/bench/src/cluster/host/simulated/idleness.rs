@@ -9,28 +9,28 @@ use std::task::Waker;
 /// host checks it.
 #[derive(Default)]
 pub(super) struct Idleness {
-    is_noted: AtomicBool,
+    was_idle: AtomicBool,
     watcher: Mutex<Option<Waker>>,
 }
 
 impl Idleness {
     /// Wakes `watcher` the next time that all tasks are idle.
     pub(super) fn watch(&self, watcher: Option<Waker>) {
-        self.is_noted.store(false, Ordering::Relaxed);
+        self.was_idle.store(false, Ordering::Relaxed);
         *self.watcher() = watcher;
     }
 
     /// Records that all tasks are idle.
-    pub(super) fn note(&self) {
+    pub(super) fn record_idle(&self) {
         if let Some(watcher) = self.watcher().take() {
-            self.is_noted.store(true, Ordering::Relaxed);
+            self.was_idle.store(true, Ordering::Relaxed);
             watcher.wake();
         }
     }
 
     /// Returns whether all tasks were idle since the last [`watch`](Idleness::watch).
-    pub(super) fn is_noted(&self) -> bool {
-        self.is_noted.load(Ordering::Relaxed)
+    pub(super) fn was_idle(&self) -> bool {
+        self.was_idle.load(Ordering::Relaxed)
     }
 
     fn watcher(&self) -> std::sync::MutexGuard<'_, Option<Waker>> {

@@ -92,20 +92,20 @@ pub struct SimulatedHost {
     origin: Instant,
     now: Duration,
     /// The number of lines that each node has written since the clock last advanced.
-    lines_at_once: Vec<u64>,
+    lines_this_instant: Vec<u64>,
     /// The number of bytes queued for the nodes since they last ran.
     unread_bytes: usize,
     /// Whether to print the nodes' log lines.
     verbose: bool,
     /// The lines logged since the clock last advanced, stamped with tokio's time.
-    logging: Rc<RefCell<Vec<StderrLine>>>,
+    unstamped_lines: Rc<RefCell<Vec<StderrLine>>>,
     /// Earlier log lines, stamped with the exact time.
-    logged: Vec<StderrLine>,
+    stamped_lines: Vec<StderrLine>,
 }
 
 /// A running node.
 struct Node {
-    number: u64,
+    incarnation: u64,
     to_node: mpsc::UnboundedSender<Vec<u8>>,
     gate: Rc<Gate>,
 }
@@ -118,7 +118,7 @@ impl SimulatedHost {
         let runtime = Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
-            .on_thread_park(move || on_park.note())
+            .on_thread_park(move || on_park.record_idle())
             .build()
             .context("building the simulation's runtime")?;
         let origin = runtime.block_on(async { Instant::now() });
@@ -140,11 +140,11 @@ impl SimulatedHost {
             output,
             origin,
             now: Duration::ZERO,
-            lines_at_once: vec![0; names.len()],
+            lines_this_instant: vec![0; names.len()],
             unread_bytes: 0,
             verbose: false,
-            logging: Rc::default(),
-            logged: Vec::new(),
+            unstamped_lines: Rc::default(),
+            stamped_lines: Vec::new(),
         })
     }
 
@@ -161,13 +161,14 @@ impl SimulatedHost {
     }
 
     /// Stamps the latest log lines with the exact time, which can be slightly before tokio's time.
-    fn note_stderr(&mut self) {
+    fn stamp_log_lines(&mut self) {
         let now = self.now;
-        let mut logging = self.logging.borrow_mut();
-        self.logged.extend(logging.drain(..).map(|line| StderrLine {
-            at: line.at.min(now),
-            ..line
-        }));
+        let mut unstamped_lines = self.unstamped_lines.borrow_mut();
+        self.stamped_lines
+            .extend(unstamped_lines.drain(..).map(|line| StderrLine {
+                at: line.at.min(now),
+                ..line
+            }));
     }
 
     /// Runs a future, such as a fault script, alongside the nodes and on their clock.
@@ -189,7 +190,7 @@ impl SimulatedHost {
                     self.names[node]
                 )));
             }
-            if self.idleness.is_noted() {
+            if self.idleness.was_idle() {
                 return Poll::Ready(Ok(None));
             }
             self.idleness.watch(Some(cx.waker().clone()));
@@ -198,7 +199,7 @@ impl SimulatedHost {
     }
 
     /// Advances time until a node produces output or the deadline `until` is reached.
-    fn pass_time(&mut self, until: Option<Duration>) -> Option<Output> {
+    fn advance_time(&mut self, until: Option<Duration>) -> Option<Output> {
         let deadline = self.origin + until.unwrap_or(FAR_FUTURE);
         self.runtime.block_on(self.tasks.run_until(async {
             tokio::select! {
@@ -210,7 +211,7 @@ impl SimulatedHost {
     }
 
     fn tokio_now(&self) -> Duration {
-        let _inside = self.runtime.enter();
+        let _runtime_guard = self.runtime.enter();
         Instant::now() - self.origin
     }
 
@@ -224,12 +225,12 @@ impl SimulatedHost {
                     return Ok(Event::TimeReached);
                 }
                 None => {
-                    self.note_stderr();
+                    self.stamp_log_lines();
                     self.instants.advance();
-                    let output = self.pass_time(until);
+                    let output = self.advance_time(until);
                     let now = self.tokio_now();
                     self.now = self.now.max(until.map_or(now, |until| now.min(until)));
-                    self.lines_at_once.fill(0);
+                    self.lines_this_instant.fill(0);
                     match output {
                         Some(output) => output,
                         None if until.is_none() => {
@@ -247,19 +248,21 @@ impl SimulatedHost {
 
     /// Converts an output to an event. Returns `None` if the node has since been killed.
     fn event(&mut self, output: Output) -> Result<Option<Event>> {
-        let (node, number) = match &output {
-            Output::Line(node, number, _) | Output::Ended(node, number, _) => (*node, *number),
+        let (node, incarnation) = match &output {
+            Output::Line(node, incarnation, _) | Output::Ended(node, incarnation, _) => {
+                (*node, *incarnation)
+            }
         };
         if self.nodes[node]
             .as_ref()
-            .is_none_or(|running| running.number != number)
+            .is_none_or(|running| running.incarnation != incarnation)
         {
             return Ok(None);
         }
         match output {
             Output::Line(node, _, line) => {
-                self.lines_at_once[node] += 1;
-                if self.lines_at_once[node] > MAX_LINES {
+                self.lines_this_instant[node] += 1;
+                if self.lines_this_instant[node] > MAX_LINES {
                     bail!(
                         "node {} wrote {MAX_LINES} lines without letting time pass",
                         self.names[node]
@@ -268,9 +271,9 @@ impl SimulatedHost {
                 Ok(Some(Event::Line { node, line }))
             }
             Output::Ended(node, _, problem) => {
-                let how = problem.map_or_else(String::new, |problem| format!(": {problem}"));
+                let cause = problem.map_or_else(String::new, |problem| format!(": {problem}"));
                 let report = format!(
-                    "Node {} ended before the test was over{how}",
+                    "Node {} ended before the test was over{cause}",
                     self.names[node]
                 );
                 self.nodes[node] = None;
@@ -295,12 +298,12 @@ impl Host for SimulatedHost {
     #[expect(clippy::print_stderr, reason = "the test harness captures it")]
     fn start(&mut self, node: usize) -> Result<()> {
         // Compute the incarnation number per node, so that it does not depend on the order in which nodes restart.
-        let number = node as u64 + self.starts[node] * self.names.len() as u64;
+        let incarnation = node as u64 + self.starts[node] * self.names.len() as u64;
         self.starts[node] += 1;
         let (to_node, inbound) = mpsc::unbounded_channel();
         let outbound = Lines {
             node,
-            number,
+            incarnation,
             output: self.output.clone(),
         };
         let link = Link {
@@ -309,7 +312,7 @@ impl Host for SimulatedHost {
         };
         let (origin, offset) = (self.origin, self.clock_offsets_ms[node].clone());
         let (name, verbose) = (self.names[node].clone(), self.verbose);
-        let logging = self.logging.clone();
+        let unstamped_lines = self.unstamped_lines.clone();
         let seams = Seams {
             wall_clock: Rc::new(move || {
                 let (true_time, offset_ms) = (EPOCH + origin.elapsed(), offset.get());
@@ -320,9 +323,9 @@ impl Host for SimulatedHost {
                     true_time + offset
                 }
             }),
-            seed: self.seed.derive(&number.to_string()).0,
+            seed: self.seed.derive(&incarnation.to_string()).0,
             log: Rc::new(move |line| {
-                logging
+                unstamped_lines
                     .borrow_mut()
                     .extend(line.lines().map(|text| StderrLine {
                         node,
@@ -334,9 +337,9 @@ impl Host for SimulatedHost {
                 }
             }),
         };
-        let served = (self.factory.0)(link, seams);
+        let node_future = (self.factory.0)(link, seams);
         // Each node has its own set of tasks, so that the tasks it spawns pause and end with it.
-        let served = async move { LocalSet::new().run_until(served).await };
+        let node_future = async move { LocalSet::new().run_until(node_future).await };
         let gate = Rc::new(Gate::default());
         let gated = Gated {
             node,
@@ -346,16 +349,16 @@ impl Host for SimulatedHost {
             panic: self.panic.clone(),
             instant: 0,
             polls: 0,
-            inner: Box::pin(served),
+            inner: Box::pin(node_future),
         };
         let output = self.output.clone();
         self.tasks.spawn_local(async move {
             let problem = gated.await.err().map(|error| format!("{error:#}"));
             // Ignore the error, which means that the run is over and the receiver was dropped.
-            let _ = output.send(Output::Ended(node, number, problem));
+            let _ = output.send(Output::Ended(node, incarnation, problem));
         });
         self.nodes[node] = Some(Node {
-            number,
+            incarnation,
             to_node,
             gate,
         });
@@ -413,7 +416,7 @@ impl Host for SimulatedHost {
     }
 
     fn take_stderr(&mut self) -> Vec<StderrLine> {
-        self.note_stderr();
-        std::mem::take(&mut self.logged)
+        self.stamp_log_lines();
+        std::mem::take(&mut self.stamped_lines)
     }
 }

@@ -13,7 +13,7 @@ pub(super) enum Output {
 /// A node's stdout, which forwards each line to the host.
 pub(super) struct Lines {
     pub(super) node: usize,
-    pub(super) number: u64,
+    pub(super) incarnation: u64,
     pub(super) output: mpsc::UnboundedSender<Output>,
 }
 
@@ -23,7 +23,7 @@ impl Write for Lines {
             .map_err(io::Error::other)?
             .lines()
         {
-            let line = Output::Line(self.node, self.number, line.to_owned());
+            let line = Output::Line(self.node, self.incarnation, line.to_owned());
             self.output
                 .send(line)
                 .map_err(|_| io::ErrorKind::BrokenPipe)?;

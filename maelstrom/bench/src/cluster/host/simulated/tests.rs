@@ -4,8 +4,8 @@ use super::*;
 /// tokio could change that order.
 #[test]
 fn time_stands_still_while_tasks_wait_for_timers() {
-    let make = NodeFactory::new(|_: &Context| Unused);
-    let mut host = SimulatedHost::new(make, &["n0".to_owned()], Seed(1)).unwrap();
+    let factory = NodeFactory::new(|_: &Context| IdleNode);
+    let mut host = SimulatedHost::new(factory, &["n0".to_owned()], Seed(1)).unwrap();
     let woken = Rc::new(Cell::new(false));
     let flag = woken.clone();
     host.spawn(async move {
@@ -23,9 +23,9 @@ fn time_stands_still_while_tasks_wait_for_timers() {
     assert!(woken.get());
 }
 
-struct Unused;
+struct IdleNode;
 
-impl glomers::Node for Unused {
+impl glomers::Node for IdleNode {
     type Request = serde_json::Value;
     type Reply = ();
 

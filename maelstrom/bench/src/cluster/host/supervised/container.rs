@@ -14,7 +14,7 @@ pub(super) fn instructions() -> String {
 /// Returns the instructions for an architecture. `arch` must be the machine's native architecture, because an emulated
 /// container has no ptrace.
 fn instructions_for(arch: &str, repository: &str, clone: Option<&Path>) -> String {
-    let (place, source) = match clone {
+    let (location_hint, source) = match clone {
         Some(clone) => {
             let clone = clone.display().to_string().replace('\'', r"'\''");
             ("", format!("-f '{clone}/Containerfile' '{clone}'"))
@@ -35,7 +35,7 @@ fn instructions_for(arch: &str, repository: &str, clone: Option<&Path>) -> Strin
     // Mount the working directory with the same path and owner, so that the reports and replay commands work outside
     // the container too.
     format!(
-        "Simulation needs Linux with ptrace, which a container provides. Build Eddy's image once{place}:\n  \
+        "Simulation needs Linux with ptrace, which a container provides. Build Eddy's image once{location_hint}:\n  \
          docker build --platform linux/{arch} -t eddy {source}\n\
          This alias then runs eddy in the container, on the current directory:\n  \
          alias eddy='docker run --rm -it --platform linux/{arch} --security-opt seccomp=unconfined \
@@ -54,7 +54,7 @@ mod tests {
     const PLACEHOLDER: &str = "https://repository.invalid/glomers";
 
     /// Pastes the commands into a shell whose `docker` prints its arguments, each in brackets.
-    fn pasted(instructions: &str) -> String {
+    fn run_in_shell(instructions: &str) -> String {
         let commands: Vec<&str> = instructions
             .lines()
             .filter(|line| line.starts_with("  ") && line.contains("docker"))
@@ -71,7 +71,7 @@ mod tests {
     #[test]
     fn pasted_commands_build_and_run_our_image_for_the_given_processor() {
         let clone = Path::new("/Ann's code/glomers");
-        let calls = pasted(&instructions_for("arm64", PLACEHOLDER, Some(clone)));
+        let calls = run_in_shell(&instructions_for("arm64", PLACEHOLDER, Some(clone)));
         for arguments in [
             "[build][--platform][linux/arm64][-t][eddy][-f][/Ann's code/glomers/Containerfile][/Ann's code/glomers]",
             "[run][--rm][-it][--platform][linux/arm64][--security-opt][seccomp=unconfined]",
@@ -86,7 +86,7 @@ mod tests {
         let text = instructions_for("amd64", "https://example.com/glomers", None);
         let version = env!("CARGO_PKG_VERSION");
         let source = format!("[https://example.com/glomers.git#v{version}]");
-        assert!(pasted(&text).contains(&source), "{text}");
+        assert!(run_in_shell(&text).contains(&source), "{text}");
 
         let text = instructions_for("amd64", PLACEHOLDER, None);
         assert!(text.contains("in a clone") && !text.contains("invalid"));

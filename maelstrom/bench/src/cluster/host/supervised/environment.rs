@@ -78,10 +78,10 @@ pub(super) fn replayable_command(command: &Command, file_name: &str) -> std::pro
     let mut variables: BTreeMap<OsString, OsString> = std::env::vars_os()
         .filter(|(name, _)| !describes_session(&name.to_string_lossy()))
         .collect();
-    let own = node
+    let node_variables = node
         .get_envs()
         .filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned())));
-    variables.extend(own);
+    variables.extend(node_variables);
     pad(&mut variables);
     node.env_clear().envs(variables);
     node

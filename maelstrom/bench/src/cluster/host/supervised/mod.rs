@@ -155,11 +155,11 @@ impl SupervisedHost {
     fn run(&mut self, number: usize) -> Result<()> {
         let (now, node) = (self.now, &mut self.nodes[number]);
         let process = node.process.as_mut().expect("only a running node is due");
-        let ran = process.run(now);
+        let run_result = process.run(now);
         let guest = &mut process.guest;
         self.outputs.stderr(number, &guest.take_stderr(), now)?;
         let mut lines = self.outputs.stdout(number, &guest.take_stdout())?;
-        ran.map_err(|error| CannotSimulate::node(&node.name, error))?;
+        run_result.map_err(|error| CannotSimulate::node(&node.name, error))?;
         let exit = guest.exit_status().map(|status| {
             lines.extend(self.outputs.end_stdout(number));
             self.outputs.end_stderr(number, now);

@@ -14,7 +14,7 @@ use super::environment::{Machine, caching_command};
 use crate::host::{Command, Interrupted, Interrupts};
 
 /// The virtual time that a program has to read its input. It equals the timeout for `init`.
-const MAX_START: Duration = Duration::from_secs(10);
+const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of warm-up starts. A start that creates a file is followed by another, because `uv run` fills its
 /// cache in two steps. More starts would not help a program that creates a file every time.
@@ -51,7 +51,7 @@ fn start_creates_files(
         return Ok(false);
     };
     guest.write_stdin(b" ");
-    while let Some(now) = guest.next_wake().filter(|now| *now < MAX_START) {
+    while let Some(now) = guest.next_wake().filter(|now| *now < START_TIMEOUT) {
         if interrupts.arrived() {
             return Err(Interrupted.into());
         }

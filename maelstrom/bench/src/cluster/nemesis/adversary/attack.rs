@@ -60,9 +60,9 @@ enum Task {
     /// Writes and reads on the connected side, if the given series of polls is still current.
     Poll(u64),
     Send(Request),
-    Campaigns(usize),
+    CandidacySeen(usize),
     /// Handles a node's takeover, which began with the given message ID.
-    TookOver(usize, u64),
+    TakeoverSeen(usize, u64),
     Acknowledged(Request),
     Crash(usize),
 }
@@ -92,11 +92,11 @@ pub(crate) struct Attack {
     /// The isolated nodes, starting with the victim.
     isolated: Vec<usize>,
     /// The connected node that broadcast last in this round.
-    in_charge: Option<usize>,
+    last_broadcaster: Option<usize>,
     /// The connected node that campaigned last in this round.
     candidate: Option<usize>,
     /// The node that took over last in this round.
-    took_over: Option<usize>,
+    new_leader: Option<usize>,
     /// The links that the round cuts.
     blocked: Blocked,
     partition: Option<FaultId>,
@@ -130,9 +130,9 @@ impl Attack {
             stall: stall::Progress::Over,
             sent_count: 0,
             isolated: Vec::new(),
-            in_charge: None,
+            last_broadcaster: None,
             candidate: None,
-            took_over: None,
+            new_leader: None,
             blocked: Blocked::new(),
             partition: None,
             loss: None,
@@ -149,7 +149,7 @@ impl Attack {
         self.now = now;
         let (from, sign) = (message.src.index(), self.traffic.sent(now, message));
         if sign == Sign::Candidacy && self.round.has_late_messages_at_candidacy {
-            self.after(Duration::ZERO, Task::Campaigns(from));
+            self.after(Duration::ZERO, Task::CandidacySeen(from));
         }
         if self.isolated.contains(&from) {
             return;
@@ -164,7 +164,7 @@ impl Attack {
         if sign == Sign::Nothing {
             return;
         }
-        if self.in_charge.replace(from).is_none() && self.round.number == 0 {
+        if self.last_broadcaster.replace(from).is_none() && self.round.number == 0 {
             self.start_polling();
         }
         match sign {
@@ -174,8 +174,8 @@ impl Attack {
             }
             // Ignore a repeated takeover by the same node, because a leader's replies to late messages can look like an
             // election.
-            Sign::Takeover(first_id) if self.took_over.replace(from) != Some(from) => {
-                self.after(Duration::ZERO, Task::TookOver(from, first_id));
+            Sign::Takeover(first_id) if self.new_leader.replace(from) != Some(from) => {
+                self.after(Duration::ZERO, Task::TakeoverSeen(from, first_id));
             }
             _ => {}
         }
@@ -205,10 +205,10 @@ impl Attack {
             Some(Task::EndRound(number)) if number == round => self.next_round(cx),
             Some(Task::Poll(series)) => self.poll(series, cx),
             Some(Task::Send(request)) => self.requests.push(request),
-            Some(Task::Campaigns(node)) if self.try_move(Move::LateAtCandidacy) => {
+            Some(Task::CandidacySeen(node)) if self.try_move(Move::LateAtCandidacy) => {
                 self.deliver_messages_to(node, cx);
             }
-            Some(Task::TookOver(node, first_id)) => self.on_takeover(node, first_id, cx),
+            Some(Task::TakeoverSeen(node, first_id)) => self.on_takeover(node, first_id, cx),
             Some(Task::Acknowledged(request)) => self.on_acknowledgement(request, cx),
             Some(Task::Crash(node)) => self.crash(&[node], "right after it sent a message", cx),
             _ => {}
@@ -250,7 +250,7 @@ impl Attack {
         self.sent_count = 0;
         self.is_waiting = true;
         self.candidate = None;
-        self.took_over = None;
+        self.new_leader = None;
         self.choose_victims(cx);
         self.send_burst(cx);
         self.round_began = self.now;
@@ -309,8 +309,8 @@ impl Attack {
     /// Records the time since the cut as the failover time, unless one is already known.
     fn measure_failover(&mut self) {
         if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
-            let took = self.now - self.round_began;
-            self.failover.get_or_insert(took.max(FAILOVER_MIN));
+            let elapsed = self.now - self.round_began;
+            self.failover.get_or_insert(elapsed.max(FAILOVER_MIN));
         }
     }
 

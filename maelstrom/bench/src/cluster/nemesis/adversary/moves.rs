@@ -41,7 +41,7 @@ pub(crate) struct MoveId(pub u64);
 
 impl MoveId {
     pub(crate) fn new(round: u64, kind: Move) -> MoveId {
-        let place = match kind {
+        let offset = match kind {
             Move::Round => 0,
             Move::EarlyWrites => 1,
             Move::Audit => 2,
@@ -56,8 +56,8 @@ impl MoveId {
             Move::Kill => 11,
             Move::Burst(position) => 12 + position,
         };
-        debug_assert!(place < IDS_PER_ROUND);
-        MoveId(round * IDS_PER_ROUND + place)
+        debug_assert!(offset < IDS_PER_ROUND);
+        MoveId(round * IDS_PER_ROUND + offset)
     }
 
     /// Returns the number of its round. The opening is round 0.

@@ -55,7 +55,7 @@ impl Shape {
 
 /// A message that may be the first of a broadcast.
 #[derive(Clone)]
-struct Sent {
+struct BroadcastStart {
     at: Duration,
     id: u64,
     body: Body,
@@ -78,7 +78,7 @@ pub(super) enum Sign {
 /// What the adversary has seen of the messages between nodes.
 #[derive(Default)]
 pub(super) struct Traffic {
-    last_sent: BTreeMap<usize, Sent>,
+    last_sent: BTreeMap<usize, BroadcastStart>,
     recent_senders: VecDeque<usize>,
     last_broadcast: Option<Shape>,
     routine: BTreeSet<Shape>,
@@ -101,7 +101,10 @@ impl Traffic {
         if self.is_learning {
             self.routine.insert(shape.clone());
         }
-        let is_routine = self.routine.iter().any(|known| known.resembles(&shape));
+        let is_routine = self
+            .routine
+            .iter()
+            .any(|routine_shape| routine_shape.resembles(&shape));
         self.last_broadcast = Some(shape);
         if !is_routine {
             self.candidates.insert(from);
@@ -119,7 +122,7 @@ impl Traffic {
             return None;
         }
         let (from, to) = (message.src.index(), message.dest.index());
-        let sent = Sent {
+        let sent = BroadcastStart {
             at,
             id: message.id,
             receivers: vec![to],
@@ -158,7 +161,10 @@ impl Traffic {
 
     /// Returns how many of the last few messages a node sent.
     pub fn activity(&self, node: usize) -> usize {
-        self.recent_senders.iter().filter(|it| **it == node).count()
+        self.recent_senders
+            .iter()
+            .filter(|sender| **sender == node)
+            .count()
     }
 }
 

@@ -8,17 +8,17 @@ use super::*;
 use crate::net::{EndpointId, Latency, LinkFault, Net, Recording, Role};
 use crate::seed::Seed;
 
-/// An in-memory file with a capacity of `room` bytes.
+/// An in-memory file with a capacity of `capacity` bytes.
 #[derive(Clone)]
 struct Disk {
     text: Rc<RefCell<Vec<u8>>>,
-    room: usize,
+    capacity: usize,
 }
 
 impl io::Write for Disk {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let mut text = self.text.borrow_mut();
-        if text.len() + bytes.len() > self.room {
+        if text.len() + bytes.len() > self.capacity {
             return Err(io::ErrorKind::StorageFull.into());
         }
         text.extend_from_slice(bytes);
@@ -34,16 +34,16 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
-fn net(room: usize) -> (Net, Disk, [EndpointId; 3]) {
+fn net(capacity: usize) -> (Net, Disk, [EndpointId; 3]) {
     let disk = Disk {
         text: Rc::default(),
-        room,
+        capacity,
     };
     let mut net = Net::new(Latency::constant(ms(10)), Seed(1), Recording::First(0));
     net.keep_messages(MessageLog::new(disk.clone()));
-    let ends = [("n0", Role::Node), ("n1", Role::Node), ("c0", Role::Client)];
-    let ends = ends.map(|(name, role)| net.register(name, role));
-    (net, disk, ends)
+    let endpoints = [("n0", Role::Node), ("n1", Role::Node), ("c0", Role::Client)];
+    let endpoints = endpoints.map(|(name, role)| net.register(name, role));
+    (net, disk, endpoints)
 }
 
 #[test]

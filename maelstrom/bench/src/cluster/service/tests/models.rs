@@ -23,15 +23,15 @@ impl Service for NaiveSeqKv {
             self.states.push(BTreeMap::new());
         }
         let index = self.indices.entry(requester.to_owned()).or_default();
-        let picked = rng.random_range(*index..=self.newest);
-        let places_back = (self.newest - picked) as usize % self.states.len();
-        let stale = &self.states[self.states.len() - 1 - places_back];
-        let (response, state) = naive(stale, body);
+        let chosen_index = rng.random_range(*index..=self.newest);
+        let states_back = (self.newest - chosen_index) as usize % self.states.len();
+        let stale = &self.states[self.states.len() - 1 - states_back];
+        let (response, state) = apply_to_store(stale, body);
         if state == *stale {
-            *index = picked;
+            *index = chosen_index;
             return Some(response);
         }
-        let (response, state) = naive(&self.states[self.states.len() - 1], body);
+        let (response, state) = apply_to_store(&self.states[self.states.len() - 1], body);
         self.newest += 1;
         *index = self.newest;
         self.states.push(state);
@@ -54,48 +54,52 @@ type Entries = BTreeMap<String, (u64, Json)>;
 
 impl Service for NaiveLwwKv {
     fn handle(&mut self, _: &str, body: &Json, rng: &mut ChaCha8Rng) -> Option<Json> {
-        let (source, destination, performer) = (
+        let (source, destination, serving_replica) = (
             rng.random_range(0..2),
             rng.random_range(0..2),
             rng.random_range(0..2),
         );
         let before = self.replicas.clone();
-        let (mut clock, mut entries) = before[performer].clone();
+        let (mut clock, mut entries) = before[serving_replica].clone();
         let (source_clock, source) = before[source].clone();
         let target = &mut self.replicas[destination];
         target.0 = target.0.max(source_clock);
         for (key, entry) in source {
-            if target.1.get(&key).is_none_or(|known| known.0 <= entry.0) {
+            if target
+                .1
+                .get(&key)
+                .is_none_or(|existing| existing.0 <= entry.0)
+            {
                 target.1.insert(key, entry);
             }
         }
-        let plain = entries
+        let values = entries
             .iter()
             .map(|(key, (_, value))| (key.clone(), value.clone()));
         let mut body = body.clone();
         body.as_object_mut()
             .expect("an object")
             .remove("create_if_not_exists");
-        let (response, _) = naive(&plain.collect(), &body);
-        let assigned = match response["type"].as_str() {
+        let (response, _) = apply_to_store(&values.collect(), &body);
+        let written_value = match response["type"].as_str() {
             Some("write_ok") => Some(&body["value"]),
             Some("cas_ok") => Some(&body["to"]),
             _ => None,
         };
-        if let Some(value) = assigned {
+        if let Some(value) = written_value {
             entries.insert(body["key"].to_string(), (clock, value.clone()));
             clock += 1;
         }
         if self.merges == Merges::Lost {
             self.replicas = before;
         }
-        self.replicas[performer] = (clock, entries);
+        self.replicas[serving_replica] = (clock, entries);
         Some(response)
     }
 }
 
 /// Returns the response to a request, and the store after it.
-fn naive(store: &BTreeMap<String, Json>, body: &Json) -> (Json, BTreeMap<String, Json>) {
+fn apply_to_store(store: &BTreeMap<String, Json>, body: &Json) -> (Json, BTreeMap<String, Json>) {
     let mut store = store.clone();
     let key = body["key"].to_string();
     let error = |code: u32, text: String| json!({ "type": "error", "code": code, "text": text });
@@ -119,7 +123,7 @@ fn naive(store: &BTreeMap<String, Json>, body: &Json) -> (Json, BTreeMap<String,
 }
 
 /// Generates a request. There are few keys, values and requesters, so that requests often conflict.
-fn requests(rng: &mut ChaCha8Rng) -> (String, Json) {
+fn random_request(rng: &mut ChaCha8Rng) -> (String, Json) {
     let requester = format!("n{}", rng.random_range(0..4));
     let (key, from, to) = (
         rng.random_range(0..3),
@@ -137,15 +141,15 @@ fn requests(rng: &mut ChaCha8Rng) -> (String, Json) {
     (requester, body)
 }
 
-fn agree(mut one: impl Service, mut other: impl Service, seed: u64) {
+fn assert_same_responses(mut service: impl Service, mut model: impl Service, seed: u64) {
     let mut rng = Seed(seed).stream("requests");
     let mut rngs = [Seed(seed).stream("service"), Seed(seed).stream("service")];
     for _ in 0..400 {
-        let (requester, body) = requests(&mut rng);
-        let answer = one.handle(&requester, &body, &mut rngs[0]);
+        let (requester, body) = random_request(&mut rng);
+        let answer = service.handle(&requester, &body, &mut rngs[0]);
         assert_eq!(
             answer,
-            other.handle(&requester, &body, &mut rngs[1]),
+            model.handle(&requester, &body, &mut rngs[1]),
             "to {body}"
         );
     }
@@ -154,7 +158,7 @@ fn agree(mut one: impl Service, mut other: impl Service, seed: u64) {
 #[test]
 fn seq_kv_answers_like_its_model() {
     for seed in 0..40 {
-        agree(SeqKv::default(), NaiveSeqKv::default(), seed);
+        assert_same_responses(SeqKv::default(), NaiveSeqKv::default(), seed);
     }
 }
 
@@ -166,7 +170,7 @@ fn lww_kv_answers_like_its_model() {
                 merges,
                 ..NaiveLwwKv::default()
             };
-            agree(LwwKv::new(merges), model, seed);
+            assert_same_responses(LwwKv::new(merges), model, seed);
         }
     }
 }

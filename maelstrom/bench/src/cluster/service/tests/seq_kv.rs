@@ -116,8 +116,8 @@ fn requester_32_states_behind_wraps_around() {
         kv.write("n0", "k", value);
     }
     let mut went_back = 0;
-    for stranger in 0..200 {
-        let name = format!("stranger {stranger}");
+    for requester in 0..200 {
+        let name = format!("stranger {requester}");
         let read = kv
             .read(&name, "k")
             .as_u64()

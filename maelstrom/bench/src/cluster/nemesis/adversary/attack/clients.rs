@@ -63,14 +63,14 @@ impl Attack {
             .connected(cx)
             .choose(&mut self.rng)
             .expect("only a minority is isolated");
-        let audited = self.polls.last_acknowledged_key;
-        if let Some(key) = audited {
+        let audited_key = self.polls.last_acknowledged_key;
+        if let Some(key) = audited_key {
             self.send(Duration::ZERO, Move::Audit, node, Access::Read(key));
             let other = Access::Read(self.round.read_key);
             self.send(Duration::ZERO, Move::Read, node, other);
         }
         // Do not overwrite the audited key until a read has shown whether its value was lost.
-        let key = audited.map_or(0, |key| (key + 1) % SHARED_KEYS);
+        let key = audited_key.map_or(0, |key| (key + 1) % SHARED_KEYS);
         self.send(Duration::ZERO, Move::Round, node, Access::Write(key));
         let wait = self.scaled_between(0.15, 0.45);
         self.after(wait, Task::Poll(series));
@@ -90,13 +90,16 @@ impl Attack {
         } else {
             Access::Read(key)
         };
-        let mut sent = 0;
+        let mut sent_count = 0;
         for position in 0..count {
-            let wait = BURST_GAP * sent;
-            sent += u32::from(self.send(wait, Move::Burst(position), victim, access));
+            let wait = BURST_GAP * sent_count;
+            sent_count += u32::from(self.send(wait, Move::Burst(position), victim, access));
         }
-        if sent > 0 {
-            let requests = counted(sent as usize, if are_writes { "write" } else { "read" });
+        if sent_count > 0 {
+            let requests = counted(
+                sent_count as usize,
+                if are_writes { "write" } else { "read" },
+            );
             let text = format!("Sent {requests} to the isolated {}.", cx.nodes[victim]);
             self.narrate("burst", text);
         }
@@ -153,8 +156,8 @@ impl Attack {
 
     /// Schedules a request and returns true, unless shrinking has removed its move.
     fn send(&mut self, wait: Duration, kind: Move, node: usize, access: Access) -> bool {
-        let is_made = self.try_move(kind);
-        if is_made {
+        let is_kept = self.try_move(kind);
+        if is_kept {
             let (Access::Read(key) | Access::Write(key)) = access;
             let request = Request {
                 node,
@@ -165,6 +168,6 @@ impl Attack {
             };
             self.after(wait, Task::Send(request));
         }
-        is_made
+        is_kept
     }
 }

@@ -22,7 +22,7 @@ const LATE_SHARE: f64 = 0.25;
 const RECENT_MESSAGES: usize = 60;
 
 /// The number of dropped messages from and to a new leader that are considered for late delivery.
-const OWN_MESSAGES: usize = 200;
+const NEW_LEADER_MESSAGES: usize = 200;
 
 /// The maximum delay before a late message arrives, as a multiple of the failover time.
 const LATE_SPREAD: f64 = 0.02;
@@ -37,8 +37,8 @@ impl Attack {
     /// Chooses the nodes that the round isolates, and records the choice in the history.
     pub(super) fn choose_victims(&mut self, cx: &FaultContext<'_>) {
         let mut connected = self.connected(cx);
-        let earlier = std::mem::take(&mut self.isolated);
-        let in_charge = self.in_charge.take();
+        let previously_isolated = std::mem::take(&mut self.isolated);
+        let last_broadcaster = self.last_broadcaster.take();
         let Cut::Victim { companion_share } = self.round.cut else {
             return;
         };
@@ -50,7 +50,7 @@ impl Attack {
             let nodes = connected.iter().copied();
             nodes.max_by_key(|node| self.traffic.activity(*node))
         };
-        let victim = in_charge
+        let victim = last_broadcaster
             .or_else(busiest)
             .expect("only a minority is isolated");
         let minority = (cx.nodes.len() - 1) / 2;
@@ -60,14 +60,14 @@ impl Attack {
             .collect();
 
         let mut text = format!("Isolated {}", cx.nodes[victim]);
-        if in_charge.is_some() {
+        if last_broadcaster.is_some() {
             text += ", which was in charge";
         }
         if !others.is_empty() {
             text += &format!(", together with {}", names(&others, cx));
         }
-        if !earlier.is_empty() {
-            text += &format!(", and reconnected {}", names(&earlier, cx));
+        if !previously_isolated.is_empty() {
+            text += &format!(", and reconnected {}", names(&previously_isolated, cx));
         }
         self.narrate("isolate", text + ".");
         self.isolated = [victim].into_iter().chain(others).collect();
@@ -145,17 +145,20 @@ impl Attack {
     /// Delivers old messages from and to a node that has just taken over. The node may mistake these messages, or the
     /// replies to them, for messages of its new term.
     pub(super) fn deliver_messages_of(&mut self, node: usize, cx: &FaultContext<'_>) {
-        let end = EndpointId::of_node(node);
-        let is_own = |it: &DroppedMessage| it.message.src == end || it.message.dest == end;
-        let whose = format!(" from and to {}", cx.nodes[node]);
-        self.deliver_some(OWN_MESSAGES, is_own, &whose, cx);
+        let endpoint = EndpointId::of_node(node);
+        let involves_node = |dropped: &DroppedMessage| {
+            dropped.message.src == endpoint || dropped.message.dest == endpoint
+        };
+        let description = format!(" from and to {}", cx.nodes[node]);
+        self.deliver_some(NEW_LEADER_MESSAGES, involves_node, &description, cx);
     }
 
     /// Delivers old messages to a candidate, which may mistake them for the votes of this election.
     pub(super) fn deliver_messages_to(&mut self, node: usize, cx: &FaultContext<'_>) {
-        let is_own = |it: &DroppedMessage| it.message.dest == EndpointId::of_node(node);
-        let whose = format!(" to the candidate {}", cx.nodes[node]);
-        self.deliver_some(RECENT_MESSAGES, is_own, &whose, cx);
+        let involves_node =
+            |dropped: &DroppedMessage| dropped.message.dest == EndpointId::of_node(node);
+        let description = format!(" to the candidate {}", cx.nodes[node]);
+        self.deliver_some(RECENT_MESSAGES, involves_node, &description, cx);
     }
 
     /// Delivers a random subset of the newest `count` dropped messages that satisfy `is_chosen`.
@@ -163,13 +166,17 @@ impl Attack {
         &mut self,
         count: usize,
         is_chosen: impl Fn(&DroppedMessage) -> bool,
-        whose: &str,
+        description: &str,
         cx: &FaultContext<'_>,
     ) {
         let mut faults = cx.faults.borrow_mut();
         let now = faults.network_time(self.now);
-        let newest = faults.dropped().iter().rev().filter(|it| is_chosen(it));
-        let Some(since) = newest.take(count).last().map(|it| it.at) else {
+        let newest = faults
+            .dropped()
+            .iter()
+            .rev()
+            .filter(|dropped| is_chosen(dropped));
+        let Some(since) = newest.take(count).last().map(|dropped| dropped.at) else {
             return;
         };
         let mut ages = Vec::new();
@@ -183,7 +190,7 @@ impl Attack {
         });
         if let Some(oldest) = ages.first() {
             let text = format!(
-                "Delivered {}{whose}, up to {:.1} s late.",
+                "Delivered {}{description}, up to {:.1} s late.",
                 counted(ages.len(), "dropped message"),
                 oldest.as_secs_f64()
             );
