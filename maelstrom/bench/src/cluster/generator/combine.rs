@@ -106,7 +106,10 @@ impl<S: Stream, F: FnMut(&Invocation) -> bool> Stream for Filter<S, F> {
 /// use eddy_bench::generator::{AnyThread, Invocation, Limit, Stagger};
 /// use eddy_bench::seed::ChaCha8Rng;
 ///
-/// A hundred reads, at ten per second.
+/// // A hundred reads, at ten per second.
+/// let read = |_: &mut ChaCha8Rng| Invocation::new("read", Value::Nil);
+/// let hundred_reads = Limit::new(100, Stagger::new(10.0, AnyThread(read)));
+/// # let _: Box<dyn eddy_bench::generator::Generator> = Box::new(hundred_reads);
 /// ```
 pub struct Limit<G> {
     remaining: u64,
@@ -147,7 +150,12 @@ impl<G: Generator> Generator for Limit<G> {
 /// use eddy_bench::generator::{AnyThread, For, Invocation, Stagger, Then};
 /// use eddy_bench::seed::ChaCha8Rng;
 ///
-/// Ten writes per second for 5 s, and then a hundred per second.
+/// // Ten writes per second for 5 s, and then a hundred per second.
+/// let write = |_: &mut ChaCha8Rng| Invocation::new("write", 1);
+/// let slow = Stagger::new(10.0, AnyThread(write));
+/// let fast = Stagger::new(100.0, AnyThread(write));
+/// let load = Then::new(For::new(Duration::from_secs(5), slow), fast);
+/// # let _: Box<dyn eddy_bench::generator::Generator> = Box::new(load);
 /// ```
 pub struct For<G> {
     duration: Duration,
