@@ -29,7 +29,8 @@ pub fn usage(problem: impl fmt::Display) -> anyhow::Error {
     Usage(format!("{problem:#}")).into()
 }
 
-/// Returns the exit code of a command that ran these suites: 0 if all are met or excused, and 1 if one is not.
+/// Returns the exit code of a command that ran these suites: [`EXIT_CRASH`] if a suite is incomplete, 0 if every suite
+/// passed or is exempt from passing, and 1 otherwise.
 pub fn exit_code(results: &[SuiteResult]) -> u8 {
     if results.iter().any(SuiteResult::is_incomplete) {
         EXIT_CRASH

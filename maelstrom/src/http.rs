@@ -106,7 +106,7 @@ impl Response {
         refusal.with(LOCATION, &format!("{address}/"))
     }
 
-    /// Returns the response to a request with a method that its address does not support.
+    /// Returns a 405 response that lists the methods which the URL supports.
     pub fn not_allowed(methods: &str) -> Response {
         let why = format!("This address supports {methods} only.");
         Response::refusal(405, &why).with(ALLOW, methods)
@@ -170,7 +170,7 @@ impl Server {
     pub fn run(&self, site: impl Site) {
         let site = Arc::new(site);
         for connection in self.0.incoming() {
-            // Without a free file descriptor, connections wait in the kernel.
+            // Accepting fails if no file descriptor is free. Retry, since the kernel keeps the connection queued.
             let Ok(connection) = connection else {
                 thread::sleep(RETRY_INTERVAL);
                 continue;

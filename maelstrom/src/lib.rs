@@ -11,13 +11,10 @@
 //! [`Workbench`] is the whole program with workloads and faults of your own. The guide
 //! `docs/your-own-workload.md` builds one.
 //!
-//! | to add | implement or use |
-//! |---|---|
-//! | a workload: its operations, client and checker | [`workload::Workload`] |
-//! | operations over time | [`generator::Generator`] and its combinators |
-//! | a checker | [`check`], with parts for sets, counters, logs, transactions and linearizability |
-//! | a fault | [`nemesis::Fault`], with the network's own in [`net::Faults`] |
-//! | a chart on the page of a run | [`chart::Chart`] |
+//! | to add | implement or use | |---|---| | a workload: its operations, client and checker | [`workload::Workload`] |
+//! | operations over time | [`generator::Generator`] and its combinators | | a checker | [`check`], with parts for
+//! sets, counters, logs, transactions and linearizability | | a fault | [`nemesis::Fault`], with the built-in network
+//! faults in [`net::Faults`] | | a chart on the page of a run | [`chart::Chart`] |
 //!
 //! # How a run works
 //!

@@ -6,7 +6,7 @@ use crate::cli;
 use crate::nemesis::{FaultSpec, Faults};
 use crate::workload::{Workload, Workloads};
 
-/// Eddy as a program, with all its commands and with additional workloads and faults.
+/// The whole `eddy` program, which you can extend with your own workloads and faults.
 ///
 /// ```no_run
 /// # use eddy::workload::Echo as Bank;

@@ -164,8 +164,8 @@ fn resolve_run_path(run: &Path) -> Result<PathBuf> {
         .unwrap_or(place))
 }
 
-/// Defaults txn-rw-register to read committed, which its last challenge requires. The workload's own default comes from
-/// Maelstrom, and no totally available program can satisfy it.
+/// Defaults txn-rw-register to read committed, as challenge 6c requires. No totally available program can satisfy the
+/// default that the workload inherits from Maelstrom.
 fn with_default_model(mut options: TestConfig) -> TestConfig {
     if options.workload() == "txn-rw-register" {
         let models = options.workload_options.entry(MODELS.to_owned());
@@ -235,7 +235,7 @@ fn reject_batch_options(options: &TestConfig, reporting: &Reporting) -> Result<(
     Ok(())
 }
 
-/// Rejects a test that a live cluster cannot run.
+/// Returns the test unchanged, or an error if a live cluster cannot run it.
 fn accept(spec: TestSpec) -> Result<TestSpec, String> {
     let (threads, nodes) = (spec.settings.concurrency, spec.settings.nodes.len());
     if spec.config.schedule.is_some() && !spec.config.is_simulated() {

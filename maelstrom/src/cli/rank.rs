@@ -140,7 +140,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     Ok(if is_incomplete { EXIT_CRASH } else { 0 })
 }
 
-/// Returns the challenges that share the test on which a lesson's steps are ranked.
+/// Returns the challenge to rank on, along with any others that run the same test, such as 3d and 3e.
 fn suites(name: &str) -> Result<Vec<Suite>> {
     let mut ranked = Suite::named("all")?;
     ranked.retain(|suite| Reference::for_suite(suite).len() > 1);

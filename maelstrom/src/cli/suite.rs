@@ -22,7 +22,7 @@ use crate::spec::TestConfig;
 use crate::suite::{GoalUse, Suite, directory_of_eddy};
 use crate::views::{json, junit, suites};
 
-/// The options with which our programs select a step of their lesson.
+/// The options that select which lesson step one of our programs runs.
 const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
 
 /// The arguments that select our one-file solution.

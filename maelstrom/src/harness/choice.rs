@@ -29,9 +29,9 @@ pub struct Request {
 
 /// Tasks that are ready to run, each on its harness.
 pub struct Harness {
-    /// Which harness runs and why, in one line.
+    /// A one-line message that says which harness was chosen and why.
     pub announcement: String,
-    /// Each task on each of its harnesses, in the order of the results.
+    /// One job for each combination of task and harness, in the same order as the results.
     pub jobs: Vec<Job>,
     pub(super) maelstrom: Option<Maelstrom>,
     pub(super) request: Request,
@@ -108,7 +108,8 @@ impl Choice {
                 "Maelstrom is not installed (`make maelstrom` installs it)",
             ));
         };
-        // People keep Maelstrom on the PATH for other projects too, and it takes minutes where Eddy takes seconds.
+        // Do not default to a Maelstrom that is merely on the PATH. It may be there for another project, and it takes
+        // minutes where Eddy takes seconds.
         if maelstrom.origin == Origin::Path {
             return Ok(Choice::eddy(
                 "the Maelstrom on the PATH runs only with BENCH=maelstrom or --bench maelstrom",
@@ -160,7 +161,7 @@ impl Choice {
         })
     }
 
-    /// Chooses simulation for this reason, or real time if this machine cannot simulate.
+    /// Chooses simulation and announces `reason`, or falls back to real time if this machine cannot simulate.
     fn eddy(reason: &str) -> Choice {
         let (bench, reason) = match SupervisedHost::check_available() {
             Ok(()) => (Bench::Simulated, reason.to_owned()),

@@ -17,11 +17,12 @@ use crate::spec::{Seeds, TestConfig, TestSpec, command_line_without_seed};
 use crate::suite::{GoalUse, Suite};
 use crate::workload::Settings;
 
-/// The messages per operation at which a run with a message limit aborts. Fly.io's highest limit is 30. Flooding a grid
-/// with acknowledgements takes 56, and should still get its metrics.
+/// The messages per operation at which a run with a message limit aborts. Fly.io's highest limit is 30. The value is
+/// well above that, so that a program that floods a grid with acknowledgements (56 msgs/op) still finishes and gets its
+/// metrics.
 const HOPELESS_MSGS_PER_OP: f64 = 100.0;
 
-/// The time after which a simulated swarm starts no further seed, unless the user names the seeds.
+/// The time after which a simulated swarm stops starting new runs, unless the user specifies the seeds.
 const SWARM_TIME: Duration = Duration::from_secs(60);
 
 /// The corresponding limit in real time. The longest runs take another 30 s, so the search ends after about three
@@ -76,12 +77,13 @@ impl Job {
         if request.limits_messages && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
             spec.message_limit = Some((HOPELESS_MSGS_PER_OP * operations(&spec.settings)) as u64);
         }
-        // User suites and our non-challenge suites measure a program rather than search for its bugs. Our solutions
-        // have their own tests with many seeds, so one seed is enough for them if there are no faults.
+        // Use several seeds only when looking for bugs. User suites and our non-challenge suites only measure a
+        // program. Our solutions have their own tests with many seeds, so one seed is enough for them unless there are
+        // faults.
         let is_examined = (suite.challenge.is_some() || suite.goal_use == GoalUse::Waived)
             && !(suite.is_our_solution && spec.config.faults().is_empty());
         let (default, first) = match (purpose, spec.config.seed) {
-            // Maelstrom's runs differ each time.
+            // As in Maelstrom, each run is different unless the user gives a seed.
             (Purpose::Show(..), _) => (1, Some(spec.config.first_seed().0)),
             (Purpose::Search(_), None) => (u64::MAX, None),
             (_, None) if bench == Bench::Simulated && is_examined => {
@@ -94,7 +96,7 @@ impl Job {
             skipped = Some("None of the seeds belongs to this shard (EDDY_SHARD).".to_owned());
         }
         if let Purpose::Assess(_) = purpose {
-            // Maelstrom must not repeat a run by itself.
+            // The scheduler repeats the runs, so clear these options to keep Maelstrom from repeating them too.
             (spec.config.seeds, spec.config.test_count) = (None, None);
         }
         let mut suite = suite.clone();
@@ -135,7 +137,7 @@ impl Job {
         self.spec.config.swarm && self.bench == Bench::Eddy
     }
 
-    /// Returns the test of a seed.
+    /// Returns the test to run with a seed.
     pub fn test_of(&self, seed: Seed) -> TestSpec {
         match &self.purpose {
             Purpose::Search(strategies) => strategies.test_of(seed).1,
@@ -240,8 +242,8 @@ fn operations(settings: &Settings) -> f64 {
 
 /// Returns the default number of seeds for assessing a program in simulation.
 ///
-/// Small tests are cheap and depend most on luck. A test with 20,000 operations takes a Go node several seconds, and two
-/// seeds are the fewest that give a range.
+/// Small tests get the most seeds, because they are cheap and their results vary most. Large tests get two, the minimum
+/// for reporting a range, because 20,000 operations take a Go node several seconds.
 fn default_seeds(settings: &Settings) -> u64 {
     match operations(settings) {
         ..=500.0 => 10,

@@ -11,15 +11,16 @@ use std::time::{Duration, Instant};
 /// The length of one sample. Each cluster's watcher thread wakes up this often, so much shorter samples would add load.
 const SAMPLE: Duration = Duration::from_millis(50);
 
-/// The number of samples per capacity check. A single sample often finds a free core by chance.
+/// The number of samples per capacity check. Several are needed because a single sample often finds a free core by
+/// chance.
 const SAMPLES: u32 = 4;
 
 /// The mean wait above which no further cluster starts. A wait lasts about one time slice of 3 ms for each busy thread
-/// on a core, so a few busy programs stay below this. Much more would distort the latencies of a run.
+/// on a core, so a few busy programs stay below this. Much longer waits would distort the latencies of a run.
 const WAIT_MAX: Duration = Duration::from_millis(20);
 
-/// The longest single wait for which a failed run still counts. Clients time out after a second or more, and each
-/// request involves several waits.
+/// The longest single wait after which a failed run is still blamed on the program rather than the machine. Clients
+/// time out after a second or more, and each request involves several waits.
 const STALL_MAX: Duration = Duration::from_millis(250);
 
 /// Returns whether the machine has capacity for another real-time cluster. The check takes at least 200 ms.

@@ -111,7 +111,7 @@ impl Harness {
                     let perform = move || {
                         let perform = || job.perform(seed, round == 0, self.maelstrom.as_ref());
                         let result = catch_unwind(AssertUnwindSafe(perform));
-                        // The receiver is gone if another run has panicked.
+                        // Ignore a failed send. The receiver is gone if another run has panicked.
                         let _ = sender.send(Ended {
                             series: index,
                             round,
@@ -168,7 +168,7 @@ impl Harness {
     }
 }
 
-/// The runs of a job, which later jobs with the same test share.
+/// The runs of a job. Later jobs with the same test reuse them.
 struct Series<'a> {
     job: &'a Job,
     /// The positions of the jobs that share the runs.
@@ -297,7 +297,8 @@ fn nodes_max(cores: usize) -> usize {
 /// Returns the number of cores that the run of a seed is expected to keep busy.
 fn core_share(job: &Job, seed: Seed, cores: usize) -> f64 {
     match (&job.purpose, job.bench) {
-        // The console can show only one run at a time. Maelstrom's JVM uses every core, and its runs share one link.
+        // The console can show only one run at a time. Maelstrom's JVM uses every core, and its runs all update the
+        // same `latest` link.
         (Purpose::Show(..), _) | (_, Bench::Maelstrom) => f64::INFINITY,
         (_, Bench::Simulated) => 1.0,
         (_, Bench::Eddy) => {

@@ -24,7 +24,8 @@ pub struct SeedList {
 }
 
 impl SeedList {
-    /// Returns the seeds that a test requests, or else `default` seeds. A count starts at `first`, if given.
+    /// Returns the seeds that a test requests, or `default` seeds if it requests none. If only the number of seeds is
+    /// specified, they start at `first`, if given.
     ///
     /// # Errors
     ///
@@ -58,7 +59,7 @@ impl SeedList {
         })
     }
 
-    /// Returns the seeds of the test for which this list was made.
+    /// Iterates over the seeds. `spec` must be the test that this list was created for.
     pub fn iter<'a>(&'a self, spec: &'a TestSpec) -> impl Iterator<Item = Seed> + 'a {
         let seeds = (*self.range.start()..=u64::MAX)
             .map(Seed)

@@ -74,7 +74,8 @@ impl Task {
                 resolve(overrides.clone().over(demands.config(strategy)))?,
             ));
         }
-        // The user's rate and time limit may be too low for a verdict.
+        // In the control run, the strategy's options override the user's, whose rate and time limit may be too low for
+        // a verdict.
         let control = resolve(TestConfig {
             swarm: false,
             ..demands.config(Strategy::NoFaults).over(overrides)
@@ -108,7 +109,7 @@ impl Strategies {
         self.is_over.store(true, Ordering::Relaxed);
     }
 
-    /// Returns the strategy and the test of a seed.
+    /// Returns the strategy and the test to run with a seed.
     pub fn test_of(&self, seed: Seed) -> (Strategy, TestSpec) {
         let turn = seed.0.wrapping_sub(1) % self.turns.len() as u64;
         let (strategy, mut spec) = self.turns[turn as usize].clone();

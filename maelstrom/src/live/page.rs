@@ -27,8 +27,8 @@ pub(super) fn page(live: &Live) -> String {
     let data = json!({
         "nodes": live.settings.nodes,
         "requests": workload.requests(),
-        // Whether traffic is set by the option `load`, as in the jobs workload: a share of the capacity, with named
-        // levels.
+        // Whether the workload sets its traffic with the `load` option, as the jobs workload does. That option is a
+        // fraction of the cluster's capacity, and has named levels.
         "load": live.settings.options.iter().any(|(name, _)| name == "load"),
     });
     let content = html! {

@@ -31,8 +31,8 @@ use eddy_bench::host::file_names;
 /// The number of bytes that are shown from the end of a log.
 const LOG_BYTES: u64 = 64 * 1024;
 
-/// The maximum real time that a request waits for its outcome. The clients' own timeout is not enough, because their
-/// clock can be paused.
+/// The maximum real time that a request waits for its outcome. The clients' own timeout is not enough, because it uses
+/// the cluster's clock, which the user can pause.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Site for Arc<Live> {

@@ -29,7 +29,8 @@ const MODULES: [Module; 2] = files! { "assets": "simulated.js" "ask.js"; };
 /// The initial length of a run, in seconds. The page requests a longer run when it reaches the end.
 const SECONDS: u64 = 20;
 
-/// The maximum length of a run, in seconds. The server answers no other request while it computes a run.
+/// The maximum length of a run, in seconds. Runs are limited because the server answers no other request while it
+/// computes a run.
 const MAX_SECONDS: u64 = 3600;
 
 /// The maximum rate that a command may set, in operations per second, unless the test's own rate is higher.

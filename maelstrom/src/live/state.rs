@@ -190,7 +190,7 @@ impl State {
         }
     }
 
-    /// Describes an invocation or a completion. `of` is the index of the invocation.
+    /// Describes an invocation or a completion. `invocation_index` is the index of the invocation.
     fn entry(&self, operation: &Operation, of: usize) -> Json {
         let value = match operation.error.as_deref() {
             Some(error) => error.words(),

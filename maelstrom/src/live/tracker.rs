@@ -16,7 +16,8 @@ use crate::workload::Settings;
 /// A summary of a node's state.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct NodeSummary {
-    /// The fraction of the data that the node has, from 0 to 1.
+    /// How full the page draws the node, from 0 to 1. For most workloads, this is the fraction of the data that the
+    /// node has.
     pub has: f64,
     /// The fraction of the data that the node should have by now but lacks.
     pub lacks: f64,

@@ -100,8 +100,8 @@ impl<W: Write> Write for Messages<W> {
         Ok(written)
     }
 
-    /// Flushes the file at most once per `FLUSH_INTERVAL`. The message log calls this after every line for the sake of
-    /// live viewers, but the file is not urgent.
+    /// Flushes the file at most once per `FLUSH_INTERVAL`. The message log flushes after every line so that live
+    /// viewers see it at once, but the file can lag behind.
     fn flush(&mut self) -> io::Result<()> {
         let now = now();
         if now < self.flushed_at + FLUSH_INTERVAL {

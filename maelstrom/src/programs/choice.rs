@@ -29,13 +29,13 @@ impl Challenge {
 /// How well an executable fits a challenge, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fit {
-    /// Its path names this part of the challenge.
+    /// The executable's path names this part of the challenge.
     Part,
     /// Its path names the challenge but no part.
     Challenge,
     /// Its path names a later part, whose solution usually solves the earlier ones too.
     LaterPart(char),
-    /// It answered the requests of the challenge.
+    /// The executable answered the requests of the challenge.
     Answered,
 }
 
@@ -92,8 +92,9 @@ impl Programs {
         distinct
     }
 
-    /// Returns the node for the nearest earlier part, or `None` if part a has its own node. If only `kafka` and
-    /// `kafka-5b` exist, `kafka` is probably for 5a and must not be assumed to solve 5c.
+    /// Returns the node for the nearest earlier part of the challenge, as an alternative to a node that names no part.
+    /// For example, if only `kafka` and `kafka-5b` exist, `kafka` is probably for 5a, so either may be the one for 5c.
+    /// Returns `None` if part a has its own node.
     fn predecessor(&self, challenge: Challenge) -> Option<&Candidate> {
         let earlier = || {
             self.of_kind(Kind::Node)

@@ -50,8 +50,8 @@ const HARNESS_OPTIONS: [&str; 3] = ["--bin", "--node-count", "--time-limit"];
 /// Directories that usually contain maintenance scripts.
 const SCRIPT_DIRECTORIES: [&str; 6] = ["script", "scripts", "tools", "utils", "ci", "hack"];
 
-/// Signs that a script starts other programs or removes directories. They identify driver scripts, which contain
-/// protocol strings because they send requests to a node.
+/// Strings which suggest that a script starts other programs or removes directories. Such a script is probably a test
+/// driver, even if it contains protocol strings.
 #[rustfmt::skip]
 const SIDE_EFFECTS: [&str; 7] = ["subprocess", "os.system", "child_process", "popen", "Open3", "rmtree", "rm -r"];
 

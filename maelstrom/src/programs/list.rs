@@ -93,8 +93,8 @@ impl Program {
             .is_ok_and(|file| paths.any(|path| path.canonicalize().is_ok_and(|path| path == file)))
     }
 
-    /// Returns the executable and the arguments that run this command from `start`, the directory in which the test
-    /// harness starts nodes. `start` is `None` if that directory is unknown.
+    /// Returns the executable and the arguments that run this command from `node_directory`, the directory in which the
+    /// test harness starts nodes. `node_directory` is `None` if that directory is unknown.
     ///
     /// If necessary, the command is wrapped in a shell that changes the directory. This works with every harness and in
     /// replay commands.

@@ -17,7 +17,8 @@ const WORKLOADS: [(u8, &[&str]); 6] = [
 /// [`WORKLOADS`] or appear next to a challenge number.
 const OTHER_WORKLOADS: [&str; 6] = ["pncount", "gset", "linkv", "listappend", "datomic", "raft"];
 
-/// Words of Fly.io's titles that name a part of a challenge. The first match wins.
+/// Words from Fly.io's challenge titles, each with the challenge number and the part that it identifies. The first
+/// match wins.
 const TITLES: [(u8, &str, char); 10] = [
     (3, "single", 'a'),
     (3, "efficient", 'd'),

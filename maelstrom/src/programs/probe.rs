@@ -35,7 +35,8 @@ pub(super) fn implemented_challenges(
     let (init_timeout, began) = (init_timeout.unwrap_or(INIT_TIMEOUT), Instant::now());
     Node::start(program, init_timeout)?;
     let probes = probes();
-    // Concurrent processes slow each other down, which matters for a JVM on a busy machine.
+    // Extend the timeouts, because the concurrent probes slow each other down. This matters for a JVM on a busy
+    // machine.
     let slack = began.elapsed() * probes.len() as u32;
     let run_probe = |probe| {
         let node = Node::start(program, init_timeout.saturating_add(slack))?;

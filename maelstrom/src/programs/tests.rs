@@ -39,7 +39,8 @@ fn directory(files: &[(&str, &str)]) -> TempDir {
     for (name, contents) in files {
         let path = directory.path().join(name.trim_end_matches('*'));
         fs::create_dir_all(path.parent().unwrap()).unwrap();
-        // A file that this process has opened for writing cannot be executed while another test forks.
+        // Write the file from a shell, not from this process. A child forked by another test could inherit the open
+        // file, and executing the file would then fail with ETXTBSY.
         let written = std::process::Command::new("sh")
             .args(["-c", "printf %s \"$1\" > \"$0\""])
             .arg(&path)

@@ -61,7 +61,7 @@ fn lines(
         let drawn = Series {
             name: line.name.clone(),
             colour: COLOURS[number % COLOURS.len()],
-            // Once the colors repeat, lines are dashed.
+            // When the palette runs out and colors repeat, the lines become dashed.
             mark: number / COLOURS.len(),
             points,
             ..Series::default()

@@ -110,7 +110,7 @@ impl ComparedRun {
         of_challenges.or(result.bug().map(|_| "not solved".to_owned()))
     }
 
-    /// Returns why the run is not valid, or the bug that its verdict misses.
+    /// Returns why the run is not valid, or a bug that its valid verdict does not reflect.
     fn explanation(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
         result.explanation.clone().or_else(|| result.flaw())

@@ -19,7 +19,8 @@ const QUANTILES: [(f64, &str); 4] = [
 /// The quantile window that Maelstrom uses. Eddy uses the same window for long runs.
 const MAX_WINDOW_SECONDS: f64 = 30.0;
 
-/// The range of the minimum window count. Within this range, a run gets as many windows as its operations can fill.
+/// The bounds on the number of windows that a plot aims for. Within these bounds, the aim is as many windows as the
+/// run's operations can fill.
 const MIN_WINDOWS: (f64, f64) = (5.0, 20.0);
 /// The maximum number of windows.
 const MAX_WINDOWS: f64 = 2000.0;

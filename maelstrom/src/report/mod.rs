@@ -212,14 +212,16 @@ pub fn explain(
         }
     };
     if let Some(results) = results {
-        // A cause such as "it was never sent again" cannot be inferred from a truncated message log.
+        // Use the message log only if it is complete. A truncated log cannot prove a cause such as "the value was never
+        // sent again".
         let whole = messages.as_ref().filter(|table| !table.is_truncated());
         results.explain(summary.history, whole);
         // Ignore read errors here, because `draw` warns about them.
         results.show_states(&RunDirectory::open(directory).states().unwrap_or_default());
         let log = RunDirectory::open(directory).node_log();
         results.quote_log(summary.history, &log.unwrap_or_default());
-        // If there is no cause, either Eddy could not trace the values or a replay refuted the suspected cause.
+        // Add the paths of the values only if the explanation has a cause. Without one, either Eddy could not trace the
+        // values or a replay refuted the suspected cause.
         let has_cause = results
             .explained()
             .is_some_and(|story| story.cause_name.is_some());

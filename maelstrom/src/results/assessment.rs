@@ -9,7 +9,7 @@ use super::targets::missed;
 use super::{Load, Metric, Outcome, RunResult};
 use crate::suite::Suite;
 
-/// A swarm in which fewer than one run in this many has a verdict is inconclusive.
+/// A swarm is inconclusive unless at least one in this many runs has a verdict.
 const RUNS_PER_VERDICT_MAX: usize = 4;
 
 /// What runs show about a program.
@@ -59,7 +59,7 @@ impl Assessment {
             let runs = counted(runs.len(), "run");
             return Assessment::Inconclusive(format!("Only {passed} of {runs} had a verdict."));
         }
-        // Tolerating partitions is the point of the challenges that have them.
+        // A challenge with partitions is about tolerating them, so it is solved only if some run exercised one.
         let is_untested = |run: &RunResult| run.warning(WarningKind::UntestedFault).is_some();
         if suite.challenge.is_some() && !runs.is_empty() && runs.iter().all(is_untested) {
             let reason = "No partition dropped a message, so more seeds are needed";

@@ -6,7 +6,8 @@ use super::run::first_statement;
 use super::{Outcome, RunResult};
 use crate::check::Verdict;
 
-/// The anomalies that only mean that final reads were missing values, for sets, counters and kafka respectively.
+/// The anomalies that mean nothing more than that values were missing from the final reads, for sets, counters and
+/// kafka respectively.
 const MISSING_VALUES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
 
 impl RunResult {
@@ -25,7 +26,8 @@ impl RunResult {
     /// Returns the outcome of a checked run, if the recovery check determines or explains it.
     pub(super) fn outcome_of_recovery(&self) -> Option<Outcome> {
         if self.is_only_late() {
-            // A swarm chooses cluster sizes and latencies for which no challenge sets a deadline.
+            // Late values pass in a swarm, because no challenge sets a deadline for the cluster sizes and latencies
+            // that a swarm chooses.
             if self.may_lack_verdict {
                 return Some(Outcome::Passed);
             }

@@ -15,7 +15,7 @@ use crate::edn::Value;
 /// node output is ever truncated.
 const QUOTE_CHARS_MAX: usize = 600;
 
-/// The failures that only mean that too few operations succeeded: none of some type, or no kafka send.
+/// The failures that mean only that too few operations succeeded: either no operation of some type, or no kafka send.
 const LACK_OF_EVIDENCE: [&str; 2] = ["stats", "empty-transaction-graph"];
 
 /// The result of one run on Eddy or Maelstrom. It may be fresh, read from the store, or a built-in reference result.
@@ -71,7 +71,8 @@ pub enum Ending {
 /// What one run shows about a program. Every variant except `Passed` has a one-line reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The verdict is valid, or values were only late in a swarm, and no warning proves a bug.
+    /// No warning proves a bug, and either the verdict is valid or this is a swarm run whose only problem is late
+    /// values.
     Passed,
     /// The verdict is not valid, a node crashed, or a warning proves a bug.
     Bug(String),
@@ -194,7 +195,7 @@ impl RunResult {
                 return Outcome::Inconclusive("The machine stalled during the run".to_owned());
             }
             Ending::NotSimulated => {
-                // The other lines are advice for `eddy test -w`.
+                // Keep only the first line. The others are advice for `eddy test -w`.
                 let cause = explanation.and_then(|text| text.lines().next());
                 return Outcome::Inconclusive(format!(
                     "{} With --bench eddy, the test runs in real time.",
@@ -241,7 +242,7 @@ impl RunResult {
     }
 }
 
-/// Returns whether the only objection in a run's results is that Maelstrom's checker crashes on the history.
+/// Returns whether the only problem in a run's results is that Maelstrom's checker crashes on the history.
 pub fn is_valid_in_eddy(results: &Value) -> bool {
     let is_excused = |section: &Value| section.get(VALID_IN_EDDY) == Some(&Value::Bool(true));
     let is_valid = |section: &Value| {

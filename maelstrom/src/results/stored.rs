@@ -96,7 +96,7 @@ impl StoredRun {
         self.result.as_ref()?.metrics()?.values.get(metric).copied()
     }
 
-    /// Returns why the verdict is not valid, or the bug that a valid verdict misses, in one line.
+    /// Returns why the verdict is not valid, or a bug that a valid verdict does not reflect, in one line.
     pub fn cause(&self) -> Option<String> {
         let result = self.result.as_ref()?;
         if result.verdict() == Some(Verdict::Valid) {

@@ -12,7 +12,7 @@ use super::{Assessment, Bench, Metric, Outcome, RunResult, first_statement};
 use crate::suite::{GoalUse, Suite};
 use crate::workload::Settings;
 
-/// A rate below this fraction of the requested one is reported.
+/// A run is reported as too slow if its request rate is below this fraction of the requested rate.
 const RATE_REACHED: f64 = 0.9;
 
 /// Requests arrive at random, so a short test misses its rate by chance. A shortfall of fewer standard deviations than
@@ -66,7 +66,8 @@ impl SuiteResult {
         }
     }
 
-    /// Returns whether the program solves the suite and reaches the goals that are enforced. A skipped suite is met.
+    /// Returns whether the program solves the suite and reaches the goals that are enforced. A skipped suite counts as
+    /// met.
     pub fn is_met(&self) -> bool {
         self.skipped.is_some()
             || self.assessment() == Assessment::Solved
@@ -79,8 +80,8 @@ impl SuiteResult {
         self.is_interrupted || self.runs.iter().any(has_error)
     }
 
-    /// Returns whether the suite is missed only because the machine was overloaded. Such a miss does not fail a
-    /// command.
+    /// Returns whether the suite failed only because the machine was overloaded. Such a failure does not affect the
+    /// exit code.
     pub fn is_excused(&self) -> bool {
         is_slow_only_under_load(&self.suite, &self.runs)
     }

@@ -61,7 +61,7 @@ pub(super) fn missed(
         }
         let value = worst(runs, metric).filter(|&v| !metric.is_within(v, target))?;
         let mut shown = number(metric, value);
-        // Rounding must not make a miss look like a hit.
+        // Print more digits if the rounded value would appear to meet the target.
         if shown.parse().is_ok_and(|v| metric.is_within(v, target)) {
             shown = rounded(value, 7);
         }
@@ -119,7 +119,7 @@ pub fn beside_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
 /// Formats the value of a metric with a suitable number of decimals.
 pub fn number(metric: &Metric, value: f64) -> String {
     match metric {
-        // A nearly perfect run must not look perfect.
+        // Use more decimals, so that a fraction just below 1 is not rounded to 1.
         Metric::Ok if value > 0.999 => rounded(value, 5),
         Metric::Ok => rounded(value, 3),
         Metric::MsgsPerOp if value < 1000.0 => format!("{value:.2}"),

@@ -11,7 +11,7 @@ use crate::check::Results;
 
 static IS_ENABLED: AtomicBool = AtomicBool::new(false);
 
-/// Returns whether a program's path ends in `maelstrom`.
+/// Returns whether the file name of `program` is `maelstrom`.
 pub fn is_name(program: &OsStr) -> bool {
     Path::new(program).file_name() == Some(OsStr::new("maelstrom"))
 }

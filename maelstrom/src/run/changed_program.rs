@@ -1,4 +1,4 @@
-//! Keeps a changed program from hiding a bug.
+//! Detects when a change to the program has only hidden a bug instead of fixing it.
 //!
 //! A change as small as a debug print shifts the program's random numbers and the order of its threads, so a seed that
 //! failed may pass although the bug is still there.
@@ -25,8 +25,8 @@ const VARIATIONS: u64 = 50;
 const RUNS_SEARCHED: usize = 200;
 
 /// Checks whether a seed that failed with the previous build now passes by luck. If the seed passes, prints a notice
-/// and retries the same requests and faults with other random numbers for the nodes. Returns the first variation that
-/// fails.
+/// and retries the same requests and faults with different random numbers for the nodes. Returns the first variation
+/// that fails.
 ///
 /// # Errors
 ///
@@ -70,7 +70,7 @@ pub(super) fn variation_that_still_fails(spec: &TestSpec, seed: Seed) -> Result<
     Ok(first.map(|number| variation(spec, number)))
 }
 
-/// Returns the same test with other random numbers for the nodes. Variation 0 is the original.
+/// Returns the same test with different random numbers for the nodes. Variation 0 is the original.
 fn variation(spec: &TestSpec, number: u64) -> TestSpec {
     let reduction = Reduction {
         variation: number,

@@ -35,7 +35,7 @@ pub fn no_store(path: &Path) -> String {
     )
 }
 
-/// Returns a warning if `path` is a `latest` or `current` that is no longer a link.
+/// Returns a warning if `path` is named `latest` or `current` but is no longer a symbolic link.
 pub fn stale_link(path: &Path) -> Option<String> {
     is_copied_link(path).then(|| {
         let path = path.display();
@@ -193,7 +193,7 @@ impl Observer for Console {
 
     fn milestone(&mut self, text: &str) {
         self.say(text);
-        // The main phase is over: what follows has no known length.
+        // Switch to a spinner, because the main phase is over and the later phases have no known length.
         if self.bar.is_some() {
             self.spin(text.to_owned());
         }

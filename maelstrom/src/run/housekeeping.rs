@@ -16,8 +16,8 @@ const STORE: &str = "store";
 /// The store size, in bytes, above which a notice is printed.
 const LARGE_STORE_BYTES: u64 = 1_000_000_000;
 
-/// The directories of the runs that this process has created since the last call of [`OwnRuns::replace`]. A test stores
-/// runs from many threads and for many reasons, such as replaying and shrinking.
+/// The directories of the runs that this process has created since the last call of [`OwnRuns::replace`]. The list is
+/// global because a test stores runs from many threads and code paths, such as replaying and shrinking.
 static NEW_RUNS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
 /// Whether a run was added since the store was last measured.

@@ -18,11 +18,11 @@ use crate::steering::Person;
 use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 
-/// The viewers who watch and steer a live run.
+/// The connection between a live run and the users who watch and steer it.
 pub struct Audience<'a> {
-    /// The live session that they watch.
+    /// The server that shows the run.
     pub live: &'a Live,
-    /// The commands that they send.
+    /// The source of the users' commands.
     pub commands: Person,
     /// If this run continues from a point in an earlier run: the recorded prefix, and the command that continues from
     /// that point again.
@@ -163,7 +163,8 @@ pub fn judge_run(
     }
     unchecked::prepare(&interrupts, &directory, &record, is_interrupted, output);
     if is_interrupted {
-        // After an interrupt, the user may kill the process before the checkers finish.
+        // Store an unknown verdict now, because after an interrupt the user may kill the process before the checkers
+        // finish.
         unchecked::write(&directory, &record, true);
     }
     console.begin_analysis(outcome.history.len());

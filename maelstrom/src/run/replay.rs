@@ -10,7 +10,7 @@ use crate::spec::{RunPlan, TestSpec};
 use eddy_bench::host::Interrupted;
 use eddy_bench::runner::Observer;
 
-/// What to look for if a replay differs.
+/// A message that lists the likely causes of a replay that differs from the first run.
 pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the seed does not control, such as a \
      file outside $EDDY_DATA_DIR and $TMPDIR, an environment variable, or the CPU's random number generator, so the replay command may give another result.";
 

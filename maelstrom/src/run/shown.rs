@@ -42,7 +42,7 @@ pub fn shown(
         judged => judged?,
     };
     mention_simulator(spec, seed, &judged.finished().to_result());
-    // The verdict must stay the last line.
+    // Print this notice first, because the verdict must be the last line.
     housekeeping::mention_large_store();
     let finished = conclude(spec, seed, judged, reporting, workbench)?;
     let mut result = finished.to_result();

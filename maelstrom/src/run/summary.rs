@@ -22,7 +22,7 @@ const LINES_MAX: usize = 25;
 /// The maximum length of an explanation line, in characters. The report page has the full text.
 const LINE_CHARS_MAX: usize = 600;
 
-/// The beginning of the line about a bug that the verdict misses.
+/// The beginning of the line about a bug that the verdict does not reflect.
 const NOT_SOLVED: &str = "NOT SOLVED";
 
 /// The maximum number of adversary moves in a summary. The report page has all of them.
@@ -247,8 +247,8 @@ impl Summary<'_> {
             text += &format!("; stable latency {median} ms median, {max} ms max");
         }
         for metric in self.results.workload().figures() {
-            // Stable latency bounds only show how far apart the reads are. The last reads follow the recovery, so the
-            // bounds look alarming without an explanation. The report page shows them.
+            // Omit the stable latency bounds, which only reflect how far apart the reads are. The final reads come
+            // after the recovery period, so the bounds look alarmingly high. The report page still shows them.
             let is_bound = metric.name.starts_with("stable-latency-bound");
             if let Some(value) = metric.value.filter(|_| !is_bound) {
                 text += &format!("; {} {}", metric.name, rounded(value));

@@ -17,7 +17,7 @@ pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
         seed: Some(seed.0),
         ..spec.canonical()
     };
-    // A swarm is simulated wherever that is possible.
+    // A swarm is simulated by default, so a real-time swarm needs an explicit `--bench`.
     let bench = if config.swarm && !config.simulate {
         "--bench eddy "
     } else {
@@ -72,7 +72,7 @@ impl TestConfig {
             .map(|(name, _)| name.to_owned())
             .collect();
         let mut add = |name: &str, value: Option<String>| match value {
-            // As a separate argument, such a value would be parsed as an option or as a node argument.
+            // Join the value with `=`. As a separate argument, it would be parsed as an option or as a node argument.
             Some(value) if value.starts_with('-') || value.parse::<bool>().is_ok() => {
                 words.push(format!("{name}={value}"));
             }
@@ -169,7 +169,7 @@ impl TestSpec {
         if are_numbered(&settings.nodes, 0) {
             canonical.node_count = Some(count as u64);
         } else if count == 1 {
-            // A single number after --nodes would be mistaken for a count.
+            // Use --node for a single node, because --nodes would mistake a numeric name for a count.
             canonical.node.clone_from(&settings.nodes);
         } else if count != 5 || !are_numbered(&settings.nodes, 1) {
             canonical.nodes = Some(settings.nodes.join(","));

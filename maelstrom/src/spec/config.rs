@@ -41,16 +41,15 @@ pub struct TestConfig {
 
     /// Let each seed choose the cluster, the load and the faults
     ///
-    /// With a challenge, Eddy chooses the bounds and searches up to the first bug, for a minute in simulation or three in
-    /// real time; --nemesis adds faults.
-    /// With -w, the bounds are --node-count, --concurrency, --latency and --nemesis.
+    /// With a challenge, Eddy sets the bounds and stops at the first bug, or after 1 minute (3 minutes if not
+    /// simulated); --nemesis adds faults. With -w, the bounds are --node-count, --concurrency, --latency and --nemesis.
     #[arg(long, conflicts_with = "schedule", display_order = 2)]
     pub swarm: bool,
 
     /// Run N seeds, or seeds A to B, side by side
     ///
-    /// N seeds count from 1, or from --seed. An official test skips those that would not test its partitions. With -w,
-    /// this option groups the failures by anomaly, and without --swarm it implies --simulate.
+    /// Seeds start at 1, or at --seed. Official tests skip seeds that would not exercise a partition. With -w, this
+    /// option groups the failures by anomaly, and without --swarm it implies --simulate.
     #[arg(long, value_name = "N|A..B", allow_hyphen_values = true, conflicts_with_all = ["test_count", "shrunk"], display_order = 3)]
     pub seeds: Option<Seeds>,
 
@@ -94,8 +93,7 @@ pub struct TestConfig {
     #[arg(long, help_heading = CLUSTER, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
     pub init_timeout: Option<Duration>,
 
-    /// Whether lww-kv replicas discard what they merge, as in Maelstrom (upstream), or keep it (merging) [default:
-    /// upstream]
+    /// How lww-kv merges: upstream discards the merged state, as Maelstrom does; merging keeps it [default: upstream]
     #[arg(long, help_heading = CLUSTER, value_name = "MODE", value_parser = ["upstream", "merging"])]
     pub lww_kv: Option<String>,
 

@@ -11,7 +11,7 @@ use crate::seed::Seed;
 use crate::suite::Suite;
 use crate::workload::Workloads;
 
-/// The one option that Fly.io leaves to the solver.
+/// The only option that Fly.io lets the user choose freely.
 const FREE_OPTION: &str = "topology";
 
 /// The test of one of Fly.io's challenges.
@@ -61,7 +61,8 @@ impl TestSpec {
 
     /// Returns the challenges whose official test matches this test, regardless of the node program.
     pub fn challenges(&self) -> Vec<Suite> {
-        // Pauses add to the latencies that a challenge limits.
+        // A steered or preempted run is not official. Preemption pauses threads, which inflates the latencies that a
+        // challenge limits.
         if self.commands.is_some() || self.config.preempt {
             return Vec::new();
         }
@@ -69,7 +70,8 @@ impl TestSpec {
     }
 }
 
-/// The options that make two runs the same test. The program, the seed and the names of the nodes do not matter.
+/// The options that two runs must share to count as the same test. The program, the seed and the names of the nodes do
+/// not matter.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Conditions {
     node_count: usize,

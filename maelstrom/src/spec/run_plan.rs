@@ -165,7 +165,7 @@ impl RunPlan<'_> {
                 .clone()
                 .map(|commands| Box::new(commands) as _),
             services: config.services(),
-            // Shrinking looks only at the verdict, and performs hundreds of runs.
+            // Skip the recovery check when shrinking, which performs hundreds of runs and needs only the verdict.
             checks_convergence: config.shrunk.is_none(),
             // In a swarm, a run passes if its values were late but not lost.
             awaits_late_values: self.sampled.is_some(),
@@ -255,7 +255,8 @@ impl RunPlan<'_> {
         if is_varied { &[] } else { &self.test.official }
     }
 
-    /// Returns the fault schedules. Faults that a swarm cannot sample occur in all of its runs.
+    /// Returns the fault schedules. If a swarm cannot sample one of the requested faults, that fault is injected in
+    /// every run.
     fn schedules(&self) -> Vec<Schedule> {
         let TestSpec { config, faults, .. } = self.test;
         let mut named = config.timed_faults();

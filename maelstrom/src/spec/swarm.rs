@@ -45,7 +45,8 @@ impl TestSpec {
             let settings = self.settings_for(*count, self.clients_per_node());
             self.workload.validate(&settings).is_ok()
         };
-        // A single node replicates nothing, and a solution for a cluster need not run on one.
+        // Start at two nodes. A single node replicates nothing, and a solution designed for a cluster may not work on
+        // it.
         let nodes_min = (2..nodes_max).find(can_run).unwrap_or(nodes_max);
         let allowed = self.swarm_kinds();
         let mut excluded = FaultKind::ALL.to_vec();

@@ -103,7 +103,7 @@ pub fn parse_interval(text: &str) -> Result<Duration, String> {
     let interval = seconds.and_then(|(n, d)| Duration::try_from_secs_f64(n / d).ok());
     let interval = interval.filter(|interval| !interval.is_zero());
     let interval = interval.ok_or("must be a positive number of seconds, such as 5, 0.5 or 1/2")?;
-    // No run lasts for a century, and sums of longer times overflow.
+    // Cap the interval at about a century, so that sums of intervals cannot overflow.
     Ok(interval.min(Duration::from_secs(u32::MAX.into())))
 }
 

@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 
 /// Returns the directory of this executable. Release archives and builds both put our solutions there too.
 pub fn directory_of_eddy() -> Result<PathBuf> {
-    // The program on the PATH may be a link into the archive.
+    // Resolve links, because the `eddy` on the PATH may be a link into the unpacked archive.
     let mut path = std::env::current_exe()
         .and_then(std::fs::canonicalize)
         .context("the path of eddy itself")?;

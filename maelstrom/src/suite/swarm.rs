@@ -36,7 +36,7 @@ impl Strategy {
     }
 }
 
-/// What a solution must survive.
+/// The cluster size and the faults that a solution must handle.
 pub struct Demands {
     pub scale: Scale,
     /// The number of nodes in the suite.
@@ -96,11 +96,11 @@ impl Demands {
         };
         let Scale { rate, seconds, .. } = scale;
         match strategy {
-            // Twice the time gives a cluster with slow elections about ten rounds.
+            // Double the time limit, so that even a cluster with slow elections gets about ten adversary rounds.
             Strategy::Adversary if scale.has_leader => sized(nodes, 2, rate / 2, 2 * seconds),
             Strategy::Adversary => sized(nodes, 2, rate / 2, seconds),
             Strategy::RandomFaults => sized(nodes, 4, rate, seconds),
-            // An election takes part of the time.
+            // Run longer, because the initial election uses up part of the time.
             Strategy::HighLoad if scale.has_leader => {
                 with_latency(2, sized(nodes.min(3), 8, 150, 3))
             }
@@ -133,7 +133,8 @@ impl Demands {
 }
 
 impl Suite {
-    /// Returns whether an earlier part of the same challenge has partitions. Fly.io's later parts keep that requirement.
+    /// Returns whether this suite inherits the requirement to tolerate partitions from an earlier part of the same
+    /// challenge.
     pub fn follows_partitions(&self) -> bool {
         let group = self.challenge_group();
         official_tests().iter().any(|other| {

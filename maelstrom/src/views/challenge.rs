@@ -132,7 +132,7 @@ impl Screen<'_> {
         );
         let steps = match result.assessment() {
             Assessment::Solved => {
-                // A program that ran in real time may not be able to run in simulation.
+                // Suggest the same harness, because a program that ran in real time may not work in simulation.
                 let (flags, time) = match result.bench {
                     Bench::Simulated => ("--swarm", "a minute"),
                     _ => ("--swarm --bench eddy", "three minutes"),
@@ -190,7 +190,8 @@ fn program_options(config: &TestConfig) -> String {
     program.to_shell()
 }
 
-/// Returns whether the nodes refuse or ignore requests, or send malformed messages. A smaller run would not explain that.
+/// Returns whether the nodes refuse or ignore requests, or send malformed messages. Shrinking the run would not help to
+/// explain such a failure.
 fn breaks_protocol(run: &RunResult) -> bool {
     let mut kinds = run.warnings.iter().map(|warning| warning.kind);
     run.anomalies.contains("stats")

@@ -19,7 +19,7 @@ use crate::results::SuiteResult;
 use crate::spec::TestSpec;
 use crate::table::Table;
 
-/// Adds notes on why a suite is not solved, on a changed test and on a low request rate.
+/// Adds notes to the table: why the suite is not solved, any caveats, and how to replay the failed run.
 fn note_assessment(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.note(reason);

@@ -176,7 +176,8 @@ impl Card {
             "yours",
             "limit",
             "ours",
-            // This column is last because long paths are not shortened: any part may distinguish two programs.
+            // This column is last because it can be wide. Paths are not shortened, since any part may distinguish two
+            // programs.
             "program",
         ]);
         for line in &self.lines {

@@ -74,8 +74,8 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
     lines.join("\n")
 }
 
-/// Returns the metrics that have targets, and the first `usual` main metrics. The success rate is included only if it
-/// has a limit or is below 1.
+/// Returns the metrics that have targets, and the first `main_count` main metrics. The success rate is included only if
+/// it has a limit or is below 1.
 fn metrics(group: &[&SuiteResult], usual: usize) -> Vec<Metric> {
     let mut metrics: BTreeSet<&Metric> = group.iter().flat_map(|it| targeted(it)).collect();
     metrics.extend(&Metric::MAIN[..usual]);

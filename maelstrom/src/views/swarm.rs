@@ -16,7 +16,7 @@ use crate::spec::{RunPlan, Seeds, TestConfig, quoted, this_program};
 use crate::suite::Strategy;
 use crate::table::{Table, aligned, wrapped};
 
-/// The suggested longer search runs this many times as many seeds.
+/// The factor by which the suggested follow-up search multiplies the number of seeds.
 const LONGER: u64 = 10;
 
 /// The result of a swarm, with the command that started it.

@@ -55,7 +55,7 @@ impl Report<'_> {
         self.traffic.values.as_ref()?.slowest.as_ref()
     }
 
-    /// Returns the challenges whose latency limit the slowest value misses although its path is short.
+    /// Returns the challenges whose latency limit is exceeded only because the slowest value waits too long at nodes.
     fn missed_by_waiting(&self) -> Vec<&str> {
         let is_missed = |suite: &&Suite| {
             self.slowest()
@@ -69,7 +69,8 @@ impl Report<'_> {
     }
 
     fn advice(&self) -> Option<Advice> {
-        // The steps of the lesson save messages or hops, which does not help a node that only waits too long.
+        // Give no advice if waiting is the only problem. The lesson's steps save messages or hops, which would not
+        // help.
         let missed = self.missed_by_waiting().len();
         if self.problem.is_some() || (missed > 0 && missed == self.challenges.len()) {
             return None;

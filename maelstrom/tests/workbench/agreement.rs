@@ -132,14 +132,14 @@ const CASES: [Case; 5] = [
         seeds: &[2, 5],
         ..CORRECT
     },
-    // Deliberate: `-w` keeps Maelstrom's exit code, which ignores warnings.
+    // The commands differ on purpose: `-w` keeps Maelstrom's exit code, which ignores warnings.
     Case {
         flaw: "noisy",
         assessment: "not solved",
         codes: [1, 1, 1, 0],
         ..CORRECT
     },
-    // The partitions of seed 1 would not test this challenge.
+    // Seed 1 is skipped, because it would not exercise a partition.
     Case {
         test: COUNTER,
         seed_count: 1,
@@ -148,7 +148,7 @@ const CASES: [Case; 5] = [
         codes: [1; 4],
         ..CORRECT
     },
-    // Deliberate: `suite` and `-w` keep Maelstrom's exit code for a crash.
+    // The commands differ on purpose: `suite` and `-w` keep Maelstrom's exit code for a crash.
     Case {
         test: COUNTER,
         flaw: "crashes",

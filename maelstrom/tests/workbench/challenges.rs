@@ -289,7 +289,7 @@ fn seed_that_passes_after_a_change_is_tried_with_other_random_numbers() {
         return;
     }
     let place = workplace();
-    // A shell script starts in a fraction of Python's time, and the search starts it 50 times.
+    // Use a shell script, because the search starts the node 50 times and Python starts much more slowly.
     let build = |bug: &str| {
         let script = format!(
             "#!/bin/sh\ncoin=$(($(od -An -N1 -tu1 /dev/urandom) % 2))\n{bug}\n\

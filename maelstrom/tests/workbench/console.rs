@@ -14,7 +14,7 @@ pub(super) fn json(text: &str) -> Json {
 fn full_disk_loses_files_but_not_the_verdict() {
     let eddy = Eddy::new();
     let run = eddy.command("test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100 -q");
-    // Limit files to 2 KiB. The signal stays ignored in Eddy, so writes fail instead.
+    // Limit files to 2 KiB. Eddy inherits the ignored SIGXFSZ, so a write beyond the limit fails instead of killing it.
     let script = "trap '' XFSZ; ulimit -f 4; exec \"$0\" \"$@\"";
     let output = Command::new("/bin/sh")
         .args(["-c", script])

@@ -104,7 +104,7 @@ impl Sandbox {
             );
             sandbox.write_script(&format!("target/release/{solution}"), &script);
         }
-        // Eddy looks for the solutions next to its resolved path, so a symbolic link would not work.
+        // Use a hard link, not a symbolic one, because Eddy looks for the solutions next to its resolved path.
         let eddy = sandbox.0.path().join("target/release/eddy");
         fs::hard_link(env!("CARGO_BIN_EXE_eddy"), eddy).unwrap();
         Some(sandbox)
@@ -154,7 +154,7 @@ impl Sandbox {
         let words: Vec<&str> = arguments.split_whitespace().collect();
         let has = |word| words.contains(&word);
         let program = words.iter().skip_while(|word| **word != "--bin").nth(1);
-        // Prose names a command without its operands, as in `eddy new` or `eddy test --swarm`.
+        // Prose often mentions an incomplete command, which cannot be run, as in `eddy new` or `eddy test --swarm`.
         let is_complete = words.get(1).is_some_and(|word| !word.starts_with('-'))
             || has("--lang")
             || program.is_some();

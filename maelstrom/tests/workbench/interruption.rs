@@ -78,7 +78,8 @@ fn repeated_signals_during_recovery_count_as_one_interrupt() {
         let log = std::fs::read_to_string(&log).unwrap_or_default();
         log.contains("Waiting for recovery").then_some(())
     });
-    // `timeout` signals the program and then its process group, and the analysis can start between the two signals.
+    // Send several signals, as `timeout` does. It signals the program and then its process group, and the analysis can
+    // start between the two signals.
     for _ in 0..5 {
         running.signal("-TERM");
     }

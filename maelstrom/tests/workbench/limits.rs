@@ -13,7 +13,7 @@ const INIT: &str = r#"read -r line
 echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
 "#;
 
-/// Runs Eddy in a shell, after the commands in `before`.
+/// Runs Eddy in a shell, after the commands in `setup`.
 fn run_after(eddy: &Eddy, before: &str, arguments: &str) -> Finished {
     let run = eddy.command(arguments);
     let output = Command::new("/bin/sh")

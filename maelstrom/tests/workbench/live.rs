@@ -253,8 +253,8 @@ fn leader(state: &Json) -> Option<String> {
     Some(leader.to_owned())
 }
 
-/// Acts like a student who looks for a vote, the moment when an entry is committed, and the successor of a killed
-/// leader.
+/// Follows a student's steps: find a vote request, watch an entry become committed, then kill the leader and see who
+/// succeeds it.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft() {

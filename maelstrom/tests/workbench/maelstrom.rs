@@ -22,7 +22,7 @@ echo "Wrote $run/results.edn"
 struct Workplace(TempDir);
 
 impl Workplace {
-    /// Creates a workplace whose Maelstrom stores an invalid run of two nodes that do not gossip.
+    /// Creates a directory whose fake Maelstrom stores an invalid run of two nodes that do not gossip.
     fn new() -> Workplace {
         let place = Workplace(tempfile::tempdir().unwrap());
         fs::create_dir(place.path("bin")).unwrap();
@@ -42,7 +42,8 @@ impl Workplace {
         place
     }
 
-    /// Creates a workplace whose Maelstrom stores no results, but an excerpt of a real log under the given name.
+    /// Creates a directory whose fake Maelstrom stores no results. Instead, it stores an excerpt of a real log in the
+    /// file `name`.
     fn with_excerpt(excerpt: &str, name: &str) -> Workplace {
         let place = Workplace::new();
         fs::remove_file(place.path("recorded/results.edn")).unwrap();

@@ -269,7 +269,8 @@ fn killed_nodes_restart_and_paused_nodes_continue() {
     for event in [":killed", ":paused"] {
         assert!(history.contains(event), "{event} is missing");
     }
-    // How many operations succeed between the faults depends on the machine, but every node must have been revived.
+    // Check only that the nodes were restarted and resumed. How many operations succeed between the faults depends on
+    // the machine.
     for event in [":started", ":resumed"] {
         assert!(history.contains(event), "{event} is missing");
     }
@@ -301,7 +302,7 @@ fn script_without_an_interpreter_line_runs_in_a_shell_with_a_data_directory() {
     let eddy = Eddy::new();
     write_program(&eddy.path("node.sh"), SHELL_NODE);
     let mut command = eddy.command("test -w echo --bin node.sh --node-count 1 --time-limit 1");
-    // Eddy must not need the directory for temporary files.
+    // Point TMPDIR at a missing directory, to check that Eddy does not need it.
     let output = command.env("TMPDIR", "/no/such/directory").output();
     let run = Finished::from(output.expect("eddy can be run"));
     run.expect(0, &["looks good"]);

@@ -79,7 +79,7 @@ fn programs() -> Vec<Program> {
             make,
         )
     };
-    // The step read-write is incorrect, and too slow to simulate at this rate.
+    // Leave out the `read-write` step, which is incorrect, and too slow to simulate at this rate.
     let mut logs = steps(&["5b", "5c"], kafka::Variant::node);
     logs.retain(|step| step.name != "read-write");
     let lists = [

@@ -279,7 +279,7 @@ fn every_golden_history_can_be_drawn() {
     for folder in fs::read_dir(golden).unwrap() {
         let folder = folder.unwrap().path();
         let history = history::read_file(&folder.join("history.edn.gz")).unwrap();
-        // The workload determines only the title here.
+        // Any workload will do, because it determines only the title here.
         let reports = Reports::write(&history, None, &workload::Echo);
         assert_eq!(reports.warnings, [""; 0], "{}", folder.display());
         for name in ["latency-raw.svg", "latency-quantiles.svg", "rate.svg"] {

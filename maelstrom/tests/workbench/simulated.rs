@@ -23,7 +23,8 @@ pub(crate) fn python() -> Option<&'static str> {
     PATH.get_or_init(find).as_deref()
 }
 
-/// Returns Eddy in a directory with the Python node `./node`, or `None` if programs cannot be simulated here.
+/// Returns an Eddy test fixture whose directory contains the Python node `./node`, or `None` if programs cannot be
+/// simulated here.
 fn eddy() -> Option<Eddy> {
     let python = python().filter(|_| SupervisedHost::check_available().is_ok());
     let Some(python) = python else {

@@ -101,7 +101,7 @@ fn run_of_release_0_1_is_readable_and_exports_unchanged() {
     }
     assert!(eddy.path("report/messages.html").is_file());
 
-    // A run that died during its analysis has a complete history.
+    // Remove the results, as if Eddy had died during the analysis. The history is still complete and can be checked.
     for name in ["results.edn", "results.json"] {
         fs::remove_file(eddy.path(run).join(name)).unwrap();
     }
@@ -170,7 +170,7 @@ fn store_above_1_gb_is_mentioned_once_and_kept() {
 /// Starts a run whose node has a child in its own session, ends the run with a signal, and waits for the child to exit.
 /// `launch` is a shell command that runs `$detach` in the background.
 fn assert_detached_child_ends(launch: &str, signal: &str) {
-    // Unlike the program `setsid`, Perl is also part of macOS.
+    // Use Perl to call `setsid`, because macOS has Perl but no `setsid` program.
     if find(&["perl"]).is_none() {
         return skipped("a child that calls setsid needs perl");
     }

@@ -121,7 +121,7 @@ fn failure_in_real_time_keeps_its_report() {
     let place = workplace();
     let search = wrong_echo_in_real_time(&place, "");
     assert_eq!(search["bench"], "eddy");
-    // The machine that runs this test may stall too.
+    // Skip the checks if both runs were discarded, which happens if the test machine itself stalls.
     if search["discarded"] != 2 {
         let failure = &search["failure"];
         let directory = place.path().join(failure["directory"].as_str().unwrap());

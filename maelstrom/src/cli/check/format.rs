@@ -104,7 +104,7 @@ enum Increments {
 /// A parsed `MEANING=WORD` argument.
 type Meaning = (String, String);
 
-/// A [`Dialect`] method that assigns a meaning to a word.
+/// A [`Dialect`] method that defines what a word in the history means.
 type Setter = fn(&mut Dialect, &str, &str) -> Result<()>;
 
 fn parse_field(text: &str) -> Result<Meaning> {

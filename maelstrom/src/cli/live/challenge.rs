@@ -16,7 +16,8 @@ use crate::spec::TestConfig;
 
 const PROGRAM: &str = "glomers-book";
 
-/// The default latency in milliseconds. It is long enough for messages to be visible next to events that take a second.
+/// The default latency in milliseconds. It is long enough for a message in flight to be visible on a time scale of
+/// seconds.
 const LATENCY_MS: u64 = 50;
 
 /// Aliases that map an algorithm's name to the challenge that demonstrates it.

@@ -23,7 +23,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
             .iter()
             .map(|command| command.to_line() + "\n")
             .collect(),
-        // JavaScript numbers cannot represent every seed. If the seed is omitted, the test's own seed is used.
+        // Omit a seed that is too large for a JavaScript number. The run then uses the test's own seed.
         seed: Some(seed.0).filter(|seed| *seed < 1 << f64::MANTISSA_DIGITS),
         seconds: options
             .time_limit

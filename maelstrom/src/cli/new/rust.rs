@@ -79,7 +79,7 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
         "../../../starters/rust": "src/lib.rs" "src/main.rs" "tests/simulated.rs" "suites.toml" "manifest.toml";
     };
     let file = |(path, text)| match path {
-        // The template has a different name, so that Cargo ignores it in this repository.
+        // The template is not named `Cargo.toml`, so that Cargo ignores it in this repository.
         "manifest.toml" => ("Cargo.toml", fill(text)),
         path => (path, fill(text)),
     };

@@ -50,7 +50,7 @@ pub(super) fn take_from(
     let looks_like_challenge = is_first || name.starts_with(|c: char| c.is_ascii_digit());
     let mut suites = match Suite::named(name) {
         Ok(suites) => suites,
-        // A swarm needs no official options, so it also takes a workload that has no suite.
+        // A swarm needs no official options, so it also accepts a workload that has no suite.
         Err(_) if config.swarm && workbench.workloads.find(name).is_ok() => {
             vec![Suite::of_workload(name)]
         }

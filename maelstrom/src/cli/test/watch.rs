@@ -27,8 +27,8 @@ pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Resu
     let mut tested = stamps(config);
     let mut code = test()?;
     let mut own_runs = OwnRuns::default();
-    // The user may save a file during one test. A file that changes during the first test, or during two in a row, is
-    // assumed to be the node's output.
+    // Assume that the node itself writes any file that changes during the first test, or during two tests in a row. A
+    // change during just one later test is treated as an edit by the user.
     let mut changed_before = vec![true; config.node_args.len()];
     while !interrupts.arrived() {
         own_runs.replace();

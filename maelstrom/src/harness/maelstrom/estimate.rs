@@ -13,7 +13,7 @@ const OVERHEAD: Duration = Duration::from_secs(20);
 pub struct Estimate {
     /// When the first run started.
     began: Option<Instant>,
-    /// The usual duration of the runs that have started, in seconds.
+    /// The total expected duration of the runs that have started, in seconds.
     started_s: f64,
 }
 
@@ -31,7 +31,7 @@ impl Estimate {
         self.advance(run_s, total_s - run_s * round as f64, now)
     }
 
-    /// Scales the usual duration of the remaining runs by the speed of the finished ones.
+    /// Scales the expected duration of the remaining runs by the speed of the finished ones.
     fn advance(&mut self, run_s: f64, remaining_s: f64, now: Instant) -> String {
         let slowdown = self
             .began

@@ -35,7 +35,7 @@ const JAVA: Tool = Tool {
     homebrew: "openjdk",
 };
 
-/// Jepsen logs the Git version of the working directory before each test.
+/// Git is required because Jepsen logs the Git version of the working directory before each test.
 const GIT: Tool = Tool {
     program: "git",
     version_flag: "--version",
@@ -43,7 +43,7 @@ const GIT: Tool = Tool {
     homebrew: "git",
 };
 
-/// If plotting fails, Maelstrom reports every verdict as unknown.
+/// Gnuplot is required because Maelstrom reports every verdict as unknown if plotting fails.
 const GNUPLOT: Tool = Tool {
     program: "gnuplot",
     version_flag: "--version",
@@ -51,7 +51,8 @@ const GNUPLOT: Tool = Tool {
     homebrew: "gnuplot",
 };
 
-/// Elle draws each cycle that it finds. If drawing fails, an invalid run is reported as unknown.
+/// Graphviz is required because Elle draws each cycle that it finds. If drawing fails, an invalid run is reported as
+/// unknown.
 const DOT: Tool = Tool {
     program: "dot",
     version_flag: "-V",

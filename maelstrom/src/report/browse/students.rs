@@ -32,7 +32,7 @@ const OUTCOMES: [&str; 8] = [
     "died",
 ];
 
-/// The test that a run counts for.
+/// The test that a run is an attempt at.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Test<'a> {
     /// An official test, with its index in the course and its name.
@@ -145,7 +145,7 @@ fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attemp
     attempts
 }
 
-/// Returns the tests that a run counts for.
+/// Returns the tests that a run is an attempt at.
 fn tests_of<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Test<'a>> {
     let conditions = run.stored.record.as_ref().and_then(Conditions::of);
     let official: Vec<Test<'_>> = tests

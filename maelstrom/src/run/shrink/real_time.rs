@@ -4,8 +4,8 @@
 //! [`NEEDED`] of [`TRIALS`] runs. The search is greedy. It changes one option of the smallest test so far: fewer
 //! faults, nodes or clients, a shorter time, a lower rate or no latency. It restarts from each candidate that fails.
 //! Finally, the smallest test runs with fresh seeds to bound its failure rate ([`lower_bound`]). If it passes all of
-//! these runs, the previous candidate replaces it. To stay within `--shrink-for`, the search starts no run that is
-//! expected to overrun it, based on the duration of the smallest test so far.
+//! these runs, the previous candidate replaces it. The search does not start a run that would probably exceed
+//! `--shrink-for`, judging by the duration of the smallest test so far.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -45,7 +45,7 @@ pub fn statistically(
     workbench: &Workbench,
 ) -> Option<Finished> {
     let seconds = time_limit_s.unwrap_or(DEFAULT_SECONDS);
-    // A longer limit would overflow the clock.
+    // Cap the limit, so that adding it to the current time cannot overflow.
     let deadline = Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()));
     let mut search = Search {
         wanted: finished.results.failures(),
@@ -245,7 +245,7 @@ impl Search {
         let begin = Instant::now();
         let finished = match perform(spec, seed, Verbosity::Quiet) {
             Ok(finished) => finished,
-            // An aborted run is a different failure.
+            // An aborted run is a different failure from the original one, so it does not count.
             Err(failure) => {
                 self.is_interrupted |= failure.is::<Interrupted>();
                 return;

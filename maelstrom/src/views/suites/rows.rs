@@ -9,7 +9,8 @@ use crate::results::{Metric, SuiteResult};
 /// The width reserved for a value such as `1.05` or `1490`. A longer value shifts the rest of its row.
 const VALUE_CHARS: usize = 4;
 
-/// The rows of suites that are still running. Rows are printed in order, as soon as all earlier rows are ready.
+/// A table that is printed while its suites are still running. Each row is printed as soon as it and all earlier rows
+/// are ready.
 pub struct Rows {
     /// Every suite, without its runs.
     planned: Vec<SuiteResult>,

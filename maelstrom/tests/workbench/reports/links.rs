@@ -27,8 +27,8 @@ pub fn operations(reports: &Reports) -> BTreeSet<u64> {
 /// Panics if the target of a link does not exist.
 pub fn check(reports: &Reports, operations: &BTreeSet<u64>, address: &str) {
     let (file, place) = address.split_once('#').unwrap_or((address, ""));
-    // The list of runs is outside of the run's directory, and results are written after the
-    // reports.
+    // Skip the targets that cannot exist yet. The list of runs is outside the run's directory, and results are written
+    // after the reports.
     if matches!(file, "data:," | "../../" | "results.edn" | "results.json") {
         return;
     }
