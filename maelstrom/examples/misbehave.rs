@@ -58,12 +58,12 @@ impl Node {
             return;
         }
         self.requests += 1;
-        let fifth = self.requests.is_multiple_of(5);
+        let is_fifth_request = self.requests.is_multiple_of(5);
         match self.misbehavior.as_str() {
             "nothing" | "forget" | "extra" | "deny" => {}
-            "exit" if fifth => std::process::exit(0),
-            "garbage" if fifth => println!("this is no message"),
-            "stranger" if fifth => self.send(&json!("n99"), json!({ "type": "hello" })),
+            "exit" if is_fifth_request => std::process::exit(0),
+            "garbage" if is_fifth_request => println!("this is no message"),
+            "stranger" if is_fifth_request => self.send(&json!("n99"), json!({ "type": "hello" })),
             "mute" => return,
             "exit" | "garbage" | "stranger" => {}
             other => panic!("unknown misbehavior {other}; the choices are {MISBEHAVIORS}"),
@@ -84,9 +84,9 @@ impl Node {
             Some("echo") => json!({ "type": "echo_ok", "echo": body["echo"] }),
             Some("topology") => json!({ "type": "topology_ok" }),
             Some("broadcast") => {
-                let forgotten = self.misbehavior == "forget"
+                let is_forgotten = self.misbehavior == "forget"
                     && body["message"].as_u64().is_some_and(|value| value % 7 == 3);
-                if !forgotten {
+                if !is_forgotten {
                     self.values.push(body["message"].clone());
                 }
                 json!({ "type": "broadcast_ok" })

@@ -35,7 +35,11 @@ pub fn exit_code(results: &[SuiteResult]) -> u8 {
     if results.iter().any(SuiteResult::is_incomplete) {
         EXIT_CRASH
     } else {
-        u8::from(!results.iter().all(|it| it.is_met() || it.is_excused()))
+        u8::from(
+            !results
+                .iter()
+                .all(|it| it.is_met() || it.is_excused_by_overload()),
+        )
     }
 }
 

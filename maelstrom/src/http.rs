@@ -96,8 +96,8 @@ impl Response {
     }
 
     /// Returns a plain-text error response with this status and reason.
-    pub fn refusal(status: u16, why: &str) -> Response {
-        Response::of(TEXT, why.to_owned()).with_status(status)
+    pub fn refusal(status: u16, reason: &str) -> Response {
+        Response::of(TEXT, reason.to_owned()).with_status(status)
     }
 
     /// Redirects to the same address with a trailing slash, so that relative links work.
@@ -108,8 +108,8 @@ impl Response {
 
     /// Returns a 405 response that lists the methods which the URL supports.
     pub fn not_allowed(methods: &str) -> Response {
-        let why = format!("This address supports {methods} only.");
-        Response::refusal(405, &why).with(ALLOW, methods)
+        let reason = format!("This address supports {methods} only.");
+        Response::refusal(405, &reason).with(ALLOW, methods)
     }
 
     pub fn json(status: u16, body: &Json) -> Response {
@@ -117,8 +117,8 @@ impl Response {
     }
 
     /// Returns a JSON error response for API clients.
-    pub fn problem(status: u16, why: &str) -> Response {
-        Response::json(status, &json!({ "error": why }))
+    pub fn problem(status: u16, reason: &str) -> Response {
+        Response::json(status, &json!({ "error": reason }))
     }
 
     pub fn status(&self) -> u16 {

@@ -141,7 +141,7 @@ pub fn aligned(lines: &[Vec<String>]) -> String {
     align(lines, &(0..0), &[])
 }
 
-fn align(lines: &[Vec<String>], numeric: &Range<usize>, least_widths: &[usize]) -> String {
+fn align(lines: &[Vec<String>], numeric: &Range<usize>, min_widths: &[usize]) -> String {
     let columns = lines.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column: usize| {
         lines
@@ -150,7 +150,7 @@ fn align(lines: &[Vec<String>], numeric: &Range<usize>, least_widths: &[usize]) 
             .filter(|line| line.len() > 1)
             .filter_map(|line| line.get(column))
             .map(|cell| cell.chars().count())
-            .chain(least_widths.get(column).copied())
+            .chain(min_widths.get(column).copied())
             .max()
             .unwrap_or(0)
     };

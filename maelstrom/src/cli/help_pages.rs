@@ -64,13 +64,14 @@ pub(super) fn workloads(name: Option<&str>, workloads: &Workloads) -> Result<u8>
 /// Returns pointers to the workload's lesson and to the next challenge, or `None` if the workload is not an official
 /// challenge.
 fn next_steps(workload: &str) -> Option<String> {
-    let place = CHALLENGES.iter().position(|name| *name == workload)?;
+    let challenge_index = CHALLENGES.iter().position(|name| *name == workload)?;
     let lesson = format!(
         "A solution, explained: `challenges/{workload}/README.md` in the repository of Eddy."
     );
-    let following = CHALLENGES.get(place + 1);
-    let following = following.map(|name| format!(" The next challenge: `eddy workloads {name}`."));
-    Some(lesson + &following.unwrap_or_default())
+    let next_challenge = CHALLENGES.get(challenge_index + 1);
+    let next_challenge =
+        next_challenge.map(|name| format!(" The next challenge: `eddy workloads {name}`."));
+    Some(lesson + &next_challenge.unwrap_or_default())
 }
 
 pub(super) fn services(name: Option<&str>) -> Result<u8> {
@@ -89,16 +90,16 @@ pub(super) fn services(name: Option<&str>) -> Result<u8> {
 /// titles mention it, and their subsections about it.
 fn section_of(name: &str) -> String {
     let mut text = format!("# {name}\n");
-    let mut shown = false;
-    let mut parent_shown = false;
+    let mut is_included = false;
+    let mut is_parent_included = false;
     for line in SERVICES.lines() {
         if let Some(title) = line.strip_prefix("## ") {
-            shown = title.contains(name);
-            parent_shown = shown;
+            is_included = title.contains(name);
+            is_parent_included = is_included;
         } else if let Some(title) = line.strip_prefix("### ") {
-            shown = parent_shown && title.starts_with(name);
+            is_included = is_parent_included && title.starts_with(name);
         }
-        if shown || line.starts_with(&format!("| `{name}`")) {
+        if is_included || line.starts_with(&format!("| `{name}`")) {
             text += line;
             text.push('\n');
         }

@@ -16,7 +16,7 @@ use crate::Workbench;
 use crate::live::Live;
 use crate::net::{Body, body_text};
 use crate::report::RunDirectory;
-use crate::run::{Audience, Judged, judge_run};
+use crate::run::{CheckedRun, LiveSession, run_and_check};
 use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec};
 use eddy_bench::runner::RecordedPrefix;
@@ -59,7 +59,7 @@ pub(super) struct LiveOptions {
     at: Option<Duration>,
 }
 
-pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
+pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
     let LiveOptions {
         args,
         port,
@@ -69,14 +69,17 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
     let (config, reporting) = args.into_parts();
     reject_batch_options(&config, &reporting).map_err(usage)?;
     if from.is_none() && config.bin.is_none() {
-        return challenge::run(&config, port, bench).map_err(usage);
+        return challenge::run(&config, port, workbench).map_err(usage);
     }
     let (config, prefix) = match from.zip(at) {
-        Some((from, at)) => resumed(config, &from, at).map_err(usage)?,
+        Some((from, at)) => resume_config(config, &from, at).map_err(usage)?,
         None => (config, None),
     };
     let options = with_default_model(config);
-    let spec = options.resolve(bench).and_then(accept).map_err(usage)?;
+    let spec = options
+        .resolve(workbench)
+        .and_then(validate_for_live)
+        .map_err(usage)?;
     if spec.config.is_simulated() {
         return simulated::run(&spec, &reporting, port);
     }
@@ -88,19 +91,19 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
         spec.settings.nodes[0],
         example(&spec)
     ));
-    let audience = Audience {
+    let session = LiveSession {
         live: &live,
         commands,
         prefix,
     };
-    let finished = judge_run(
+    let finished = run_and_check(
         &spec,
         spec.config.first_seed(),
         reporting.verbosity(),
         reporting.output(),
-        Some(audience),
+        Some(session),
     );
-    let finished = finished.map(Judged::write_files);
+    let finished = finished.map(CheckedRun::write_files);
     live.end(match &finished {
         Ok(finished) => json!({
             "verdict": finished.results.verdict().name(),
@@ -118,8 +121,8 @@ pub(super) fn run(options: LiveOptions, bench: &Workbench) -> Result<u8> {
 
 /// Returns the configuration of a stored run, its recorded events up to `at`, and the command that resumes the run at
 /// that time.
-fn resumed(
-    given: TestConfig,
+fn resume_config(
+    user_config: TestConfig,
     from: &Path,
     at: Duration,
 ) -> Result<(TestConfig, Option<(RecordedPrefix, String)>)> {
@@ -131,7 +134,7 @@ fn resumed(
     let prefix = RecordedPrefix::read(&run, at)?;
     let program = record.program.first().map(PathBuf::from);
     let config = TestConfig {
-        bin: given.bin.or(program),
+        bin: user_config.bin.or(program),
         node_args: record.program.into_iter().skip(1).collect(),
         workload: Some(record.workload),
         node: record.nodes,
@@ -144,7 +147,7 @@ fn resumed(
         latency_dist: record.latency_dist.and_then(|shape| shape.parse().ok()),
         seed: Some(record.seed),
         workload_options: record.options,
-        ..given
+        ..user_config
     };
     let from = resolve_run_path(from)?;
     let (from, at) = (from.display(), at.as_secs_f64());
@@ -156,12 +159,12 @@ fn resumed(
 /// Resolves a run's path, relative to the working directory if possible. Links are resolved because `store/latest` will
 /// soon point to another run.
 fn resolve_run_path(run: &Path) -> Result<PathBuf> {
-    let place = run.canonicalize()?;
-    let here = std::env::current_dir()?.canonicalize()?;
-    Ok(place
-        .strip_prefix(here)
+    let absolute = run.canonicalize()?;
+    let working_directory = std::env::current_dir()?.canonicalize()?;
+    Ok(absolute
+        .strip_prefix(working_directory)
         .map(Path::to_owned)
-        .unwrap_or(place))
+        .unwrap_or(absolute))
 }
 
 /// Defaults txn-rw-register to read committed, as challenge 6c requires. No totally available program can satisfy the
@@ -236,7 +239,7 @@ fn reject_batch_options(options: &TestConfig, reporting: &Reporting) -> Result<(
 }
 
 /// Returns the test unchanged, or an error if a live cluster cannot run it.
-fn accept(spec: TestSpec) -> Result<TestSpec, String> {
+fn validate_for_live(spec: TestSpec) -> Result<TestSpec, String> {
     let (threads, nodes) = (spec.settings.concurrency, spec.settings.nodes.len());
     if spec.config.schedule.is_some() && !spec.config.is_simulated() {
         return Err(
@@ -256,7 +259,7 @@ fn accept(spec: TestSpec) -> Result<TestSpec, String> {
 /// Returns the body of an example request, preferably one without side effects.
 fn example(spec: &TestSpec) -> Body {
     let requests = spec.workload.requests();
-    let plain = requests.iter().find(|spec| spec.fields.is_empty());
-    let request = plain.or(requests.last()).map(|spec| &spec.request);
+    let without_fields = requests.iter().find(|spec| spec.fields.is_empty());
+    let request = without_fields.or(requests.last()).map(|spec| &spec.request);
     request.map_or_else(|| r#"{"type":"read"}"#.into(), body_text)
 }

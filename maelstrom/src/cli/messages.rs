@@ -112,7 +112,7 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         options.read_log(directory)?,
         options.read_states(directory)?,
     );
-    for warning in options.unmatched(&table) {
+    for warning in options.unmatched_filter_warnings(&table) {
         say(format_args!("warning: {warning}"));
     }
     let entries = options.entries(&table, &log, &states);
@@ -173,7 +173,7 @@ impl MessagesOptions {
 
     /// Returns a warning for each `--node`, `--type` or `--fate` value that matches no message, which suggests a typo.
     /// If there are no such values, returns one warning if the combined filters match nothing.
-    fn unmatched(&self, table: &MessageTable) -> Vec<String> {
+    fn unmatched_filter_warnings(&self, table: &MessageTable) -> Vec<String> {
         let fates: BTreeSet<&str> = table.rows.iter().flat_map(fates).collect();
         let filters = [
             (
@@ -188,23 +188,21 @@ impl MessagesOptions {
             ),
             ("--fate", &self.fate, fates),
         ];
-        let mut sentences = Vec::new();
+        let mut warnings = Vec::new();
         for (option, wanted, known) in filters {
-            let listed = shortened(
+            let known_values = shortened(
                 &Vec::from_iter(known.iter().copied()).join(", "),
                 LINE_WIDTH,
             );
             let missing = wanted.iter().filter(|name| !known.contains(name.as_str()));
-            sentences.extend(
-                missing.map(|name| {
-                    format!("no message matches {option} {name}; this run has {listed}")
-                }),
-            );
+            warnings.extend(missing.map(|name| {
+                format!("no message matches {option} {name}; this run has {known_values}")
+            }));
         }
-        if sentences.is_empty() && !table.rows.iter().any(|row| self.accepts(table, row)) {
-            sentences.push("no message matches these options".to_owned());
+        if warnings.is_empty() && !table.rows.iter().any(|row| self.accepts(table, row)) {
+            warnings.push("no message matches these options".to_owned());
         }
-        sentences
+        warnings
     }
 
     /// Returns the log lines that match the filters.
@@ -245,14 +243,14 @@ impl MessagesOptions {
     }
 
     fn accepts(&self, table: &MessageTable, row: &MessageRow) -> bool {
-        let any = |wanted: &[String], found: &[&str]| {
+        let matches_any = |wanted: &[String], found: &[&str]| {
             wanted.is_empty() || wanted.iter().any(|name| found.contains(&name.as_str()))
         };
-        let ends = table.ends(row);
+        let endpoints = table.ends(row);
         let text = self.text.as_deref().unwrap_or_default();
-        any(&self.node, &ends)
-            && any(&self.kind, &[&table.kinds[row.kind]])
-            && any(&self.fate, &fates(row))
+        matches_any(&self.node, &endpoints)
+            && matches_any(&self.kind, &[&table.kinds[row.kind]])
+            && matches_any(&self.fate, &fates(row))
             && (self.operation.is_none() || self.operation == row.operation)
             && self.is_in_time_range(row.sent_us)
             && table.body(row).contains(text)
@@ -316,7 +314,7 @@ mod tests {
         let options = CommandLine::parse_from(arguments.split(' ')).options;
         let table = MessageTable::read(LOG.as_bytes()).unwrap();
         assert_eq!(
-            options.unmatched(&table),
+            options.unmatched_filter_warnings(&table),
             ["no message matches --type gosip; this run has gossip, read"]
         );
     }

@@ -28,7 +28,7 @@ use clap_complete::Shell;
 use crate::Workbench;
 use crate::exit::{EXIT_CRASH, EXIT_USAGE, Usage, usage};
 use crate::run::{as_maelstrom, console, housekeeping};
-use crate::spec::args::{given, with_options};
+use crate::spec::args::{with_options, workload_option_values};
 use crate::table::aligned;
 use eddy_bench::stderr::say;
 use eddy_bench::terminal;
@@ -132,17 +132,20 @@ enum Command {
 }
 
 /// Parses the arguments and executes the command.
-pub(crate) fn run(arguments: impl IntoIterator<Item = OsString>, bench: &Workbench) -> ExitCode {
+pub(crate) fn run(
+    arguments: impl IntoIterator<Item = OsString>,
+    workbench: &Workbench,
+) -> ExitCode {
     let mut arguments = arguments.into_iter().peekable();
     let is_maelstrom = arguments
         .peek()
         .is_some_and(|name| as_maelstrom::is_name(name));
-    let code = match parse(arguments, bench) {
+    let code = match parse(arguments, workbench) {
         Ok(mut cli) => {
             if is_maelstrom {
                 print_as_maelstrom(&mut cli.command);
             }
-            execute(cli, bench)
+            execute(cli, workbench)
         }
         Err(error) => print_help_or_error(&error),
     };
@@ -180,29 +183,29 @@ fn print_help_or_error(error: &clap::Error) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn execute(cli: Cli, bench: &Workbench) -> ExitCode {
+fn execute(cli: Cli, workbench: &Workbench) -> ExitCode {
     let outcome = match cli.command {
-        Command::Test(options) => test::run(*options, bench),
-        Command::Live(options) => live::run(*options, bench),
-        Command::Suite(options) => suite::run(&options, bench),
-        Command::Scorecard(options) => scorecard::run(&options, bench),
-        Command::Rank(options) => rank::run(&options, bench),
+        Command::Test(options) => test::run(*options, workbench),
+        Command::Live(options) => live::run(*options, workbench),
+        Command::Suite(options) => suite::run(&options, workbench),
+        Command::Scorecard(options) => scorecard::run(&options, workbench),
+        Command::Rank(options) => rank::run(&options, workbench),
         Command::Traffic(options) => traffic::run(&options),
-        Command::Analyze(options) => analyze::run(&options, bench),
+        Command::Analyze(options) => analyze::run(&options, workbench),
         Command::Check(options) => check::run(&options),
         Command::Compare(options) => compare::run(&options),
         Command::List(options) => list::run(&options),
         Command::Serve(options) => serve::run(&options),
         Command::Messages(options) => messages::run(&options),
         Command::Export(options) => export::run(&options),
-        Command::Demo => demo::run(bench),
+        Command::Demo => demo::run(workbench),
         Command::Node { name } => return demo::node(name),
-        Command::Workloads { name } => help_pages::workloads(name.as_deref(), &bench.workloads),
+        Command::Workloads { name } => help_pages::workloads(name.as_deref(), &workbench.workloads),
         Command::Services { name } => help_pages::services(name.as_deref()),
         Command::Anomalies { name } => help_pages::anomalies(name.as_deref()),
         Command::New(options) => new::run(&options),
-        Command::Completions { shell } => complete::completions(shell, command(bench)),
-        Command::Man => complete::man(command(bench)),
+        Command::Completions { shell } => complete::completions(shell, command(workbench)),
+        Command::Man => complete::man(command(workbench)),
     };
     housekeeping::mention_large_store();
     match outcome {
@@ -219,14 +222,14 @@ fn execute(cli: Cli, bench: &Workbench) -> ExitCode {
 }
 
 /// Builds the command-line definition, including the registered workloads and their options.
-fn command(bench: &Workbench) -> clap::Command {
-    let workloads: Vec<&str> = bench
+fn command(workbench: &Workbench) -> clap::Command {
+    let workloads: Vec<&str> = workbench
         .workloads
         .iter()
         .map(|workload| workload.name())
         .collect();
     let workloads = workloads.join(", ");
-    let faults = bench.faults.iter().map(|fault| {
+    let faults = workbench.faults.iter().map(|fault| {
         let condition = fault.is_simulated_only.then_some(" (with --simulate)");
         format!("{}{}", fault.name, condition.unwrap_or_default())
     });
@@ -238,7 +241,7 @@ fn command(bench: &Workbench) -> clap::Command {
     let cli = cli.help_template(template);
     commands.fold(cli, |command, name| {
         command.mut_subcommand(name, |command| {
-            let command = with_options(command, &bench.workloads);
+            let command = with_options(command, &workbench.workloads);
             let command = match name {
                 "analyze" => command,
                 _ => command.mut_arg("nemesis", |nemesis| with_names(nemesis, &faults)),
@@ -280,22 +283,22 @@ fn with_names(option: clap::Arg, names: &str) -> clap::Arg {
 
 fn parse(
     arguments: impl IntoIterator<Item = OsString>,
-    bench: &Workbench,
+    workbench: &Workbench,
 ) -> Result<Cli, clap::Error> {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let matches = command(bench).try_get_matches_from(&arguments)?;
+    let matches = command(workbench).try_get_matches_from(&arguments)?;
     let mut cli = Cli::from_arg_matches(&matches)?;
     let matches = matches
         .subcommand()
         .map_or(&matches, |(_, matches)| matches);
-    let options_given = given(matches, &bench.workloads);
+    let given_workload_options = workload_option_values(matches, &workbench.workloads);
     match &mut cli.command {
         Command::Test(command) => {
-            command.args.config.workload_options = options_given;
+            command.args.config.workload_options = given_workload_options;
             command.first_word = arguments.get(2).cloned().unwrap_or_default();
         }
-        Command::Live(options) => options.args.config.workload_options = options_given,
-        Command::Analyze(options) => options.workload_options = options_given,
+        Command::Live(options) => options.args.config.workload_options = given_workload_options,
+        Command::Analyze(options) => options.workload_options = given_workload_options,
         _ => {}
     }
     Ok(cli)

@@ -51,7 +51,7 @@ struct Starter {
     /// The path of the program for `--bin`, relative to the directory.
     run: String,
     /// Additional commands to suggest, each with a description.
-    later: &'static [(&'static str, &'static str)],
+    suggestions: &'static [(&'static str, &'static str)],
 }
 
 impl Language {
@@ -87,7 +87,7 @@ impl Language {
                 .collect(),
             build,
             run: format!("./{}", build.map_or(files[0].0, |_| "node")),
-            later: &[],
+            suggestions: &[],
         })
     }
 }
@@ -124,14 +124,14 @@ fn next_steps(directory: &Path, starter: &Starter) -> String {
     let run = &starter.run;
     text += &format!("  eddy test 1 --bin {run}\n\nThen:\n");
     let watch = format!("eddy test 2 --bin {run} --watch");
-    let later = [
+    let suggestions = [
         ("eddy workloads unique-ids", "the protocol of challenge 2"),
         (&*watch, "test it again after every change"),
     ];
     let lines: Vec<Vec<String>> = starter
-        .later
+        .suggestions
         .iter()
-        .chain(&later)
+        .chain(&suggestions)
         .map(|(command, purpose)| vec![format!("  {command}"), format!("# {purpose}")])
         .collect();
     text += &aligned(&lines);

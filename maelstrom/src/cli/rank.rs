@@ -92,11 +92,11 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
                 .map(|step| step.to_result(suite, seeds as usize)),
         );
     }
-    let own = options
+    let user_programs = options
         .bin
         .iter()
-        .map(|bin| (name_among(bin, &options.bin), None, Kind::Own));
-    let ours = steps.iter().map(|step| {
+        .map(|bin| (distinct_name(bin, &options.bin), None, Kind::Own));
+    let lesson_steps = steps.iter().map(|step| {
         let kind = if step.is_solution() || step.is_one_file_solution() {
             Kind::Solution
         } else {
@@ -108,14 +108,14 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     let test = test.resolve(workbench).map_err(usage)?;
     let mut conditions = conditions(&test);
     if let Some(topology) = &options.harness.topology {
-        let whose = if options.measure { "" } else { " for yours" };
-        conditions += &format!(", topology {topology}{whose}");
+        let qualifier = if options.measure { "" } else { " for yours" };
+        conditions += &format!(", topology {topology}{qualifier}");
     }
     let default_file = Path::new("store/rank").join(format!("{}.svg", suite.bin));
     let ranking = Ranking {
         conditions,
-        entries: own
-            .chain(ours)
+        entries: user_programs
+            .chain(lesson_steps)
             .zip(results)
             .map(|((name, label, kind), result)| Entry {
                 name,
@@ -213,11 +213,11 @@ fn tasks(
 }
 
 /// Returns the file name of a program, or its whole path if another program has the same file name.
-fn name_among(program: &Path, all: &[PathBuf]) -> String {
-    let namesakes = all
+fn distinct_name(program: &Path, all: &[PathBuf]) -> String {
+    let same_named = all
         .iter()
         .filter(|other| other.file_name() == program.file_name());
-    match program.file_name().filter(|_| namesakes.count() == 1) {
+    match program.file_name().filter(|_| same_named.count() == 1) {
         Some(name) => name.to_string_lossy().into_owned(),
         None => program.display().to_string(),
     }

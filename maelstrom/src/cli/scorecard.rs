@@ -102,11 +102,11 @@ fn tasks(
     workbench: &Workbench,
 ) -> Result<Vec<Task>> {
     // Eddy starts nodes in its own working directory, and Maelstrom in a temporary one.
-    let start = std::env::current_dir()
+    let node_directory = std::env::current_dir()
         .ok()
         .filter(|_| options.bench != Some(Bench::Maelstrom));
     let tasks = challenges.iter().filter_map(|(suite, program)| {
-        let (program, args) = program.as_ref()?.started_in(start.as_deref());
+        let (program, args) = program.as_ref()?.started_in(node_directory.as_deref());
         Some(Task::new(
             suite.for_program_with(&args),
             &program,

@@ -41,17 +41,17 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
         server.address()
     ));
     let hosts = Hosts::of_server(host, server.address());
-    server.run(Guarded { hosts, browser });
+    server.run(HostCheckedSite { hosts, browser });
     Ok(0)
 }
 
 /// A site that serves the store only to requests whose `Host` header names this server.
-struct Guarded {
+struct HostCheckedSite {
     hosts: Hosts,
     browser: Browser,
 }
 
-impl Site for Guarded {
+impl Site for HostCheckedSite {
     fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
         self.hosts.admit(request)?;
         self.browser.admit(request)

@@ -116,35 +116,35 @@ impl Benches {
 
 /// The arguments after `--`, which are added to every suite.
 #[derive(Debug, Default, PartialEq)]
-struct Additions {
+struct ExtraArgs {
     /// Options for the test harness.
     options: Vec<String>,
     /// Arguments for the node.
     args: Vec<String>,
 }
 
-impl Additions {
+impl ExtraArgs {
     /// Splits the words at the first `--`. An option that selects a step goes to the node regardless of its position,
     /// so that `make test-NAME ARGS="--strategy star"` works.
-    fn parse(words: &[String]) -> Additions {
-        let mut additions = Additions::default();
+    fn parse(words: &[String]) -> ExtraArgs {
+        let mut extra_args = ExtraArgs::default();
         let mut words = words.iter().cloned();
         while let Some(word) = words.next() {
             if word == "--" {
-                additions.args.extend(words.by_ref());
+                extra_args.args.extend(words.by_ref());
             } else if selects_step(&word) {
                 let value = if word.contains('=') {
                     None
                 } else {
                     words.next()
                 };
-                additions.args.push(word);
-                additions.args.extend(value);
+                extra_args.args.push(word);
+                extra_args.args.extend(value);
             } else {
-                additions.options.push(word);
+                extra_args.options.push(word);
             }
         }
-        additions
+        extra_args
     }
 }
 
@@ -166,13 +166,13 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         say(format_args!("warning: {problem}"));
     }
     print(&format!("{}\n", harness.announcement));
-    let began = ZonedDateTime::now();
+    let start_time = ZonedDateTime::now();
     let results = run_and_print(&harness)?;
     let json = json::write(options.json.as_deref(), &results)?;
     junit::write(
         options.junit.as_deref(),
         "suite",
-        &began,
+        &start_time,
         &junit::cases(&results),
     )?;
     print(&suites::links(&results, &json, options.file.is_none()));
@@ -211,44 +211,44 @@ fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
 
 /// Returns a task for each selected suite, with its program and the additions from the command line.
 fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
-    let mut additions = Additions::parse(&options.extra);
+    let mut extra_args = ExtraArgs::parse(&options.extra);
     if let Some(step) = &options.strategy {
         let step = ["--strategy".to_owned(), step.clone()];
-        additions.args.extend(step);
+        extra_args.args.extend(step);
     }
     let mut suites = named_suites(options)?;
     // The arguments and goals of built-in suites apply only to our final solution. Suites from a file are used as
     // written.
     if options.file.is_none() {
-        let is_other =
-            options.bin.is_some() || additions.args.iter().any(|word| selects_step(word));
+        let is_other_program =
+            options.bin.is_some() || extra_args.args.iter().any(|word| selects_step(word));
         let is_ours = options.bin.is_none() && options.bin_dir.is_none();
-        if is_other {
+        if is_other_program {
             suites = Suite::for_any_program(suites);
         }
         for suite in &mut suites {
-            if is_other {
+            if is_other_program {
                 *suite = suite.for_program_with(&[]);
-            } else if additions.args.is_empty() {
+            } else if extra_args.args.is_empty() {
                 suite.goal_use = GoalUse::EnforcedInSimulation;
             } else {
                 suite.goal_use = GoalUse::Waived;
             }
             suite.is_our_solution =
-                is_ours && (additions.args.is_empty() || additions.args == ONE_FILE);
+                is_ours && (extra_args.args.is_empty() || extra_args.args == ONE_FILE);
         }
     }
-    let mut overrides = TestConfig::of_suite(&additions.options, workbench)?;
-    overrides.node_args.append(&mut additions.args);
+    let mut overrides = TestConfig::of_suite(&extra_args.options, workbench)?;
+    overrides.node_args.append(&mut extra_args.args);
     overrides.test_count = options.repeat.or(overrides.test_count);
     let directory = bin_dir(options)?;
     let featured = suites::featured(&suites);
     let task = |(index, suite): (usize, Suite)| {
         // Storing a run costs more than simulating it, and people rarely open the reports of our own solution.
-        let is_only_measured = suite.is_our_solution && options.json.is_none() && index != featured;
+        let needs_no_report = suite.is_our_solution && options.json.is_none() && index != featured;
         let storage = match options.repeat {
             Some(_) => Storage::Everything,
-            None if is_only_measured => Storage::Failed,
+            None if needs_no_report => Storage::Failed,
             None => Storage::FirstAndFailed,
         };
         let program = options
@@ -270,9 +270,9 @@ fn named_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
         // An empty name matches nothing, and the resulting error lists the available suites.
         None => Suite::named(name.unwrap_or_default())?,
         Some(file) => {
-            let named = || format!("the suites of {}", file.display());
-            let text = read_text(file).with_context(named)?;
-            let known = Suite::parse(&text).with_context(named)?;
+            let error_context = || format!("the suites of {}", file.display());
+            let text = read_text(file).with_context(error_context)?;
+            let known = Suite::parse(&text).with_context(error_context)?;
             Suite::select(known, name.unwrap_or("all"))?
         }
     };

@@ -21,49 +21,51 @@ impl Challenge {
     /// # Errors
     ///
     /// Returns an error if the program cannot run, or if an option conflicts with the challenge.
-    pub fn tasks(&self, given: &TestConfig, workbench: &Workbench) -> Result<Vec<Task>> {
-        Command::new(given.program(), Vec::new())?;
+    pub fn tasks(&self, overrides: &TestConfig, workbench: &Workbench) -> Result<Vec<Task>> {
+        Command::new(overrides.program(), Vec::new())?;
         ensure!(
-            given.node.is_empty() && given.nodes.is_none() && given.nodes_file.is_none(),
+            overrides.node.is_empty()
+                && overrides.nodes.is_none()
+                && overrides.nodes_file.is_none(),
             "a challenge names its nodes itself: use --node-count, or -w instead of the challenge"
         );
         let task = |suite: &Suite| {
-            let mut task = Task::new(suite.for_program_with(&[]), given.program(), workbench)?;
+            let mut task = Task::new(suite.for_program_with(&[]), overrides.program(), workbench)?;
             ensure!(
-                given.workload.is_none() || given.workload == task.config.workload,
+                overrides.workload.is_none() || overrides.workload == task.config.workload,
                 "{} is not a test of the workload {}: leave out one of the two",
                 self.name,
-                given.workload()
+                overrides.workload()
             );
             task.purpose = Purpose::Assess(Storage::FirstAndFailed);
             Ok(task)
         };
         let mut tasks: Vec<Task> = self.suites.iter().map(task).collect::<Result<_>>()?;
-        if !given.swarm {
+        if !overrides.swarm {
             return Ok(tasks
                 .into_iter()
-                .map(|task| task.with(given.clone()))
+                .map(|task| task.with(overrides.clone()))
                 .collect());
         }
-        let refused = [
+        let conflicts = [
             (
-                given.test_count.is_some(),
+                overrides.test_count.is_some(),
                 "--test-count",
                 "--seeds sets the number of runs",
             ),
             (
-                given.nemesis_interval.is_some(),
+                overrides.nemesis_interval.is_some(),
                 "--nemesis-interval",
                 "each seed chooses the times of its faults",
             ),
             (
-                given.shrunk.is_some(),
+                overrides.shrunk.is_some(),
                 "--shrunk",
-                "use the whole replay command that has the token",
+                "run the replay command that --shrink printed",
             ),
         ];
-        for (is_given, name, instead) in refused {
-            ensure!(!is_given, "{name} cannot be used with a swarm: {instead}");
+        for (is_given, name, advice) in conflicts {
+            ensure!(!is_given, "{name} cannot be used with a swarm: {advice}");
         }
         // The last part of a challenge has the strictest requirements.
         let task = tasks.remove(tasks.len() - 1);
@@ -73,10 +75,10 @@ impl Challenge {
             self.name
         );
         let is_workload = workbench.workloads.find(&self.name).is_ok();
-        let has_partitions = is_workload || task.suite.follows_partitions();
+        let has_partitions = is_workload || task.suite.inherits_partition_tolerance();
         Ok(vec![task.into_search(
             has_partitions,
-            given.clone(),
+            overrides.clone(),
             workbench,
         )?])
     }

@@ -115,8 +115,11 @@ impl Choice {
                 "the Maelstrom on the PATH runs only with BENCH=maelstrom or --bench maelstrom",
             ));
         }
-        let lacking: Vec<String> = tasks.iter().filter_map(lacks).collect();
-        if let Some(first) = lacking.first().filter(|_| lacking.len() == tasks.len()) {
+        let unsupported: Vec<String> = tasks.iter().filter_map(unsupported_reason).collect();
+        if let Some(first) = unsupported
+            .first()
+            .filter(|_| unsupported.len() == tasks.len())
+        {
             return Ok(Choice::eddy(first));
         }
         if let Err(missing) = maelstrom.check_tools(workloads(tasks)) {
@@ -132,8 +135,8 @@ impl Choice {
         };
         let mut announcement = format!("Running on Maelstrom, because {cause}.");
         let fallback = Choice::eddy("").benches[0];
-        if !lacking.is_empty() {
-            let suites = counted(lacking.len(), "suite");
+        if !unsupported.is_empty() {
+            let suites = counted(unsupported.len(), "suite");
             announcement += &format!(" Eddy runs {suites} that Maelstrom cannot.");
         }
         Ok(Choice {
@@ -152,12 +155,12 @@ impl Choice {
         let maelstrom = benches
             .contains(&Bench::Maelstrom)
             .then(|| required_maelstrom(tasks));
-        let places: Vec<&str> = benches.iter().map(|bench| bench.phrase()).collect();
+        let phrases: Vec<&str> = benches.iter().map(|bench| bench.phrase()).collect();
         Ok(Choice {
             benches: benches.to_vec(),
             fallback: None,
             maelstrom: maelstrom.transpose()?,
-            announcement: format!("Running {}, as requested.", places.join(" and ")),
+            announcement: format!("Running {}, as requested.", phrases.join(" and ")),
         })
     }
 
@@ -177,7 +180,7 @@ impl Choice {
 
     fn benches_for(&self, task: &Task) -> Vec<Bench> {
         match self.fallback {
-            Some(fallback) if lacks(task).is_some() => vec![fallback],
+            Some(fallback) if unsupported_reason(task).is_some() => vec![fallback],
             _ => self.benches.clone(),
         }
     }
@@ -202,6 +205,7 @@ fn workloads(tasks: &[Task]) -> impl Iterator<Item = &str> {
 }
 
 /// Returns why Maelstrom cannot run a task.
-fn lacks(task: &Task) -> Option<String> {
-    maelstrom::lacks_feature(&task.config).or_else(|| maelstrom::lacks_option(&task.config))
+fn unsupported_reason(task: &Task) -> Option<String> {
+    maelstrom::unsupported_feature(&task.config)
+        .or_else(|| maelstrom::unsupported_option(&task.config))
 }

@@ -20,7 +20,7 @@ use crate::workload::Settings;
 /// The messages per operation at which a run with a message limit aborts. Fly.io's highest limit is 30. The value is
 /// well above that, so that a program that floods a grid with acknowledgements (56 msgs/op) still finishes and gets its
 /// metrics.
-const HOPELESS_MSGS_PER_OP: f64 = 100.0;
+const ABORT_MSGS_PER_OP: f64 = 100.0;
 
 /// The time after which a simulated swarm stops starting new runs, unless the user specifies the seeds.
 const SWARM_TIME: Duration = Duration::from_secs(60);
@@ -52,46 +52,46 @@ impl Job {
             config,
             purpose,
         } = task;
-        let named = |problem: String| match purpose {
+        let with_suite_name = |problem: String| match purpose {
             Purpose::Assess(_) => anyhow!("the options of {}: {problem}", suite.name),
             _ => anyhow!(problem),
         };
         let mut skipped = None;
         if bench == Bench::Maelstrom {
-            if let Some(problem) = maelstrom::lacks_option(config) {
-                return Err(named(problem));
+            if let Some(problem) = maelstrom::unsupported_option(config) {
+                return Err(with_suite_name(problem));
             }
             if let Some(Seeds::Range(_)) = config.seeds {
                 bail!("Maelstrom has no seeds: give --seeds a number of runs");
             }
-            skipped = maelstrom::lacks_feature(config);
+            skipped = maelstrom::unsupported_feature(config);
         }
         let config = TestConfig {
             simulate: bench == Bench::Simulated,
             ..config.clone()
         };
-        let mut spec = config.resolve(workbench).map_err(named)?;
+        let mut spec = config.resolve(workbench).map_err(with_suite_name)?;
         spec.official = spec.challenges();
         // With other options, such as a lower rate, high msgs/op does not imply flooding.
         let is_official = !spec.official.is_empty();
         if request.limits_messages && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
-            spec.message_limit = Some((HOPELESS_MSGS_PER_OP * operations(&spec.settings)) as u64);
+            spec.message_limit = Some((ABORT_MSGS_PER_OP * operations(&spec.settings)) as u64);
         }
         // Use several seeds only when looking for bugs. User suites and our non-challenge suites only measure a
         // program. Our solutions have their own tests with many seeds, so one seed is enough for them unless there are
         // faults.
-        let is_examined = (suite.challenge.is_some() || suite.goal_use == GoalUse::Waived)
+        let needs_several_seeds = (suite.challenge.is_some() || suite.goal_use == GoalUse::Waived)
             && !(suite.is_our_solution && spec.config.faults().is_empty());
         let (default, first) = match (purpose, spec.config.seed) {
             // As in Maelstrom, each run is different unless the user gives a seed.
             (Purpose::Show(..), _) => (1, Some(spec.config.first_seed().0)),
             (Purpose::Search(_), None) => (u64::MAX, None),
-            (_, None) if bench == Bench::Simulated && is_examined => {
+            (_, None) if bench == Bench::Simulated && needs_several_seeds => {
                 (default_seeds(&spec.settings), None)
             }
             (_, first) => (1, first),
         };
-        let seeds = SeedList::of(&spec, default, first).map_err(named)?;
+        let seeds = SeedList::of(&spec, default, first).map_err(with_suite_name)?;
         if seeds.iter(&spec).next().is_none() {
             skipped = Some("None of the seeds belongs to this shard (EDDY_SHARD).".to_owned());
         }
@@ -153,17 +153,17 @@ impl Job {
         maelstrom: Option<&Maelstrom>,
     ) -> Option<RunResult> {
         let spec = &self.test_of(seed);
-        let ended = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
+        let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
             Some(maelstrom) => maelstrom.run(spec),
             None => self.purpose.perform(spec, seed, is_first),
         };
-        let mut result = match ended {
+        let mut result = match attempt {
             Err(error) if error.is::<Interrupted>() => return None,
             Err(error) if self.bench == Bench::Maelstrom => RunResult {
                 ending: Ending::HarnessError,
                 ..RunResult::aborted(format!("{error:#}"))
             },
-            ended => ended.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
+            attempt => attempt.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
         };
         if self.bench != Bench::Simulated {
             result.load = Load::now();
@@ -172,10 +172,10 @@ impl Job {
             }
         } else if is_first
             && !matches!(self.purpose, Purpose::Show(..))
-            && let Some(doubt) = run::fails_only_in_simulation(spec, seed, &result)
+            && let Some(caveat) = run::fails_only_in_simulation(spec, seed, &result)
         {
             let explanation = result.explanation.unwrap_or_default();
-            result.explanation = Some(format!("{doubt}\n{explanation}"));
+            result.explanation = Some(format!("{caveat}\n{explanation}"));
             result.ending = Ending::NotSimulated;
         }
         Some(result)

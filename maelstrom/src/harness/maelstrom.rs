@@ -56,7 +56,7 @@ impl Maelstrom {
         // Maelstrom always writes to `store` in its working directory.
         let directory = store.parent().unwrap_or(root);
         create_store(root, directory)?;
-        let earlier = find_runs(&store);
+        let earlier_runs = find_runs(&store);
         let options = TestConfig {
             bin: None,
             node_args: Vec::new(),
@@ -77,15 +77,15 @@ impl Maelstrom {
             .map(|bytes| String::from_utf8_lossy(bytes))
             .concat();
         // Another command may be running Maelstrom concurrently, so identify our run by its name in the output.
-        let is_named = |run: &Path| {
+        let is_in_output = |run: &Path| {
             run.file_name()
                 .is_some_and(|name| text.contains(&*name.to_string_lossy()))
         };
         let path = find_runs(&store)
             .into_iter()
-            .filter(|run| !earlier.contains(run))
-            .max_by_key(|run| is_named(run));
-        let unfinished = || {
+            .filter(|run| !earlier_runs.contains(run))
+            .max_by_key(|run| is_in_output(run));
+        let unfinished_error = || {
             let failure = MaelstromFailure::of_output(if path.is_some() {
                 after_last_log_line(&text)
             } else {
@@ -94,9 +94,9 @@ impl Maelstrom {
             anyhow!("{failure} ({})", output.status)
         };
         let Some(run) = path.as_deref().map(RunDirectory::open) else {
-            return Err(unfinished());
+            return Err(unfinished_error());
         };
-        if is_named(run.path()) {
+        if is_in_output(run.path()) {
             housekeeping::note_run(run.path());
         }
         warn(&run, run.link_from(root, spec.workload.name()));
@@ -110,7 +110,7 @@ impl Maelstrom {
         };
         let result = StoredRun::with_history(&run, &history)
             .result
-            .ok_or_else(unfinished)?;
+            .ok_or_else(unfinished_error)?;
         Ok(with_pages(result, &run, spec, &history))
     }
 
@@ -135,7 +135,7 @@ impl Maelstrom {
                 }
                 Err(RecvTimeoutError::Timeout) => {}
                 _ if interrupts.arrived() => return Err(Interrupted.into()),
-                ended => return Ok(ended??),
+                output => return Ok(output??),
             }
         }
     }
@@ -194,7 +194,7 @@ fn warn(run: &RunDirectory, problems: Vec<String>) {
 }
 
 /// Returns a message such as `Maelstrom has no kill` if Maelstrom lacks the test's workload or any of its faults.
-pub(super) fn lacks_feature(options: &TestConfig) -> Option<String> {
+pub(super) fn unsupported_feature(options: &TestConfig) -> Option<String> {
     let workload = Some(options.workload().to_owned()).filter(|name| !WORKLOADS.contains(&&**name));
     let faults = options
         .faults()
@@ -205,7 +205,7 @@ pub(super) fn lacks_feature(options: &TestConfig) -> Option<String> {
 }
 
 /// Returns a message about the first option of the test that only Eddy supports.
-pub(super) fn lacks_option(options: &TestConfig) -> Option<String> {
+pub(super) fn unsupported_option(options: &TestConfig) -> Option<String> {
     let only_eddy = [
         ("--swarm", options.swarm),
         ("--seed", options.seed.is_some()),
@@ -238,7 +238,7 @@ mod tests {
             let options = TestConfig::of_suite(&words, &Workbench::new()).unwrap();
             let unsupported =
                 unsupported.map(|unsupported| format!("Maelstrom has no {unsupported}"));
-            assert_eq!(lacks_feature(&options), unsupported);
+            assert_eq!(unsupported_feature(&options), unsupported);
         }
     }
 }

@@ -29,7 +29,7 @@ pub(super) fn has_room() -> bool {
 }
 
 /// Performs `work`, and also returns whether the machine stalled meanwhile.
-pub(super) fn watched<T>(work: impl FnOnce() -> T) -> (T, bool) {
+pub(super) fn with_stall_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
     let is_done = AtomicBool::new(false);
     thread::scope(|threads| {
         let watcher = threads.spawn(|| {

@@ -44,8 +44,10 @@ impl Purpose {
     /// Performs a run on Eddy.
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed, is_first: bool) -> Result<RunResult> {
         match self {
-            Purpose::Show(reporting, workbench) => run::shown(spec, seed, reporting, workbench)
-                .inspect_err(|error| say(format_args!("eddy: {error:#}"))),
+            Purpose::Show(reporting, workbench) => {
+                run::run_and_print(spec, seed, reporting, workbench)
+                    .inspect_err(|error| say(format_args!("eddy: {error:#}")))
+            }
             Purpose::Search(strategies) => strategies.perform(spec, seed),
             Purpose::Survey if spec.config.is_simulated() => run::in_memory_with_replay(spec, seed),
             Purpose::Assess(Storage::Everything) => run::stored(spec, seed),
@@ -72,11 +74,11 @@ impl Purpose {
 
     /// Returns the positions of the failed runs that belong in the store.
     pub(super) fn failures_to_store(&self, result: &SuiteResult) -> Vec<usize> {
-        let mut seen = BTreeSet::new();
+        let mut seen_kinds = BTreeSet::new();
         let mut has_new_kind = |run: &RunResult| {
-            let known = seen.len();
-            seen.extend(run.failure_kinds());
-            seen.len() > known && run.flaw().is_some()
+            let count_before = seen_kinds.len();
+            seen_kinds.extend(run.failure_kinds());
+            seen_kinds.len() > count_before && run.flaw().is_some()
         };
         match self {
             Purpose::Assess(Storage::Nothing) | Purpose::Show(..) => Vec::new(),
@@ -93,7 +95,7 @@ impl Purpose {
 pub(super) fn store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
     let stored = match run::stored(spec, seed) {
         Err(error) if error.is::<Interrupted>() => return,
-        ended => ended.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
+        attempt => attempt.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
     };
     if let Outcome::HarnessError(problem) = stored.outcome() {
         say(format_args!(

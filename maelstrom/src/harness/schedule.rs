@@ -68,7 +68,7 @@ impl Harness {
         &self,
         mut finished: impl FnMut(usize, &SuiteResult),
     ) -> Result<Vec<SuiteResult>> {
-        let (interrupts, began) = (Interrupts::watch()?, Instant::now());
+        let (interrupts, start_time) = (Interrupts::watch()?, Instant::now());
         let cores = thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(nodes_max(cores));
         let series = self.series();
@@ -90,7 +90,7 @@ impl Harness {
         };
         thread::scope(|threads| {
             for index in 0..pool.series.len() {
-                let (job, mut round) = (pool.series[index].job, 0);
+                let (job, mut run_index) = (pool.series[index].job, 0);
                 for seed in job.seeds() {
                     let share = core_share(job, seed, cores);
                     pool.wait_for_room(share);
@@ -101,20 +101,20 @@ impl Harness {
                     {
                         pool.wait_for_room(share);
                     }
-                    let is_late = job
+                    let is_past_limit = job
                         .time_limit()
-                        .is_some_and(|limit| began.elapsed() >= limit);
-                    if is_late || interrupts.arrived() || pool.series[index].is_over {
+                        .is_some_and(|limit| start_time.elapsed() >= limit);
+                    if is_past_limit || interrupts.arrived() || pool.series[index].is_over {
                         break;
                     }
                     let sender = sender.clone();
                     let perform = move || {
-                        let perform = || job.perform(seed, round == 0, self.maelstrom.as_ref());
+                        let perform = || job.perform(seed, run_index == 0, self.maelstrom.as_ref());
                         let result = catch_unwind(AssertUnwindSafe(perform));
                         // Ignore a failed send. The receiver is gone if another run has panicked.
-                        let _ = sender.send(Ended {
+                        let _ = sender.send(RunCompletion {
                             series: index,
-                            round,
+                            run_index,
                             result,
                         });
                     };
@@ -122,14 +122,14 @@ impl Harness {
                         .stack_size(STACK_BYTES)
                         .spawn_scoped(threads, perform)
                         .context("cannot start the thread of a run")?;
-                    pool.running.insert((index, round), share);
-                    pool.announce(index, round);
-                    round += 1;
+                    pool.running.insert((index, run_index), share);
+                    pool.announce(index, run_index);
+                    run_index += 1;
                     if job.bench == Bench::Eddy {
                         thread::sleep(START_TIME * job.spec.settings.nodes.len() as u32);
                     }
                 }
-                pool.series[index].total = (!interrupts.arrived()).then_some(round);
+                pool.series[index].total = (!interrupts.arrived()).then_some(run_index);
                 pool.advance(index);
             }
             pool.wait_for_room(f64::INFINITY);
@@ -139,7 +139,7 @@ impl Harness {
         for series in &pool.series {
             for &position in &series.positions {
                 let result = series.result(&self.jobs[position]);
-                self.jobs[position].record(&result, began.elapsed())?;
+                self.jobs[position].record(&result, start_time.elapsed())?;
                 results.insert(position, result);
             }
         }
@@ -156,7 +156,7 @@ impl Harness {
                     job,
                     positions: vec![position],
                     runs: Vec::new(),
-                    early: BTreeMap::new(),
+                    out_of_order: BTreeMap::new(),
                     total: None,
                     is_over: false,
                 }),
@@ -176,7 +176,7 @@ struct Series<'a> {
     /// The finished runs in seed order. The stop rule uses this order, so the result does not depend on the core count.
     runs: Vec<RunResult>,
     /// The runs that finished out of order, by index.
-    early: BTreeMap<usize, RunResult>,
+    out_of_order: BTreeMap<usize, RunResult>,
     /// The number of runs, once all have started.
     total: Option<usize>,
     is_over: bool,
@@ -185,7 +185,12 @@ struct Series<'a> {
 impl Series<'_> {
     fn result(&self, job: &Job) -> SuiteResult {
         let mut runs = self.runs.clone();
-        runs.extend(self.early.values().filter(|_| !self.is_over).cloned());
+        runs.extend(
+            self.out_of_order
+                .values()
+                .filter(|_| !self.is_over)
+                .cloned(),
+        );
         SuiteResult {
             skipped: job.skipped.clone(),
             is_interrupted: !self.is_over && job.skipped.is_none(),
@@ -197,9 +202,9 @@ impl Series<'_> {
 }
 
 /// A run that has ended. Its result is `None` if the user interrupted it.
-struct Ended {
+struct RunCompletion {
     series: usize,
-    round: usize,
+    run_index: usize,
     result: thread::Result<Option<RunResult>>,
 }
 
@@ -210,7 +215,7 @@ struct Pool<'a> {
     cores: f64,
     /// The core share of each active run, by series and run index.
     running: BTreeMap<(usize, usize), f64>,
-    receiver: mpsc::Receiver<Ended>,
+    receiver: mpsc::Receiver<RunCompletion>,
     bar: ProgressBar,
     estimate: Estimate,
     finished: &'a mut dyn FnMut(usize, &SuiteResult),
@@ -218,13 +223,13 @@ struct Pool<'a> {
 
 impl Pool<'_> {
     /// Reports that a run has started. For Maelstrom, also prints the remaining time, even without a terminal.
-    fn announce(&mut self, index: usize, round: usize) {
+    fn announce(&mut self, index: usize, run_index: usize) {
         let job = self.series[index].job;
         let mut message = job.suite.name.clone();
         if job.bench == Bench::Maelstrom {
             let jobs: Vec<&Job> = self.series[index..].iter().map(|it| it.job).collect();
-            let left = self.estimate.start(&jobs, round, Instant::now());
-            message = format!("{message}, {left}");
+            let time_left = self.estimate.start(&jobs, run_index, Instant::now());
+            message = format!("{message}, {time_left}");
             if self.bar.is_hidden() && !self.harness.request.is_quiet {
                 say(format_args!("Running {message}."));
             }
@@ -237,23 +242,27 @@ impl Pool<'_> {
         while !self.running.is_empty() {
             let has_room = self.running.values().sum::<f64>() + share <= self.cores
                 && (self.running.len() as u64) < self.harness.request.jobs.unwrap_or(u64::MAX);
-            let ended = if has_room {
+            let completion = if has_room {
                 self.receiver.try_recv().ok()
             } else {
                 self.receiver.recv().ok()
             };
-            let Some(ended) = ended else { return };
-            self.running.remove(&(ended.series, ended.round));
+            let Some(completion) = completion else { return };
+            self.running
+                .remove(&(completion.series, completion.run_index));
             self.bar.inc(1);
-            if let Some(run) = ended.result.unwrap_or_else(|panic| resume_unwind(panic)) {
-                let series = &mut self.series[ended.series];
+            if let Some(run) = completion
+                .result
+                .unwrap_or_else(|panic| resume_unwind(panic))
+            {
+                let series = &mut self.series[completion.series];
                 // A real-time search is not reproducible anyway, so report a bug without waiting for earlier seeds.
-                let round = match (&series.job.purpose, series.job.bench) {
+                let run_index = match (&series.job.purpose, series.job.bench) {
                     (Purpose::Search(_), Bench::Eddy) => series.runs.len(),
-                    _ => ended.round,
+                    _ => completion.run_index,
                 };
-                series.early.insert(round, run);
-                self.advance(ended.series);
+                series.out_of_order.insert(run_index, run);
+                self.advance(completion.series);
             }
         }
     }
@@ -266,7 +275,7 @@ impl Pool<'_> {
             return;
         }
         while !series.is_over
-            && let Some(run) = series.early.remove(&series.runs.len())
+            && let Some(run) = series.out_of_order.remove(&series.runs.len())
         {
             series.is_over = series.job.purpose.stops_after(&run);
             series.runs.push(run);
@@ -305,8 +314,10 @@ fn core_share(job: &Job, seed: Seed, cores: usize) -> f64 {
             let settings = job.test_of(seed).settings;
             let nodes = settings.nodes.len() as f64;
             let work = settings.rate * (1.0 + WORK_PER_NODE * nodes);
-            let files = cores as f64 * nodes / nodes_max(cores) as f64;
-            (work / OPERATIONS_PER_CORE).max(files).max(CORE_SHARE_MIN)
+            let file_limit_share = cores as f64 * nodes / nodes_max(cores) as f64;
+            (work / OPERATIONS_PER_CORE)
+                .max(file_limit_share)
+                .max(CORE_SHARE_MIN)
         }
     }
 }

@@ -18,7 +18,7 @@ pub struct SeedList {
     range: RangeInclusive<u64>,
     /// Whether to skip seeds in which the network is almost never or almost always partitioned. Later seeds replace
     /// them.
-    skips: bool,
+    skips_weak_seeds: bool,
     /// This machine's shard. Only tests with `--seeds` are sharded.
     pub shard: Option<Shard>,
 }
@@ -43,14 +43,14 @@ impl SeedList {
             (Some(range), None) => (range, false),
             (None, count) => (&Seeds::Count(count.unwrap_or(default)), true),
         };
-        let probed = || (1..=SEEDS_PROBED).map(|seed| spec.is_tested_by(Seed(seed)));
+        let probed = || (1..=SEEDS_PROBED).map(|seed| spec.exercises_partitions(Seed(seed)));
         Ok(SeedList {
             range: seeds.resolve(first)?,
-            skips: may_skip
+            skips_weak_seeds: may_skip
                 && first.is_none()
                 && !config.swarm
-                && probed().any(|is_tested| is_tested)
-                && probed().any(|is_tested| !is_tested),
+                && probed().any(|is_exercised| is_exercised)
+                && probed().any(|is_exercised| !is_exercised),
             shard: config
                 .seeds
                 .is_some()
@@ -63,16 +63,16 @@ impl SeedList {
     pub fn iter<'a>(&'a self, spec: &'a TestSpec) -> impl Iterator<Item = Seed> + 'a {
         let seeds = (*self.range.start()..=u64::MAX)
             .map(Seed)
-            .filter(|seed| !self.skips || spec.is_tested_by(*seed));
+            .filter(|seed| !self.skips_weak_seeds || spec.exercises_partitions(*seed));
         // Machines may keep the program at different paths, so only the workload decides which shard has a seed.
-        let is_own = |number| {
+        let is_in_shard = |number| {
             self.shard
                 .is_none_or(|it| it.has_seed(spec.workload.name(), number))
         };
         self.range
             .clone()
             .zip(seeds)
-            .filter_map(move |(number, seed)| is_own(number).then_some(seed))
+            .filter_map(move |(number, seed)| is_in_shard(number).then_some(seed))
     }
 
     /// Returns the number of seeds. For a shard, the result may be one too high.
@@ -86,7 +86,7 @@ impl fmt::Display for SeedList {
     /// Writes the seeds of all shards, such as `seeds 1..200`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (first, last) = (self.range.start(), self.range.end());
-        if self.skips {
+        if self.skips_weak_seeds {
             write!(f, "seeds that test partitions, the first {last}")
         } else {
             write!(f, "seeds {first}..{last}")

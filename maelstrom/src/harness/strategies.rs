@@ -16,7 +16,7 @@ use crate::results::{Bench, Ending, Outcome, RunResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::spec::{RunPlan, TestConfig, TestSpec};
-use crate::suite::{Demands, Strategy};
+use crate::suite::{Requirements, Strategy};
 
 /// One in this many seeds runs with `--preempt`, in addition to all high-load seeds. Preemption makes a run about twice
 /// as slow.
@@ -26,7 +26,7 @@ const SEEDS_PER_PREEMPTED: u64 = 4;
 #[derive(Clone, Debug)]
 pub struct Strategies {
     /// The strategies and their tests, which successive seeds cycle through.
-    turns: Vec<(Strategy, TestSpec)>,
+    rotation: Vec<(Strategy, TestSpec)>,
     /// The test without faults that shows whether a cluster serves requests at all.
     control: TestSpec,
     /// Set when the search is over, to cancel the remaining real-time runs.
@@ -61,33 +61,33 @@ impl Task {
         let official = resolve(TestConfig::default())?;
         let simulate = overrides.simulate;
         let extra_faults = overrides.nemesis.take().unwrap_or_default();
-        let demands = Demands {
+        let requirements = Requirements {
             scale: official.workload.scale(),
             nodes: official.settings.nodes.len(),
             faults: [official.config.faults(), extra_faults].concat(),
             has_partitions,
         };
-        let mut turns = Vec::new();
-        for &strategy in demands.turns() {
-            turns.push((
+        let mut rotation = Vec::new();
+        for &strategy in requirements.rotation() {
+            rotation.push((
                 strategy,
-                resolve(overrides.clone().over(demands.config(strategy)))?,
+                resolve(overrides.clone().over(requirements.config(strategy)))?,
             ));
         }
         // In the control run, the strategy's options override the user's, whose rate and time limit may be too low for
         // a verdict.
         let control = resolve(TestConfig {
             swarm: false,
-            ..demands.config(Strategy::NoFaults).over(overrides)
+            ..requirements.config(Strategy::NoFaults).over(overrides)
         })?;
         // Limits on latency and messages hold only with the official options.
         self.suite.limits.clear();
         self.config = TestConfig {
             simulate,
-            ..turns[0].1.config.clone()
+            ..rotation[0].1.config.clone()
         };
         self.purpose = Purpose::Search(Box::new(Strategies {
-            turns,
+            rotation,
             control,
             is_over: Arc::default(),
         }));
@@ -98,7 +98,7 @@ impl Task {
 impl Strategies {
     /// Makes all tests run on this harness.
     pub(super) fn prepare(&mut self, bench: Bench) {
-        let tests = self.turns.iter_mut().map(|(_, spec)| spec);
+        let tests = self.rotation.iter_mut().map(|(_, spec)| spec);
         for spec in tests.chain([&mut self.control]) {
             spec.config.simulate = bench == Bench::Simulated;
         }
@@ -111,8 +111,8 @@ impl Strategies {
 
     /// Returns the strategy and the test to run with a seed.
     pub fn test_of(&self, seed: Seed) -> (Strategy, TestSpec) {
-        let turn = seed.0.wrapping_sub(1) % self.turns.len() as u64;
-        let (strategy, mut spec) = self.turns[turn as usize].clone();
+        let rotation_index = seed.0.wrapping_sub(1) % self.rotation.len() as u64;
+        let (strategy, mut spec) = self.rotation[rotation_index as usize].clone();
         spec.config.preempt |= spec.config.simulate
             && (strategy == Strategy::HighLoad || seed.0.is_multiple_of(SEEDS_PER_PREEMPTED));
         (strategy, spec)
@@ -126,27 +126,28 @@ impl Strategies {
         if result.is_discarded() || !matches!(result.outcome(), Outcome::Inconclusive(_)) {
             return Ok(result);
         }
-        let sampled = RunPlan::new(spec, seed).map_err(Error::msg)?.settings;
+        let sampled_settings = RunPlan::new(spec, seed).map_err(Error::msg)?.settings;
         let mut control = self.control.clone();
-        control.settings.nodes = sampled.nodes;
-        control.settings.concurrency = sampled.concurrency;
-        let mut controlled = self.run(&control, seed)?;
-        if controlled.is_discarded() {
-            return Ok(controlled);
+        control.settings.nodes = sampled_settings.nodes;
+        control.settings.concurrency = sampled_settings.concurrency;
+        let mut control_run = self.run(&control, seed)?;
+        if control_run.is_discarded() {
+            return Ok(control_run);
         }
-        if controlled.outcome() == Outcome::Passed || controlled.is_only_late() {
+        if control_run.outcome() == Outcome::Passed || control_run.is_only_late() {
             return Ok(result);
         }
         if control.config.simulate {
-            purpose::store(&control, seed, &mut controlled);
+            purpose::store(&control, seed, &mut control_run);
         }
-        let why = controlled.explanation.unwrap_or_default();
-        let why = crate::results::first_statement(&why).unwrap_or_default();
-        controlled.explanation = Some(format!("This cluster fails even without faults: {why}"));
-        Ok(controlled)
+        let reason = control_run.explanation.unwrap_or_default();
+        let reason = crate::results::first_statement(&reason).unwrap_or_default();
+        control_run.explanation = Some(format!("This cluster fails even without faults: {reason}"));
+        Ok(control_run)
     }
 
-    /// Performs one run. A run in real time cannot be replayed into the store, so it is stored at once if it shows a bug.
+    /// Performs one run. A run in real time cannot be replayed into the store, so it is stored at once if it shows a
+    /// bug.
     fn run(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         let in_swarm = |result| RunResult {
             may_lack_verdict: spec.config.swarm,
@@ -156,7 +157,8 @@ impl Strategies {
             return run::in_memory(spec, seed).map(in_swarm);
         }
         let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
-        let (run, has_stalled) = overload::watched(|| plan.in_real_time(self.is_over.clone()));
+        let (run, has_stalled) =
+            overload::with_stall_detection(|| plan.in_real_time(self.is_over.clone()));
         let run = run?;
         let mut result = in_swarm(run::result_of(spec, seed, &run));
         result.virtual_time = Duration::ZERO;
@@ -167,7 +169,7 @@ impl Strategies {
             if self.is_over.swap(true, Ordering::Relaxed) {
                 return Err(Interrupted.into());
             }
-            result.directory = run::keep(&plan, &run)
+            result.directory = run::store_run(&plan, &run)
                 .inspect_err(|error| {
                     say(format_args!(
                         "warning: seed {seed} has no report. {error:#}"

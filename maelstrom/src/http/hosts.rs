@@ -34,7 +34,7 @@ impl Hosts {
     }
 
     /// Returns whether a host, with an optional port, is accepted.
-    pub fn contain(&self, host: &str) -> bool {
+    pub fn accepts(&self, host: &str) -> bool {
         let Some(authority) = host
             .parse::<Authority>()
             .ok()
@@ -42,15 +42,15 @@ impl Hosts {
         else {
             return false;
         };
-        let is = |name: &str| authority.host().eq_ignore_ascii_case(name);
+        let host_is = |name: &str| authority.host().eq_ignore_ascii_case(name);
         match self {
             Hosts::Exactly(port) => {
-                (is("127.0.0.1") || is("localhost"))
+                (host_is("127.0.0.1") || host_is("localhost"))
                     && authority.port_u16().unwrap_or(HTTP_PORT) == *port
             }
             Hosts::Local(name) => {
                 let address = authority.host().trim_matches(['[', ']']);
-                is("localhost") || is(name) || address.parse::<IpAddr>().is_ok()
+                host_is("localhost") || host_is(name) || address.parse::<IpAddr>().is_ok()
             }
             Hosts::Any => true,
         }
@@ -64,7 +64,7 @@ impl Hosts {
     pub fn admit(&self, request: &Request<()>) -> Result<(), Response> {
         let mut hosts = request.headers().get_all(HOST).into_iter();
         match (hosts.next().map(|host| host.to_str()), hosts.next()) {
-            (Some(Ok(host)), None) if self.contain(host) => Ok(()),
+            (Some(Ok(host)), None) if self.accepts(host) => Ok(()),
             _ => Err(Response::refusal(
                 403,
                 "The request needs one Host header that names this server. Use the address that Eddy printed.",

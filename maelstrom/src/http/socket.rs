@@ -83,10 +83,10 @@ impl Socket {
     ///
     /// Returns an error if the client has disconnected, or is still sending when the timeout expires.
     pub fn close(&self) -> io::Result<()> {
-        let until = now() + CLOSE_TIMEOUT;
+        let deadline = now() + CLOSE_TIMEOUT;
         self.stream.shutdown(Shutdown::Write)?;
         loop {
-            self.set_read_deadline(until)?;
+            self.set_read_deadline(deadline)?;
             if (&self.stream).read(&mut [0; CHUNK_BYTES])? == 0 {
                 return Ok(());
             }
@@ -94,9 +94,9 @@ impl Socket {
     }
 
     /// Sets the deadline for reads. Fails if the deadline has passed.
-    fn set_read_deadline(&self, until: Instant) -> io::Result<()> {
-        let left = until.saturating_duration_since(now());
-        self.stream.set_read_timeout(Some(left))
+    fn set_read_deadline(&self, deadline: Instant) -> io::Result<()> {
+        let time_left = deadline.saturating_duration_since(now());
+        self.stream.set_read_timeout(Some(time_left))
     }
 }
 
@@ -125,8 +125,8 @@ impl hyper::rt::Read for &Socket {
             return Poll::Pending;
         }
         let mut bytes = [0; CHUNK_BYTES];
-        let room = buffer.remaining().min(CHUNK_BYTES);
-        let read = (&self.stream).read(&mut bytes[..room]);
+        let capacity = buffer.remaining().min(CHUNK_BYTES);
+        let read = (&self.stream).read(&mut bytes[..capacity]);
         Poll::Ready(read.map(|count| buffer.put_slice(&bytes[..count])))
     }
 }

@@ -19,9 +19,9 @@ impl Response {
 }
 
 /// Responds with the request's method, URI and body.
-struct Mirror;
+struct EchoSite;
 
-impl Site for Mirror {
+impl Site for EchoSite {
     fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
         match request.uri().path() {
             "/foreign" => Err(Response::refusal(403, "no")),
@@ -59,7 +59,7 @@ fn start() -> SocketAddr {
     let server = Server::listen("127.0.0.1", 0).unwrap();
     let address = server.address();
     // The thread ends with the test program.
-    thread::spawn(move || server.run(Mirror));
+    thread::spawn(move || server.run(EchoSite));
     address
 }
 
@@ -155,11 +155,11 @@ fn garbage_ends_only_its_own_connection() {
     ] {
         assert!(!send(address, garbage).contains("200 OK"));
     }
-    let cut = TcpStream::connect(address).unwrap();
-    (&cut)
+    let truncated_request = TcpStream::connect(address).unwrap();
+    (&truncated_request)
         .write_all(b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nhalf")
         .unwrap();
-    drop(cut);
+    drop(truncated_request);
     expect(
         &send(address, "GET / HTTP/1.1\r\nConnection: close\r\n\r\n"),
         "200",

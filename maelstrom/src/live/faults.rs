@@ -11,25 +11,27 @@ const SHOWN_MAX: usize = 100;
 /// Returns the faults so far. Times are in microseconds since the history began. `to` is `null` while a fault is
 /// active.
 pub(super) fn to_json(faults: &Faults) -> Json {
-    let mut all = faults.clone().intervals(Duration::MAX);
-    all.sort_by_key(|fault| fault.index);
-    let shown = all.iter().skip(all.len().saturating_sub(SHOWN_MAX));
-    let shown = shown.map(|fault| {
-        let is_cut = !fault.blocked.is_empty();
-        let mut shown = json!({
+    let mut intervals_by_index = faults.clone().intervals(Duration::MAX);
+    intervals_by_index.sort_by_key(|fault| fault.index);
+    let recent_faults = intervals_by_index
+        .iter()
+        .skip(intervals_by_index.len().saturating_sub(SHOWN_MAX));
+    let recent_faults = recent_faults.map(|fault| {
+        let is_partition = !fault.blocked.is_empty();
+        let mut entry = json!({
             "name": fault.name,
             "from": micros(fault.from),
             "to": fault.repair.map(|_| micros(fault.to)),
             // The nodes that the fault stops. A partition stops none.
-            "nodes": if is_cut { &[][..] } else { &fault.nodes },
+            "nodes": if is_partition { &[][..] } else { &fault.nodes },
             "place": fault.place,
         });
-        if is_cut {
-            shown["blocked"] = json!(fault.blocked);
+        if is_partition {
+            entry["blocked"] = json!(fault.blocked);
         }
-        shown
+        entry
     });
-    shown.collect()
+    recent_faults.collect()
 }
 
 /// Returns the state of a node: `running`, `killed` or `paused`.

@@ -36,18 +36,18 @@ impl Guard {
     /// Returns a response with the reason if the request is not allowed.
     pub fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
         let values = |name: &str| {
-            let named = request.headers().get_all(name).into_iter();
+            let headers_with_name = request.headers().get_all(name).into_iter();
             // A header value that is not valid text becomes empty, and so never matches this server.
-            named.map(|value| value.to_str().unwrap_or_default())
+            headers_with_name.map(|value| value.to_str().unwrap_or_default())
         };
-        let refuse = |why| Err(Response::refusal(403, why));
+        let refuse = |reason| Err(Response::refusal(403, reason));
         let hosts = Hosts::Exactly(self.port);
         hosts.admit(request)?;
-        let is_own = |origin: &str| {
+        let is_same_origin = |origin: &str| {
             let host = origin.strip_prefix("http://");
-            host.is_some_and(|host| hosts.contain(host))
+            host.is_some_and(|host| hosts.accepts(host))
         };
-        if !values("Origin").all(is_own) {
+        if !values("Origin").all(is_same_origin) {
             return refuse("Pages of other sites cannot control a live cluster.");
         }
         let path = request.uri().path().strip_prefix('/');
@@ -70,29 +70,32 @@ mod tests {
         let base = guard.base();
         let path = base.strip_prefix("http://127.0.0.1:4000").unwrap();
         let check = |url: &str, headers: &[(&str, &str)]| check(&guard, url, headers);
-        let here = ("Host", "127.0.0.1:4000");
+        let own_host = ("Host", "127.0.0.1:4000");
         let url = format!("{path}/state");
-        assert_eq!(check(&url, &[here]), Ok("/state".to_owned()));
+        assert_eq!(check(&url, &[own_host]), Ok("/state".to_owned()));
         assert_eq!(
             check(path, &[("host", "localhost:4000")]),
             Ok(String::new())
         );
-        let own = ("Origin", "http://localhost:4000");
-        assert_eq!(check(&url, &[here, own]), Ok("/state".to_owned()));
+        let own_origin = ("Origin", "http://localhost:4000");
+        assert_eq!(
+            check(&url, &[own_host, own_origin]),
+            Ok("/state".to_owned())
+        );
         for headers in [
             &[][..],
             &[("Host", "example.com:4000")],
             &[("Host", "127.0.0.1")],
-            &[here, here],
-            &[here, ("Origin", "http://example.com")],
-            &[here, ("Origin", "https://127.0.0.1:4000")],
-            &[here, ("Origin", "null")],
-            &[here, own, ("Origin", "http://example.com")],
+            &[own_host, own_host],
+            &[own_host, ("Origin", "http://example.com")],
+            &[own_host, ("Origin", "https://127.0.0.1:4000")],
+            &[own_host, ("Origin", "null")],
+            &[own_host, own_origin, ("Origin", "http://example.com")],
         ] {
             assert_eq!(check(&url, headers), Err(403), "{headers:?}");
         }
         for url in ["/state", "/", &format!("{path}x/state"), &path[1..]] {
-            assert_eq!(check(url, &[here]), Err(403), "{url}");
+            assert_eq!(check(url, &[own_host]), Err(403), "{url}");
         }
     }
 

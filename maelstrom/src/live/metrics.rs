@@ -19,27 +19,27 @@ const MESSAGE_INTERVAL: Duration = Duration::from_millis(100);
 /// Counts operations and messages.
 #[derive(Default)]
 pub(super) struct Metrics {
-    begun: u64,
-    ended: BTreeMap<Kind, u64>,
+    invoked: u64,
+    completed: BTreeMap<Kind, u64>,
     messages: u64,
     /// The times of recent invocations.
-    recent_begun: VecDeque<Duration>,
+    recent_invocations: VecDeque<Duration>,
     /// The times of recent completions, with the latency if the operation succeeded.
-    recent_ended: VecDeque<(Duration, Option<Duration>)>,
+    recent_completions: VecDeque<(Duration, Option<Duration>)>,
     /// The number of recent messages between servers, per interval.
     recent_messages: VecDeque<(Duration, u64)>,
 }
 
 impl Metrics {
     pub fn begin(&mut self, at: Duration) {
-        self.begun += 1;
-        self.recent_begun.push_back(at);
+        self.invoked += 1;
+        self.recent_invocations.push_back(at);
     }
 
     pub fn end(&mut self, at: Duration, kind: Kind, latency: Duration) {
-        *self.ended.entry(kind).or_default() += 1;
+        *self.completed.entry(kind).or_default() += 1;
         let latency = (kind == Kind::Ok).then_some(latency);
-        self.recent_ended.push_back((at, latency));
+        self.recent_completions.push_back((at, latency));
     }
 
     /// Counts a message between servers.
@@ -53,34 +53,37 @@ impl Metrics {
 
     /// Returns all metrics as of `now`, the elapsed time of the run.
     pub fn at(&mut self, now: Duration) -> Json {
-        let begin = now.saturating_sub(WINDOW);
-        drop_old(&mut self.recent_begun, |at| *at < begin);
-        drop_old(&mut self.recent_ended, |(at, _)| *at < begin);
-        drop_old(&mut self.recent_messages, |(at, _)| *at < begin);
+        let window_start = now.saturating_sub(WINDOW);
+        drop_old(&mut self.recent_invocations, |at| *at < window_start);
+        drop_old(&mut self.recent_completions, |(at, _)| *at < window_start);
+        drop_old(&mut self.recent_messages, |(at, _)| *at < window_start);
         let rate_window = RATE_WINDOW.min(now).max(MESSAGE_INTERVAL);
         let from = now.saturating_sub(rate_window);
-        let ended = self.recent_ended.iter().rev();
-        let ended = ended.take_while(|(at, _)| *at >= from).count();
+        let completed = self.recent_completions.iter().rev();
+        let completed = completed.take_while(|(at, _)| *at >= from).count();
         let messages: u64 = self.recent_messages.iter().map(|(_, count)| count).sum();
-        let begun = self.recent_begun.len();
-        let latencies = self.recent_ended.iter().filter_map(|(_, latency)| *latency);
+        let invoked = self.recent_invocations.len();
+        let latencies = self
+            .recent_completions
+            .iter()
+            .filter_map(|(_, latency)| *latency);
         let mut latencies: Vec<Duration> = latencies.collect();
         latencies.sort_unstable();
         let quantile = |share: f64| {
             let latency = quantile(&latencies, share)?;
             Some(rounded(latency.as_secs_f64() * 1000.0))
         };
-        let count = |kind| self.ended.get(&kind).copied().unwrap_or_default();
-        let done: u64 = self.ended.values().sum();
+        let count = |kind| self.completed.get(&kind).copied().unwrap_or_default();
+        let completed_total: u64 = self.completed.values().sum();
         json!({
-            "operations": self.begun,
+            "operations": self.invoked,
             "ok": count(Kind::Ok),
             "failed": count(Kind::Fail),
             "unknown": count(Kind::Info),
-            "open": self.begun.saturating_sub(done),
-            "operations-per-second": rounded(ended as f64 / rate_window.as_secs_f64()),
+            "open": self.invoked.saturating_sub(completed_total),
+            "operations-per-second": rounded(completed as f64 / rate_window.as_secs_f64()),
             "messages-between-servers": self.messages,
-            "messages-per-operation": (begun > 0).then(|| rounded(messages as f64 / begun as f64)),
+            "messages-per-operation": (invoked > 0).then(|| rounded(messages as f64 / invoked as f64)),
             "median-latency-ms": quantile(0.5),
             "99th-latency-ms": quantile(0.99),
         })

@@ -30,7 +30,7 @@ use anyhow::Result;
 use serde_json::Value as Json;
 
 pub use simulated::play;
-pub(crate) use simulated::{Question, Setting, Variant, play_with, show};
+pub(crate) use simulated::{PageData, RunParameters, RunRequest, play_with, show};
 pub(crate) use updates::Reporter;
 
 use self::updates::now;
@@ -126,15 +126,20 @@ impl Live {
 
     /// Processes the run's updates once per tick, until the process exits.
     fn watch(self: Arc<Live>) {
-        let (operations, to_check) = channel();
+        let (operations, unchecked_operations) = channel();
         let live = self.clone();
         thread::spawn(move || {
-            verdict::check_periodically(&live.workload, &live.settings, &to_check, |verdict| {
-                let mut state = live.state();
-                if !state.is_over {
-                    state.verdict = verdict;
-                }
-            });
+            verdict::check_periodically(
+                &live.workload,
+                &live.settings,
+                &unchecked_operations,
+                |verdict| {
+                    let mut state = live.state();
+                    if !state.is_over {
+                        state.verdict = verdict;
+                    }
+                },
+            );
         });
         loop {
             thread::sleep(TICK);

@@ -46,7 +46,7 @@ pub(super) fn page(live: &Live) -> String {
 }
 
 fn bar(workload: &str) -> Markup {
-    let metric = |id: &str, what: &str| html! { div { dt { (what) } dd id=(id) { "–" } } };
+    let metric = |id: &str, label: &str| html! { div { dt { (label) } dd id=(id) { "–" } } };
     html! {
         header {
             h1 { (workload) " " span.quiet { "live" } }

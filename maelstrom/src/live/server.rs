@@ -113,8 +113,8 @@ impl Live {
 
     /// Submits a command to the run, and returns its outcome.
     fn submit(&self, command: Command) -> Response {
-        if let Err(why) = command.validate(&self.settings.nodes) {
-            return Response::problem(400, &why);
+        if let Err(reason) = command.validate(&self.settings.nodes) {
+            return Response::problem(400, &reason);
         }
         let (answer_to, answer) = channel();
         // If the run no longer accepts commands, this drops `answer_to`, and the receive below reports that.
@@ -128,7 +128,7 @@ impl Live {
         match answer.recv_timeout(ANSWER_TIMEOUT) {
             Ok(steering::Response::Done) => Response::json(200, &json!({ "done": true })),
             Ok(steering::Response::Reply(body)) => Response::json(200, &body),
-            Ok(steering::Response::Refused(why)) => Response::problem(409, &why),
+            Ok(steering::Response::Refused(reason)) => Response::problem(409, &reason),
             Ok(steering::Response::Timeout) => Response::problem(
                 504,
                 "The node did not answer in time. The request may or may not have taken effect.",
@@ -171,16 +171,16 @@ impl Live {
 fn last_event(request: &Request<()>) -> Option<u64> {
     let id = request.headers().get("Last-Event-ID");
     let query = request.uri().query().unwrap_or_default();
-    let asked = query
+    let query_id = query
         .split('&')
         .find_map(|pair| pair.strip_prefix("after="));
-    let id = id.and_then(|id| id.to_str().ok()).or(asked);
+    let id = id.and_then(|id| id.to_str().ok()).or(query_id);
     id?.parse().ok()
 }
 
-fn with_json(text: &[u8], act: impl FnOnce(Json) -> Response) -> Response {
+fn with_json(text: &[u8], handler: impl FnOnce(Json) -> Response) -> Response {
     match serde_json::from_slice(text) {
-        Ok(body) => act(body),
+        Ok(body) => handler(body),
         Err(error) => Response::problem(
             400,
             &format!("The body must be JSON, such as {{\"type\":\"read\"}}: {error}"),

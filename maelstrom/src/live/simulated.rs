@@ -27,7 +27,7 @@ use eddy_bench::terminal::print;
 const MODULES: [Module; 2] = files! { "assets": "simulated.js" "ask.js"; };
 
 /// The initial length of a run, in seconds. The page requests a longer run when it reaches the end.
-const SECONDS: u64 = 20;
+const INITIAL_SECONDS: u64 = 20;
 
 /// The maximum length of a run, in seconds. Runs are limited because the server answers no other request while it
 /// computes a run.
@@ -38,7 +38,7 @@ const MAX_RATE: f64 = 1000.0;
 
 /// The initial data that is embedded in the page.
 #[derive(Serialize)]
-pub(crate) struct Setting {
+pub(crate) struct PageData {
     #[serde(skip)]
     pub title: String,
     /// The parameters that the page sends with every request, unless the user changes them.
@@ -49,12 +49,12 @@ pub(crate) struct Setting {
 }
 
 /// The body of a pending request, and the channel for its response.
-type Asked = (String, Sender<String>);
+type PendingRequest = (String, Sender<String>);
 
 struct Api {
     guard: Guard,
     page: String,
-    questions: Sender<Asked>,
+    request_sender: Sender<PendingRequest>,
 }
 
 impl Site for Api {
@@ -79,7 +79,7 @@ impl Api {
     fn ask(&self, question: String) -> Response {
         let (answer_to, answer) = channel();
         // If the receiver is gone, this drops `answer_to`, and the receive below reports that.
-        let _ = self.questions.send((question, answer_to));
+        let _ = self.request_sender.send((question, answer_to));
         match answer.recv() {
             Ok(answer) => Response::of("application/json", answer),
             Err(_) => Response::problem(503, "Eddy is shutting down."),
@@ -93,7 +93,7 @@ impl Api {
 ///
 /// Returns an error if the port is in use.
 pub(crate) fn show(
-    setting: &Setting,
+    page_data: &PageData,
     port: u16,
     mut answer: impl FnMut(&str) -> String,
 ) -> Result<()> {
@@ -104,15 +104,15 @@ pub(crate) fn show(
         "The cluster runs until Ctrl-C. Watch it at\n\n  {}/\n",
         guard.base()
     ));
-    let (questions, asked) = channel();
+    let (request_sender, pending_requests) = channel();
     let api = Api {
         guard,
-        page: page(setting),
-        questions,
+        page: page(page_data),
+        request_sender,
     };
     thread::spawn(move || server.run(api));
     while !interrupts.arrived() {
-        match asked.recv_timeout(TICK) {
+        match pending_requests.recv_timeout(TICK) {
             // The page may have been closed.
             Ok((question, answer_to)) => drop(answer_to.send(answer(&question))),
             Err(RecvTimeoutError::Timeout) => {}
@@ -122,16 +122,16 @@ pub(crate) fn show(
     Ok(())
 }
 
-fn page(setting: &Setting) -> String {
-    let nav = html! { nav { b { (setting.title) } } };
-    let data = data("setting", &json!(setting));
-    player_page(&setting.title, &nav, &data, "simulated.js", &MODULES)
+fn page(page_data: &PageData) -> String {
+    let nav = html! { nav { b { (page_data.title) } } };
+    let data = data("setting", &json!(page_data));
+    player_page(&page_data.title, &nav, &data, "simulated.js", &MODULES)
 }
 
 /// A request from the page: the commands as lines of a schedule, and the settings that differ from the test.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default)]
-pub(crate) struct Question {
+pub(crate) struct RunRequest {
     pub commands: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
@@ -169,21 +169,27 @@ pub(crate) struct Question {
 /// Returns an error if the test has no simulated nodes, or if its workload cannot run with its settings.
 pub fn play(test: impl Fn() -> Test) -> Result<()> {
     let (workload, settings) = test().setting();
-    let played = play_with(&workload, &settings, 0, Question::default(), |variant| {
-        let mut test = test().commands(variant.commands.clone());
-        if let Some(seed) = variant.seed {
-            test = test.seed(seed);
-        }
-        test.time_limit(secs(variant.seconds)).watched()
-    });
-    let (_, last) = played?;
+    let outcome = play_with(
+        &workload,
+        &settings,
+        0,
+        RunRequest::default(),
+        |parameters| {
+            let mut test = test().commands(parameters.commands.clone());
+            if let Some(seed) = parameters.seed {
+                test = test.seed(seed);
+            }
+            test.time_limit(secs(parameters.seconds)).watched()
+        },
+    );
+    let (_, last) = outcome?;
     let page = crate::write_report(&last, Path::new("store"))?;
     print(&format!("{}: {}", last.verdict().name(), page.display()));
     Ok(())
 }
 
 /// The parameters of a run that the page requested.
-pub(crate) struct Variant {
+pub(crate) struct RunParameters {
     pub commands: Schedule,
     /// The seed, or `None` to use the test's seed.
     pub seed: Option<u64>,
@@ -201,43 +207,43 @@ pub(crate) fn play_with(
     workload: &AnyWorkload,
     settings: &Settings,
     port: u16,
-    first: Question,
-    simulate: impl Fn(&Variant) -> Result<Run>,
-) -> Result<(Variant, Run)> {
-    let perform = |question: &Question| -> Result<(Variant, Run)> {
+    first_request: RunRequest,
+    simulate: impl Fn(&RunParameters) -> Result<Run>,
+) -> Result<(RunParameters, Run)> {
+    let perform = |question: &RunRequest| -> Result<(RunParameters, Run)> {
         let commands = Schedule::parse(&question.commands, &settings.nodes)
             .and_then(|all| all.with_rates_up_to(MAX_RATE.max(settings.rate)))
             .map_err(anyhow::Error::msg)?;
-        let seconds = question.seconds.unwrap_or(SECONDS);
+        let seconds = question.seconds.unwrap_or(INITIAL_SECONDS);
         anyhow::ensure!(
             seconds <= MAX_SECONDS,
             "a run can last at most {MAX_SECONDS} s"
         );
-        let variant = Variant {
+        let parameters = RunParameters {
             commands,
             seed: question.seed,
             seconds,
         };
-        let run = simulate(&variant)?;
-        Ok((variant, run))
+        let run = simulate(&parameters)?;
+        Ok((parameters, run))
     };
     // Run once up front, so that configuration errors appear before the user opens the page.
-    let mut last = perform(&first)?;
-    let setting = Setting {
+    let mut last = perform(&first_request)?;
+    let page_data = PageData {
         title: format!("{}, simulated", workload.name()),
-        question: json!(Question {
+        question: json!(RunRequest {
             seconds: Some(last.0.seconds),
-            ..first
+            ..first_request
         }),
         requests: workload.requests(),
         steps: json!([]),
     };
-    show(&setting, port, |question| {
-        let question = serde_json::from_str::<Question>(question).context("invalid request");
+    show(&page_data, port, |question| {
+        let question = serde_json::from_str::<RunRequest>(question).context("invalid request");
         match question.and_then(|question| perform(&question)) {
             Ok(run) => {
                 last = run;
-                answer(&last.1).to_string()
+                run_to_json(&last.1).to_string()
             }
             Err(problem) => json!({ "error": format!("{problem:#}") }).to_string(),
         }
@@ -246,7 +252,7 @@ pub(crate) fn play_with(
 }
 
 /// Converts a run to the JSON that the page expects.
-fn answer(run: &Run) -> Json {
+fn run_to_json(run: &Run) -> Json {
     let table = run.message_table();
     let explanation = Explanation::of(run.results(), run.history(), Some(&table));
     let Recording { columns, bodies } = Recording::of(run, &table, explanation.as_ref());

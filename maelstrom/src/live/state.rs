@@ -88,8 +88,8 @@ impl State {
     /// Returns the elapsed time of the run, extrapolated from its last update.
     pub fn now(&self, now: Instant) -> Duration {
         let (time, at) = self.clock;
-        let passed = now.saturating_duration_since(at).mul_f64(self.pace);
-        self.latest.max(time + passed)
+        let elapsed = now.saturating_duration_since(at).mul_f64(self.pace);
+        self.latest.max(time + elapsed)
     }
 
     /// Applies updates, and returns the changes to send to the pages.
@@ -177,8 +177,10 @@ impl State {
         };
         let node = self.settings.node_of(process).unwrap_or_default();
         let invocation = self.open.remove(&operation.process);
-        let of = invocation.as_ref().unwrap_or(&operation).index;
-        changes.operations.push(self.entry(&operation, of));
+        let invocation_index = invocation.as_ref().unwrap_or(&operation).index;
+        changes
+            .operations
+            .push(self.entry(&operation, invocation_index));
         if let Some(invocation) = invocation {
             let latency = operation.time.saturating_sub(invocation.time);
             self.metrics.end(operation.time, operation.kind, latency);
@@ -191,7 +193,7 @@ impl State {
     }
 
     /// Describes an invocation or a completion. `invocation_index` is the index of the invocation.
-    fn entry(&self, operation: &Operation, of: usize) -> Json {
+    fn entry(&self, operation: &Operation, invocation_index: usize) -> Json {
         let value = match operation.error.as_deref() {
             Some(error) => error.words(),
             None => value_in_words(
@@ -203,7 +205,7 @@ impl State {
         };
         json!({
             "index": operation.index,
-            "of": of,
+            "of": invocation_index,
             "at": micros(operation.time),
             "kind": operation.kind.name(),
             "process": operation.process.to_string(),

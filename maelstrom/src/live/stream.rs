@@ -21,8 +21,8 @@ struct Parts {
     /// The ID of the oldest part that is kept.
     first: u64,
     readers: usize,
-    left_at: Option<Instant>,
-    waiting: Vec<Waker>,
+    last_disconnect_at: Option<Instant>,
+    wakers: Vec<Waker>,
     is_over: bool,
 }
 
@@ -49,8 +49,8 @@ impl Stream {
     /// Returns whether the stream has a reader, or had one recently enough that another may take over.
     pub fn is_wanted(&self) -> bool {
         let parts = self.parts();
-        let is_handed_over = |left_at| now() < left_at + HANDOVER_MAX;
-        parts.readers > 0 || parts.left_at.is_some_and(is_handed_over)
+        let is_within_handover = |last_disconnect_at| now() < last_disconnect_at + HANDOVER_MAX;
+        parts.readers > 0 || parts.last_disconnect_at.is_some_and(is_within_handover)
     }
 
     /// Appends a part, which must be JSON without line breaks.
@@ -62,14 +62,14 @@ impl Stream {
             parts.parts.pop_front();
             parts.first += 1;
         }
-        parts.waiting.drain(..).for_each(Waker::wake);
+        parts.wakers.drain(..).for_each(Waker::wake);
     }
 
     /// Ends the stream. Readers still receive the buffered parts.
     pub fn end(&self) {
         let mut parts = self.parts();
         parts.is_over = true;
-        parts.waiting.drain(..).for_each(Waker::wake);
+        parts.wakers.drain(..).for_each(Waker::wake);
     }
 
     /// Returns a reader that starts after the part with the ID `last`, or at the next new part if `last` is `None`.
@@ -103,7 +103,7 @@ impl Events for Reader {
         if parts.is_over {
             return Poll::Ready(None);
         }
-        parts.waiting.push(waker.clone());
+        parts.wakers.push(waker.clone());
         Poll::Pending
     }
 }
@@ -112,7 +112,7 @@ impl Drop for Reader {
     fn drop(&mut self) {
         let mut parts = self.stream.parts();
         parts.readers -= 1;
-        parts.left_at = Some(now());
+        parts.last_disconnect_at = Some(now());
     }
 }
 

@@ -18,18 +18,20 @@ use crate::workload::Settings;
 pub(super) struct NodeSummary {
     /// How full the page draws the node, from 0 to 1. For most workloads, this is the fraction of the data that the
     /// node has.
-    pub has: f64,
+    #[serde(rename = "has")]
+    pub fill_fraction: f64,
     /// The fraction of the data that the node should have by now but lacks.
-    pub lacks: f64,
+    #[serde(rename = "lacks")]
+    pub missing_fraction: f64,
     /// A label of one or two words.
     pub text: String,
 }
 
 impl NodeSummary {
-    fn of(has: f64, text: String) -> NodeSummary {
+    fn of(fill_fraction: f64, text: String) -> NodeSummary {
         NodeSummary {
-            has,
-            lacks: 0.0,
+            fill_fraction,
+            missing_fraction: 0.0,
             text,
         }
     }

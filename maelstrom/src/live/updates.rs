@@ -44,7 +44,7 @@ impl Reporter {
 
     /// Wraps the file of the message log, so that everything written to it is also added to the queue.
     pub fn with_messages(&self, file: impl Write + 'static) -> impl Write + 'static {
-        Messages {
+        MessageTee {
             file: BufWriter::new(file),
             flushed_at: now(),
             reporter: self.clone(),
@@ -86,13 +86,13 @@ impl Observer for Reporter {
     }
 }
 
-struct Messages<W: Write> {
+struct MessageTee<W: Write> {
     file: BufWriter<W>,
     flushed_at: Instant,
     reporter: Reporter,
 }
 
-impl<W: Write> Write for Messages<W> {
+impl<W: Write> Write for MessageTee<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.file.write(bytes)?;
         let mut updates = self.reporter.updates();

@@ -36,13 +36,13 @@ pub(super) fn check_periodically(
                 history.push(operation);
             }),
             Err(RecvTimeoutError::Timeout) => {
-                let begun: Instant = now();
+                let start_time: Instant = now();
                 let mut results = check(&history, &**workload, settings, None);
                 let until = history.end();
                 // Treat the run as interrupted, because values that are missing now may still be in flight.
                 results.interrupt(until);
                 publish(summary(&results, until));
-                next_at = now() + INTERVAL.max(begun.elapsed() * PAUSE_FACTOR);
+                next_at = now() + INTERVAL.max(start_time.elapsed() * PAUSE_FACTOR);
             }
             Err(RecvTimeoutError::Disconnected) => return,
         }
@@ -50,20 +50,20 @@ pub(super) fn check_periodically(
 }
 
 fn summary(results: &Results, until: Duration) -> Json {
-    let is_wrong = results.verdict() == Verdict::Invalid;
+    let is_invalid = results.verdict() == Verdict::Invalid;
     let headline = results
         .explained()
         .map(|explanation| explanation.headline() + "\n");
-    let explanation = results.reasons_so_far().filter(|_| is_wrong);
+    let explanation = results.reasons_so_far().filter(|_| is_invalid);
     let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);
     // A checker that gave up, for example because an element was appended to a list twice, will also give up on every
     // longer history.
     let analysis = results.workload().to_edn();
-    let gave_up = analysis.get("error").and_then(Value::as_str);
-    let explanation = explanation.or(gave_up.map(str::to_owned));
+    let checker_error = analysis.get("error").and_then(Value::as_str);
+    let explanation = explanation.or(checker_error.map(str::to_owned));
     json!({
-        "verdict": match gave_up {
-            _ if is_wrong => "invalid",
+        "verdict": match checker_error {
+            _ if is_invalid => "invalid",
             Some(_) => Verdict::Unknown.name(),
             None => NOTHING_WRONG,
         },

@@ -63,27 +63,29 @@ impl Programs {
     /// Returns the files in the repository that may be nodes and are not used by `scorecard.toml`.
     pub(super) fn unconfirmed(&self) -> impl Iterator<Item = &Candidate> {
         self.of_kind(Kind::Unconfirmed)
-            .filter(|file| !file.is_foreign && !self.is_listed(file))
+            .filter(|file| !file.is_foreign && !self.is_configured(file))
     }
 
     /// Returns the nodes that fit a challenge best, most likely first. If there are several, the user has to choose.
-    pub(super) fn contenders(&self, suite: &Suite) -> Vec<&Candidate> {
+    pub(super) fn best_matches(&self, suite: &Suite) -> Vec<&Candidate> {
         let challenge = Challenge::of(suite);
         let fit = |node: &Candidate| self.fit(node, challenge);
         let Some(best) = self.of_kind(Kind::Node).filter_map(fit).min() else {
             return Vec::new();
         };
-        let mut contenders: Vec<&Candidate> = self
+        let mut best_matches: Vec<&Candidate> = self
             .of_kind(Kind::Node)
             .filter(|node| fit(node) == Some(best))
             .collect();
-        contenders.sort_by_key(|node| Reverse(node.modified));
+        best_matches.sort_by_key(|node| Reverse(node.modified));
         if best == Fit::Challenge {
-            contenders.splice(..0, self.predecessor(challenge));
+            best_matches.splice(..0, self.predecessor(challenge));
         }
         let mut distinct: Vec<&Candidate> = Vec::new();
-        for node in &contenders {
-            let is_hidden = contenders.iter().any(|other| other.name.hides(&node.name));
+        for node in &best_matches {
+            let is_hidden = best_matches
+                .iter()
+                .any(|other| other.name.hides(&node.name));
             let is_older_build = distinct.iter().any(|newer| newer.name == node.name);
             if !is_hidden && !is_older_build {
                 distinct.push(node);
@@ -120,7 +122,7 @@ impl Programs {
         let challenge = Challenge::of(suite);
         let fit = |candidate: &Candidate| self.fit(candidate, challenge);
         let best = self.of_kind(Kind::Node).filter_map(fit).min();
-        let is_mentioned = |file: &Candidate| file.mentioned.contains(&challenge.number);
+        let is_mentioned = |file: &Candidate| file.mentioned_challenges.contains(&challenge.number);
         let is_possible_node = |file: &&Candidate| match (fit(file), best) {
             (Some(fit), Some(best)) => fit <= best && is_mentioned(file) && !file.is_foreign,
             (Some(_), None) => true,
@@ -129,7 +131,7 @@ impl Programs {
         };
         let mut possible_nodes: Vec<&Candidate> = self
             .of_kind(Kind::Unconfirmed)
-            .filter(|file| !self.is_listed(file))
+            .filter(|file| !self.is_configured(file))
             .filter(is_possible_node)
             .collect();
         possible_nodes.sort_by_key(|file| {

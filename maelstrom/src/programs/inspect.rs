@@ -9,7 +9,7 @@ use std::path::Path;
 
 use memchr::memmem;
 
-use super::names::{Clarity, Name};
+use super::names::{Confidence, Name};
 use crate::suite::is_executable;
 
 /// Extensions of files that are not programs, even where a file system marks every file as executable.
@@ -74,7 +74,7 @@ pub(super) struct Inspection {
     pub kind: Kind,
     /// The challenges whose request words appear in the file, if it also contains protocol strings. This is only
     /// reliable enough for suggestions.
-    pub mentioned: Vec<u8>,
+    pub mentioned_challenges: Vec<u8>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,7 +91,7 @@ pub(super) fn inspect(file: &Path, name: &Name) -> Option<Inspection> {
     if !is_executable(file) {
         return Some(Inspection {
             kind: Kind::NotExecutable,
-            mentioned: Vec::new(),
+            mentioned_challenges: Vec::new(),
         });
     }
     let contents = Contents {
@@ -105,7 +105,7 @@ pub(super) fn inspect(file: &Path, name: &Name) -> Option<Inspection> {
     } else {
         Kind::Unconfirmed
     };
-    let mentioned = if contents.has_any(&PROTOCOL) {
+    let mentioned_challenges = if contents.has_any(&PROTOCOL) {
         (1..)
             .zip(REQUEST_WORDS)
             .filter(|(_, word)| contents.has_any(&[word]))
@@ -114,7 +114,10 @@ pub(super) fn inspect(file: &Path, name: &Name) -> Option<Inspection> {
     } else {
         Vec::new()
     };
-    Some(Inspection { kind, mentioned })
+    Some(Inspection {
+        kind,
+        mentioned_challenges,
+    })
 }
 
 fn format(file: &Path, name: &Name) -> Option<Format> {
@@ -136,7 +139,7 @@ fn format(file: &Path, name: &Name) -> Option<Format> {
     let Some(interpreter) = head.lines().next().and_then(|line| line.strip_prefix("#!")) else {
         // Without a `#!` line, a shell runs the file, whatever its language is.
         let is_script = extension.is_none_or(|it| SCRIPT_EXTENSIONS.contains(&&*it));
-        return (is_script && name.clarity() > Clarity::Loose).then_some(Format::Shell);
+        return (is_script && name.confidence() > Confidence::Weak).then_some(Format::Shell);
     };
     if interpreter.split_whitespace().any(|it| it.ends_with("sh")) {
         Some(Format::Shell)
@@ -186,13 +189,13 @@ impl Contents {
         if name.is_below(&SCRIPT_DIRECTORIES) {
             return false;
         }
-        match (name.clarity(), self.format) {
-            (Clarity::Certain, _) => true,
-            (Clarity::Plain, Format::Binary) => self.has_any(&PROTOCOL),
-            (Clarity::Plain, Format::Script) => {
+        match (name.confidence(), self.format) {
+            (Confidence::Certain, _) => true,
+            (Confidence::Plausible, Format::Binary) => self.has_any(&PROTOCOL),
+            (Confidence::Plausible, Format::Script) => {
                 self.has_any(&PROTOCOL) && !self.has_any(&SIDE_EFFECTS)
             }
-            (Clarity::Plain, Format::Shell) | (Clarity::Loose, _) => false,
+            (Confidence::Plausible, Format::Shell) | (Confidence::Weak, _) => false,
         }
     }
 

@@ -33,19 +33,23 @@ impl Terminal<'_> {
         })
     }
 
-    /// Lists files under a heading, and returns the files that the user picks by number. The user may pick up to `most`
-    /// files.
+    /// Lists files under a heading, and returns the files that the user picks by number. The user may pick up to
+    /// `max_count` files.
     fn pick<'c>(
         &mut self,
         heading: &str,
         files: &[&'c Candidate],
-        most: usize,
+        max_count: usize,
     ) -> Result<Vec<&'c Candidate>> {
         writeln!(self.output, "{heading}")?;
         for (number, file) in (1..).zip(files) {
-            writeln!(self.output, "{number:>3}  {}", escaped(&file.shown))?;
+            writeln!(self.output, "{number:>3}  {}", escaped(&file.display_path))?;
         }
-        let expected = if most == 1 { "a number" } else { "numbers" };
+        let expected = if max_count == 1 {
+            "a number"
+        } else {
+            "numbers"
+        };
         loop {
             write!(self.output, "Type {expected}, or press Enter for none: ")?;
             self.output.flush()?;
@@ -66,7 +70,7 @@ impl Terminal<'_> {
                     })
                     .collect(),
             };
-            if let Some(picked) = picked.filter(|picked| picked.len() <= most) {
+            if let Some(picked) = picked.filter(|picked| picked.len() <= max_count) {
                 writeln!(self.output)?;
                 return Ok(picked);
             }
@@ -83,15 +87,15 @@ impl Programs {
     ///
     /// Returns an error if the terminal was closed.
     pub(super) fn interview(&mut self, suites: &[Suite], mut terminal: Terminal<'_>) -> Result<()> {
-        let doubtful = self.doubtful(suites);
-        let has_tie = suites.iter().any(|it| self.contenders(it).len() > 1);
-        if doubtful.is_empty() && !has_tie {
+        let files_to_confirm = self.files_to_confirm(suites);
+        let has_tie = suites.iter().any(|it| self.best_matches(it).len() > 1);
+        if files_to_confirm.is_empty() && !has_tie {
             return Ok(());
         }
         let mut confirmed = BTreeSet::new();
-        if !doubtful.is_empty() {
+        if !files_to_confirm.is_empty() {
             let heading = "Which of these files are your nodes? Eddy will start them many times.";
-            let picked = terminal.pick(heading, &doubtful, doubtful.len())?;
+            let picked = terminal.pick(heading, &files_to_confirm, files_to_confirm.len())?;
             confirmed.extend(picked.into_iter().map(|file| file.path.clone()));
         }
         for file in &mut self.candidates {
@@ -116,17 +120,17 @@ impl Programs {
 
     /// Returns the unconfirmed files to ask about. If no challenge has a node or a likely file, returns all unconfirmed
     /// files.
-    fn doubtful(&self, suites: &[Suite]) -> Vec<&Candidate> {
-        let mut doubtful: Vec<&Candidate> = suites
+    fn files_to_confirm(&self, suites: &[Suite]) -> Vec<&Candidate> {
+        let mut files_to_confirm: Vec<&Candidate> = suites
             .iter()
             .flat_map(|it| self.possible_nodes(it))
             .collect();
-        if doubtful.is_empty() && suites.iter().all(|it| self.contenders(it).is_empty()) {
-            doubtful.extend(self.unconfirmed());
+        if files_to_confirm.is_empty() && suites.iter().all(|it| self.best_matches(it).is_empty()) {
+            files_to_confirm.extend(self.unconfirmed());
         }
-        doubtful.sort_by_key(|file| &file.shown);
-        doubtful.dedup_by_key(|file| &file.shown);
-        doubtful
+        files_to_confirm.sort_by_key(|file| &file.display_path);
+        files_to_confirm.dedup_by_key(|file| &file.display_path);
+        files_to_confirm
     }
 
     /// Prompts for each selected challenge that has several matching nodes, and returns the contents of
@@ -141,7 +145,7 @@ impl Programs {
         let mut text = HEADER.to_owned();
         for suite in Suite::official() {
             let key = list::keys(&suite)[0];
-            let chosen = match &self.contenders(&suite)[..] {
+            let chosen = match &self.best_matches(&suite)[..] {
                 [only] if confirmed.contains(&only.path) => Some(*only),
                 several @ [_, _, ..] if selected.iter().any(|it| it.name == suite.name) => {
                     let heading = format!("Which is your program for {key} {}?", suite.bin);
@@ -152,7 +156,7 @@ impl Programs {
             if let Some(node) = chosen {
                 text += &format!("{}\n", self.entry(&suite, node));
                 let program = Program::from(node);
-                self.listed.insert(key.to_owned(), program);
+                self.configured.insert(key.to_owned(), program);
             }
         }
         Ok(text)

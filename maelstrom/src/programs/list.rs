@@ -98,8 +98,12 @@ impl Program {
     ///
     /// If necessary, the command is wrapped in a shell that changes the directory. This works with every harness and in
     /// replay commands.
-    pub(crate) fn started_in(&self, start: Option<&Path>) -> (PathBuf, Vec<String>) {
-        let Some(directory) = self.directory.as_deref().filter(|it| Some(*it) != start) else {
+    pub(crate) fn started_in(&self, node_directory: Option<&Path>) -> (PathBuf, Vec<String>) {
+        let Some(directory) = self
+            .directory
+            .as_deref()
+            .filter(|it| Some(*it) != node_directory)
+        else {
             return (self.path.clone(), self.args.clone());
         };
         let program = std::path::absolute(&self.path).unwrap_or_else(|_| self.path.clone());

@@ -28,7 +28,7 @@ use inspect::Kind;
 pub(crate) use interview::Terminal;
 use list::FILE;
 pub(crate) use list::expand_home;
-use names::{Clarity, Purpose};
+use names::{Confidence, Purpose};
 use search::Candidate;
 
 /// A node program with its arguments.
@@ -47,7 +47,7 @@ impl From<&Candidate> for Program {
         Program {
             path: candidate.path.clone(),
             args: Vec::new(),
-            name: candidate.shown.clone(),
+            name: candidate.display_path.clone(),
             directory: None,
         }
     }
@@ -69,7 +69,7 @@ pub(crate) struct Programs {
     /// The path of `scorecard.toml`, which need not exist.
     file: PathBuf,
     /// The entries of `scorecard.toml`, by key.
-    listed: BTreeMap<String, Program>,
+    configured: BTreeMap<String, Program>,
     candidates: Vec<Candidate>,
     /// For each node that was probed, the challenges that it implements, or why it cannot run.
     probed: BTreeMap<PathBuf, Result<Vec<u8>>>,
@@ -96,15 +96,15 @@ impl Programs {
                 directory.display()
             );
         }
-        let usual = directory.join(FILE);
-        let listed = match file.or(usual.is_file().then_some(&usual)) {
+        let default_file = directory.join(FILE);
+        let configured = match file.or(default_file.is_file().then_some(&default_file)) {
             Some(file) => list::read(file).with_context(|| file.display().to_string())?,
             None => BTreeMap::new(),
         };
         Ok(Programs {
             directory: directory.to_owned(),
-            file: file.map_or(usual, Path::to_owned),
-            listed,
+            file: file.map_or(default_file, Path::to_owned),
+            configured,
             candidates: search::candidates(directory, search::go_bin().as_deref()),
             probed: BTreeMap::new(),
             init_timeout,
@@ -119,8 +119,8 @@ impl Programs {
     /// Returns an error if no challenge has a program, or if the only file for a challenge is not executable.
     pub fn select(mut self, suites: &[Suite], terminal: Option<Terminal<'_>>) -> Result<Selection> {
         if self
-            .unlisted(suites)
-            .any(|it| self.contenders(it).is_empty())
+            .unconfigured(suites)
+            .any(|it| self.best_matches(it).is_empty())
         {
             self.probe_unnamed_nodes();
         }
@@ -141,27 +141,29 @@ impl Programs {
         Ok(Selection { programs, notes })
     }
 
-    fn listed(&self, suite: &Suite) -> Option<&Program> {
+    fn configured(&self, suite: &Suite) -> Option<&Program> {
         list::keys(suite)
             .iter()
-            .find_map(|key| self.listed.get(*key))
+            .find_map(|key| self.configured.get(*key))
     }
 
     /// Returns the challenges that have no entry in `scorecard.toml`.
-    fn unlisted<'a>(&self, suites: &'a [Suite]) -> impl Iterator<Item = &'a Suite> {
-        suites.iter().filter(|suite| self.listed(suite).is_none())
+    fn unconfigured<'a>(&self, suites: &'a [Suite]) -> impl Iterator<Item = &'a Suite> {
+        suites
+            .iter()
+            .filter(|suite| self.configured(suite).is_none())
     }
 
     /// Returns whether `scorecard.toml` uses a candidate, either as a program or as an argument.
-    fn is_listed(&self, candidate: &Candidate) -> bool {
-        self.listed
+    fn is_configured(&self, candidate: &Candidate) -> bool {
+        self.configured
             .values()
             .any(|program| program.uses(&candidate.path))
     }
 
     fn program(&self, suite: &Suite) -> Option<Program> {
-        match (self.listed(suite), &self.contenders(suite)[..]) {
-            (Some(listed), _) => Some(listed.clone()),
+        match (self.configured(suite), &self.best_matches(suite)[..]) {
+            (Some(configured), _) => Some(configured.clone()),
             (None, &[only]) => Some(only.into()),
             (None, _) => None,
         }
@@ -171,7 +173,7 @@ impl Programs {
     fn probe_unnamed_nodes(&mut self) {
         for node in &self.candidates {
             let is_unnamed = node.kind == Kind::Node && node.purpose == Purpose::Unknown;
-            if is_unnamed && !self.is_listed(node) && !self.probed.contains_key(&node.path) {
+            if is_unnamed && !self.is_configured(node) && !self.probed.contains_key(&node.path) {
                 let implemented = probe::implemented_challenges(&node.path, self.init_timeout);
                 self.probed.insert(node.path.clone(), implemented);
             }
@@ -180,18 +182,18 @@ impl Programs {
 
     /// Fails if a challenge has no node only because a file such as `maelstrom-echo` is not executable.
     fn check_permissions(&self, suites: &[Suite]) -> Result<()> {
-        let forgotten = self
-            .unlisted(suites)
-            .filter(|suite| self.contenders(suite).is_empty())
+        let not_executable = self
+            .unconfigured(suites)
+            .filter(|suite| self.best_matches(suite).is_empty())
             .find_map(|suite| {
                 self.candidates.iter().find(|file| {
                     file.kind == Kind::NotExecutable
-                        && file.name.clarity() == Clarity::Certain
+                        && file.name.confidence() == Confidence::Certain
                         && file.path.parent() == Some(&self.directory)
                         && self.fit(file, Challenge::of(suite)).is_some()
                 })
             });
-        if let Some(file) = forgotten {
+        if let Some(file) = not_executable {
             // This returns an error that explains how to make the file executable.
             Command::new(&file.path, Vec::new())?;
         }
@@ -201,7 +203,7 @@ impl Programs {
     /// Returns the `scorecard.toml` line that assigns a candidate to a challenge.
     fn entry(&self, suite: &Suite, candidate: &Candidate) -> String {
         if self.file.parent() == Some(&self.directory) {
-            return list::entry(suite, &candidate.shown);
+            return list::entry(suite, &candidate.display_path);
         }
         let path = std::path::absolute(&candidate.path).unwrap_or_else(|_| candidate.path.clone());
         list::entry(suite, &path.to_string_lossy())

@@ -66,11 +66,11 @@ pub(super) enum Purpose {
 
 /// How strongly a path suggests that its file is a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Clarity {
+pub(super) enum Confidence {
     /// The name contains words unrelated to any challenge: `03-cleanup.sh`, `kafka-admin`, `3a-broadcast/deploy`.
-    Loose,
+    Weak,
     /// The name matches a challenge, but could also belong to an unrelated program: `echo`, `kafka2`, `3a/main`.
-    Plain,
+    Plausible,
     /// The name can only mean a challenge: `maelstrom-echo`, `3a-broadcast`, `ch3a`.
     Certain,
 }
@@ -173,19 +173,19 @@ impl Name {
             .find_map(|words| words.part(number))
     }
 
-    pub fn clarity(&self) -> Clarity {
+    pub fn confidence(&self) -> Confidence {
         if self.components[0].is_certain() {
-            return Clarity::Certain;
+            return Confidence::Certain;
         }
         let is_plain = self
             .components
             .iter()
-            .take_while(|words| words.is_exact())
+            .take_while(|words| words.has_only_known_words())
             .any(|words| words.names_challenge() || words.has(&SERIES));
         if is_plain {
-            Clarity::Plain
+            Confidence::Plausible
         } else {
-            Clarity::Loose
+            Confidence::Weak
         }
     }
 }
@@ -212,7 +212,7 @@ impl Words {
     }
 
     /// Returns whether every word can occur in the name of a challenge.
-    fn is_exact(&self) -> bool {
+    fn has_only_known_words(&self) -> bool {
         self.0.iter().all(|word| {
             workload(word).is_some()
                 || word.parse::<u8>().is_ok()
@@ -227,7 +227,7 @@ impl Words {
     fn is_certain(&self) -> bool {
         let (has_workload, has_label) = (self.workload().is_some(), self.has(&LABELS));
         let has_part = self.numbered_part().is_some();
-        self.is_exact()
+        self.has_only_known_words()
             && (self.has(&SERIES) && (has_workload || has_part)
                 || has_part && (has_workload || has_label)
                 || has_label && has_workload)
@@ -254,7 +254,7 @@ impl Words {
             let is_label =
                 |word: &str| word == "c" || LABELS.contains(&word) || SERIES.contains(&word);
             let number = self.0.iter().find(|word| !is_label(word))?.parse().ok()?;
-            (self.is_exact() && (1..=6).contains(&number)).then_some(number)
+            (self.has_only_known_words() && (1..=6).contains(&number)).then_some(number)
         })
     }
 
@@ -277,11 +277,15 @@ impl Words {
             part_letter(number, word).filter(|_| !is_label)
         });
         letter.or_else(|| {
-            let &(_, _, part) = TITLES.iter().find(|(of, title, _)| {
-                *of == number && words.iter().any(|word| word.starts_with(title))
+            let &(_, _, part) = TITLES.iter().find(|(title_number, title, _)| {
+                *title_number == number && words.iter().any(|word| word.starts_with(title))
             })?;
-            let is_sequel = words.last().is_some_and(|last| last == "2" || last == "ii");
-            Some(if part == 'd' && is_sequel { 'e' } else { part })
+            let is_second_part = words.last().is_some_and(|last| last == "2" || last == "ii");
+            Some(if part == 'd' && is_second_part {
+                'e'
+            } else {
+                part
+            })
         })
     }
 }
@@ -303,43 +307,47 @@ fn part_letter(number: u8, word: &str) -> Option<char> {
 
 #[cfg(test)]
 mod tests {
-    use super::Clarity::{Certain, Loose, Plain};
+    use super::Confidence::{Certain, Plausible, Weak};
     use super::*;
 
     #[test]
     fn path_determines_challenge_and_clarity() {
-        for (path, challenge, clarity) in [
+        for (path, challenge, confidence) in [
             ("maelstrom-g-counter", "4", Certain),
             ("broadcast_3b", "3b", Certain),
             ("src/3a_broadcast.clj", "3a", Certain),
             ("ch3a", "3a", Certain),
             ("challenge-1-echo", "1", Certain),
-            ("target/debug/unique_ids", "2", Plain),
-            ("bin/broadcast-d", "3d", Plain),
-            ("broadcast2", "3", Plain),
-            ("05-kafka.sh", "5", Plain),
-            ("c1-echo", "1", Plain),
-            ("c3-broadcast", "3", Plain),
-            ("c3c", "3c", Plain),
-            ("c/broadcast/a.out", "3", Plain),
-            ("3A-Broadcast/solution", "3a", Plain),
-            ("05-log/b/main", "5b", Plain),
-            ("broadcast/3e/broadcast", "3e", Plain),
-            ("04-broadcast-multi-node/node", "3b", Plain),
-            ("EfficientBroadcast2.py", "3e", Plain),
-            ("6/read_uncommitted", "6b", Plain),
-            ("target/x86_64-unknown-linux-gnu/release/txn", "6", Plain),
-            ("kafka-b/target/debug/echo", "unknown", Plain),
-            ("target/release/gossip-glomers", "unknown", Plain),
-            ("3a-gossip-v2-final", "3a", Loose),
-            ("3a-broadcast/deploy.py", "3a", Loose),
-            ("start-kafka.sh", "5", Loose),
-            ("challenge_4_pn_counter/main", "other", Loose),
-            ("txn-list-append", "other", Loose),
-            ("scripts/03-cleanup.sh", "unknown", Loose),
-            ("guide.sh", "unknown", Loose),
-            ("v2/python3-node", "unknown", Loose),
-            ("main", "unknown", Loose),
+            ("target/debug/unique_ids", "2", Plausible),
+            ("bin/broadcast-d", "3d", Plausible),
+            ("broadcast2", "3", Plausible),
+            ("05-kafka.sh", "5", Plausible),
+            ("c1-echo", "1", Plausible),
+            ("c3-broadcast", "3", Plausible),
+            ("c3c", "3c", Plausible),
+            ("c/broadcast/a.out", "3", Plausible),
+            ("3A-Broadcast/solution", "3a", Plausible),
+            ("05-log/b/main", "5b", Plausible),
+            ("broadcast/3e/broadcast", "3e", Plausible),
+            ("04-broadcast-multi-node/node", "3b", Plausible),
+            ("EfficientBroadcast2.py", "3e", Plausible),
+            ("6/read_uncommitted", "6b", Plausible),
+            (
+                "target/x86_64-unknown-linux-gnu/release/txn",
+                "6",
+                Plausible,
+            ),
+            ("kafka-b/target/debug/echo", "unknown", Plausible),
+            ("target/release/gossip-glomers", "unknown", Plausible),
+            ("3a-gossip-v2-final", "3a", Weak),
+            ("3a-broadcast/deploy.py", "3a", Weak),
+            ("start-kafka.sh", "5", Weak),
+            ("challenge_4_pn_counter/main", "other", Weak),
+            ("txn-list-append", "other", Weak),
+            ("scripts/03-cleanup.sh", "unknown", Weak),
+            ("guide.sh", "unknown", Weak),
+            ("v2/python3-node", "unknown", Weak),
+            ("main", "unknown", Weak),
         ] {
             let name = Name::of(Path::new(path));
             let found = match name.purpose() {
@@ -349,7 +357,11 @@ mod tests {
                 Purpose::OtherWorkload => "other".to_owned(),
                 Purpose::Unknown => "unknown".to_owned(),
             };
-            assert_eq!((&*found, name.clarity()), (challenge, clarity), "{path}");
+            assert_eq!(
+                (&*found, name.confidence()),
+                (challenge, confidence),
+                "{path}"
+            );
         }
     }
 }

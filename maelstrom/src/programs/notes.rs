@@ -14,7 +14,7 @@ impl Programs {
     /// Returns the notes for a selection. `programs[i]` is the program chosen for `suites[i]`.
     pub(super) fn notes(&self, suites: &[Suite], programs: &[Option<Program>]) -> String {
         let is_used = |candidate: &Candidate| {
-            self.is_listed(candidate)
+            self.is_configured(candidate)
                 || programs
                     .iter()
                     .flatten()
@@ -23,7 +23,10 @@ impl Programs {
         let mut by_reason: BTreeMap<String, Vec<&str>> = BTreeMap::new();
         for candidate in self.candidates.iter().filter(|it| !is_used(it)) {
             if let Some(reason) = self.reason(candidate, suites) {
-                by_reason.entry(reason).or_default().push(&candidate.shown);
+                by_reason
+                    .entry(reason)
+                    .or_default()
+                    .push(&candidate.display_path);
             }
         }
         let mut notes = String::new();
@@ -31,7 +34,7 @@ impl Programs {
             let _ = writeln!(notes, "Not used ({reason}): {}", names.join(", "));
         }
         let entries: Vec<String> = self
-            .unlisted(suites)
+            .unconfigured(suites)
             .filter_map(|suite| self.suggestion(suite))
             .collect();
         if !entries.is_empty() {
@@ -47,7 +50,9 @@ impl Programs {
                 entries.join("\n  ")
             );
         } else if self.unconfirmed().next().is_some()
-            && let Some(suite) = self.unlisted(suites).find(|it| self.program(it).is_none())
+            && let Some(suite) = self
+                .unconfigured(suites)
+                .find(|it| self.program(it).is_none())
         {
             let _ = writeln!(
                 notes,
@@ -67,15 +72,15 @@ impl Programs {
             Kind::Tool => "a build or test script",
             Kind::NotExecutable => "not executable; try chmod +x",
             Kind::Unconfirmed if candidate.is_foreign => {
-                self.unlisted(suites)
+                self.unconfigured(suites)
                     .find(|suite| is_among(self.possible_nodes(suite)))?;
                 "its source is not here"
             }
             Kind::Unconfirmed => "not clearly a node, so it was not started",
             Kind::Node
                 if self
-                    .unlisted(suites)
-                    .any(|it| is_among(self.contenders(it))) =>
+                    .unconfigured(suites)
+                    .any(|it| is_among(self.best_matches(it))) =>
             {
                 "several programs fit the same challenge"
             }
@@ -94,22 +99,22 @@ impl Programs {
     /// Returns a suggested entry with the most likely program for a challenge and its alternatives. Returns `None` if
     /// the choice is unambiguous.
     fn suggestion(&self, suite: &Suite) -> Option<String> {
-        let (contenders, possible_nodes) = (self.contenders(suite), self.possible_nodes(suite));
-        if contenders.len() <= 1 && possible_nodes.is_empty() {
+        let (best_matches, possible_nodes) = (self.best_matches(suite), self.possible_nodes(suite));
+        if best_matches.len() <= 1 && possible_nodes.is_empty() {
             return None;
         }
-        let options = [contenders, possible_nodes].concat();
+        let options = [best_matches, possible_nodes].concat();
         let (first, others) = options.split_first()?;
         // Users may save these lines without reading them. Comment out the entry if the script resembles a node only by
         // name, or if other files are equally likely.
-        let has_rival = others.iter().any(|it| !it.mentioned.is_empty());
+        let has_alternative = others.iter().any(|it| !it.mentioned_challenges.is_empty());
         let is_doubtful = first.kind != Kind::Node
             && !first.is_foreign
-            && (first.mentioned.is_empty() || has_rival);
+            && (first.mentioned_challenges.is_empty() || has_alternative);
         let mut line = if is_doubtful { "# " } else { "" }.to_owned();
         line += &self.entry(suite, first);
         if !others.is_empty() {
-            let names: Vec<&str> = others.iter().map(|it| &*it.shown).collect();
+            let names: Vec<&str> = others.iter().map(|it| &*it.display_path).collect();
             let _ = write!(line, "  # or {}", names.join(", "));
         }
         Some(line)

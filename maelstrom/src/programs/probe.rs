@@ -32,12 +32,12 @@ pub(super) fn implemented_challenges(
     program: &Path,
     init_timeout: Option<Duration>,
 ) -> Result<Vec<u8>> {
-    let (init_timeout, began) = (init_timeout.unwrap_or(INIT_TIMEOUT), Instant::now());
+    let (init_timeout, start_time) = (init_timeout.unwrap_or(INIT_TIMEOUT), Instant::now());
     Node::start(program, init_timeout)?;
     let probes = probes();
     // Extend the timeouts, because the concurrent probes slow each other down. This matters for a JVM on a busy
     // machine.
-    let slack = began.elapsed() * probes.len() as u32;
+    let slack = start_time.elapsed() * probes.len() as u32;
     let run_probe = |probe| {
         let node = Node::start(program, init_timeout.saturating_add(slack))?;
         anyhow::Ok(passes_probe(node, probe, REPLY_TIMEOUT + slack))

@@ -8,7 +8,7 @@ use std::time::SystemTime;
 use walkdir::{DirEntry, WalkDir};
 
 use super::inspect::{Inspection, Kind, inspect};
-use super::names::{Clarity, Name, Purpose};
+use super::names::{Confidence, Name, Purpose};
 
 /// The maximum number of path components. Gradle's `3a/app/build/install/app/bin/app` is the deepest known layout.
 const DEPTH_MAX: usize = 7;
@@ -31,12 +31,12 @@ const IGNORED_DIRECTORIES: [&str; 9] = [
 pub(super) struct Candidate {
     pub path: PathBuf,
     /// The path as displayed to the user, relative to the repository or to `~`.
-    pub shown: String,
+    pub display_path: String,
     pub name: Name,
     pub purpose: Purpose,
     pub kind: Kind,
-    /// See [`Inspection::mentioned`].
-    pub mentioned: Vec<u8>,
+    /// See [`Inspection::mentioned_challenges`].
+    pub mentioned_challenges: Vec<u8>,
     /// Whether `go install` may have built it from another repository.
     pub is_foreign: bool,
     pub modified: SystemTime,
@@ -44,17 +44,20 @@ pub(super) struct Candidate {
 
 impl Candidate {
     /// Returns the candidate for a file, or `None` if the file is not a program. The program's purpose is inferred from
-    /// the relative path `described`.
-    fn of(path: &Path, shown: String, described: &Path) -> Option<Candidate> {
-        let name = Name::of(described);
-        let Inspection { kind, mentioned } = inspect(path, &name)?;
+    /// the relative path `naming_path`.
+    fn of(path: &Path, display_path: String, naming_path: &Path) -> Option<Candidate> {
+        let name = Name::of(naming_path);
+        let Inspection {
+            kind,
+            mentioned_challenges,
+        } = inspect(path, &name)?;
         Some(Candidate {
             path: path.to_owned(),
-            shown,
+            display_path,
             purpose: name.purpose(),
             name,
             kind,
-            mentioned,
+            mentioned_challenges,
             is_foreign: false,
             modified: path.metadata().and_then(|file| file.modified()).ok()?,
         })
@@ -131,16 +134,16 @@ pub(super) fn go_bin() -> Option<PathBuf> {
 fn installed(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Candidate> {
     let candidate = |file: PathBuf| {
         let path = go_bin.join(&file);
-        let shown = std::env::home_dir()
+        let display_path = std::env::home_dir()
             .and_then(|home| Some(Path::new("~").join(path.strip_prefix(home).ok()?)))
             .unwrap_or_else(|| path.clone())
             .display()
             .to_string();
         match sources.get(&file).map(Vec::as_slice) {
-            Some([directory]) => Candidate::of(&path, shown, &directory.join(&file)),
-            Some(_) => Candidate::of(&path, shown, &file),
-            None if Name::of(&file).clarity() == Clarity::Loose => None,
-            None => Candidate::of(&path, shown, &file)
+            Some([directory]) => Candidate::of(&path, display_path, &directory.join(&file)),
+            Some(_) => Candidate::of(&path, display_path, &file),
+            None if Name::of(&file).confidence() == Confidence::Weak => None,
+            None => Candidate::of(&path, display_path, &file)
                 .filter(|candidate| candidate.kind == Kind::Node)
                 .map(|candidate| Candidate {
                     kind: Kind::Unconfirmed,

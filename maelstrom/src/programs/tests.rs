@@ -11,7 +11,8 @@ const COMPILED: &str = "MZ in_reply_to echo broadcast offsets";
 /// A binary that was built with Maelstrom's Go library.
 const WITH_LIBRARY: &str = "\x7fELF github.com/jepsen-io/maelstrom/demo/go in_reply_to";
 
-/// A node that writes to lin-kv before it answers `init`, implements echo and broadcast, and exits on any other request.
+/// A node that writes to lin-kv before it answers `init`, implements echo and broadcast, and exits on any other
+/// request.
 const NODE: &str = r#"#!/bin/sh
 id=0
 while read -r line; do
@@ -269,11 +270,14 @@ fn node_that_does_not_answer_init_is_named() {
 #[test]
 fn eddy_does_not_choose_between_programs_that_fit_equally_well() {
     let directory = compiled(&["echo*", "my dir/counter*", "my dir/counter2*"]);
-    let open = select(&directory).unwrap();
-    assert_eq!(choices(&open), "1=echo");
-    assert!(open.notes.contains("  # or my dir/counter"), "{open:?}");
+    let ambiguous = select(&directory).unwrap();
+    assert_eq!(choices(&ambiguous), "1=echo");
+    assert!(
+        ambiguous.notes.contains("  # or my dir/counter"),
+        "{ambiguous:?}"
+    );
 
-    save_suggestion(&directory, &open.notes);
+    save_suggestion(&directory, &ambiguous.notes);
     let listed = select(&directory).unwrap();
     assert!(choices(&listed).starts_with("1=echo 4='my dir/counter"));
 
@@ -288,15 +292,15 @@ fn eddy_does_not_choose_between_programs_that_fit_equally_well() {
 
 #[test]
 fn program_without_a_part_is_not_assumed_to_solve_a_later_part() {
-    let open = select(&compiled(&["kafka*", "kafka-5b*"])).unwrap();
-    assert_eq!(choices(&open), "5a=kafka 5b=kafka-5b");
+    let ambiguous = select(&compiled(&["kafka*", "kafka-5b*"])).unwrap();
+    assert_eq!(choices(&ambiguous), "5a=kafka 5b=kafka-5b");
     assert!(
-        open.notes.contains("5c = \"kafka-5b\"  # or kafka\n"),
-        "{open:?}"
+        ambiguous.notes.contains("5c = \"kafka-5b\"  # or kafka\n"),
+        "{ambiguous:?}"
     );
 
-    let clear = select(&compiled(&["kafka*", "kafka-5a*", "kafka-5b*"])).unwrap();
-    assert_eq!(choices(&clear), "5a=kafka-5a 5b=kafka-5b 5c=kafka");
+    let unambiguous = select(&compiled(&["kafka*", "kafka-5a*", "kafka-5b*"])).unwrap();
+    assert_eq!(choices(&unambiguous), "5a=kafka-5a 5b=kafka-5b 5c=kafka");
 }
 
 #[test]
@@ -369,7 +373,7 @@ fn tilde_means_the_home_directory() {
 }
 
 #[test]
-fn mistakes_are_errors_rather_than_challenges_not_attempted() {
+fn setup_mistakes_are_errors_instead_of_skipped_challenges() {
     for (file, expected) in [
         (("echo.py", ""), "chmod +x"),
         (("maelstrom-echo", ""), "it is not executable"),

@@ -40,8 +40,8 @@ struct Group {
     anomalies: Vec<Anomaly>,
 }
 
-fn read(file: &'static str) -> Vec<Group> {
-    let groups = file.split("\n# ").skip(1).map(|group| {
+fn read(markdown: &'static str) -> Vec<Group> {
+    let groups = markdown.split("\n# ").skip(1).map(|group| {
         let mut sections = group.split("\n## ");
         let heading = sections.next().unwrap_or_default().trim();
         let (title, workloads) = split_heading(heading);
@@ -135,8 +135,8 @@ pub fn nearest(name: &str) -> Vec<&'static str> {
 pub fn text(name: Option<&str>) -> String {
     let mut text = String::new();
     for group in &*GROUPS {
-        let wanted = |anomaly: &&Anomaly| name.is_none_or(|name| anomaly.names.contains(&name));
-        let mut anomalies = group.anomalies.iter().filter(wanted).peekable();
+        let is_wanted = |anomaly: &&Anomaly| name.is_none_or(|name| anomaly.names.contains(&name));
+        let mut anomalies = group.anomalies.iter().filter(is_wanted).peekable();
         if anomalies.peek().is_some() {
             text += &format!("{}\n\n", group.title.to_uppercase());
         }

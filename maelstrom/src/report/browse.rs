@@ -47,21 +47,21 @@ impl Browser {
 
     /// Resolves a path relative to the store. Returns `None` if it does not exist or is outside the store.
     fn locate(&self, relative: &str) -> Option<PathBuf> {
-        let place = self.root.join(relative).canonicalize().ok()?;
-        place.starts_with(&self.root).then_some(place)
+        let full_path = self.root.join(relative).canonicalize().ok()?;
+        full_path.starts_with(&self.root).then_some(full_path)
     }
 
     /// Renders a directory listing with its plots inline. For a run without an index page, such as a plain Maelstrom
     /// run, the listing also shows the run's description and outcome.
-    fn directory(&self, place: &Path, relative: &str) -> Result<Response> {
+    fn directory(&self, full_path: &Path, relative: &str) -> Result<Response> {
         let mut names = Vec::new();
-        for entry in fs::read_dir(place)? {
+        for entry in fs::read_dir(full_path)? {
             let entry = entry?;
             let slash = if entry.path().is_dir() { "/" } else { "" };
             names.push(format!("{}{slash}", entry.file_name().to_string_lossy()));
         }
         names.sort_unstable();
-        let run = run::ListedRun::read(&self.root, place);
+        let run = run::ListedRun::read(&self.root, full_path);
         let pictures = names.iter().filter(|name| is_plot(name));
         Ok(page_of(
             relative.trim_end_matches('/'),
@@ -83,17 +83,19 @@ impl Browser {
 
     /// Compares the two runs in a query string such as `a=echo/TIME&b=echo/TIME`.
     fn compare(&self, query: &str) -> Response {
-        let named = |name: &str| {
+        let run_from_parameter = |name: &str| {
             let mut parameters = query.split('&').filter_map(|pair| pair.split_once('='));
             let (_, value) = parameters.find(|(key, _)| *key == name)?;
-            let place = self.locate(&decoded(value)?)?;
-            let run = run::ListedRun::read(&self.root, &place)?;
+            let full_path = self.locate(&decoded(value)?)?;
+            let run = run::ListedRun::read(&self.root, &full_path)?;
             Some((
-                RunDirectory::open(&place),
+                RunDirectory::open(&full_path),
                 format!("/{}/", encoded(&run.path)),
             ))
         };
-        let (Some((a, a_address)), Some((b, b_address))) = (named("a"), named("b")) else {
+        let (Some((a, a_address)), Some((b, b_address))) =
+            (run_from_parameter("a"), run_from_parameter("b"))
+        else {
             return Response::refusal(404, "There are no such runs to compare.");
         };
         match Comparison::of(&[&a, &b]) {
@@ -128,21 +130,21 @@ impl Site for Browser {
             }
             _ => {}
         }
-        let Some(place) = self.locate(relative) else {
+        let Some(full_path) = self.locate(relative) else {
             return Response::refusal(404, "There is no such page.");
         };
         // A run's page links to the list as `../../`.
-        if place == self.root || place == self.root.join(MAELSTROM_STORE) {
+        if full_path == self.root || full_path == self.root.join(MAELSTROM_STORE) {
             return page_of("Runs", list::STYLE, &html! {}, &list::content(&runs()));
         }
-        let read = if !place.is_dir() {
-            file(&place)
+        let read = if !full_path.is_dir() {
+            file(&full_path)
         } else if !path.ends_with('/') {
             return Response::with_slash(&format!("/{}", target.trim_start_matches('/')));
-        } else if place.join("index.html").is_file() {
-            file(&place.join("index.html"))
+        } else if full_path.join("index.html").is_file() {
+            file(&full_path.join("index.html"))
         } else {
-            self.directory(&place, relative)
+            self.directory(&full_path, relative)
         };
         read.unwrap_or_else(|error| Response::refusal(500, &format!("{error:#}")))
     }
@@ -160,8 +162,10 @@ fn is_plot(name: &str) -> bool {
     [".png", ".svg"].iter().any(has_extension) && name != "messages.svg"
 }
 
-fn file(place: &Path) -> Result<Response> {
-    let extension = place.extension().and_then(|extension| extension.to_str());
+fn file(full_path: &Path) -> Result<Response> {
+    let extension = full_path
+        .extension()
+        .and_then(|extension| extension.to_str());
     let content_type = match extension {
         Some("html") => HTML,
         Some("svg") => "image/svg+xml",
@@ -169,9 +173,9 @@ fn file(place: &Path) -> Result<Response> {
         Some("json") => "application/json",
         _ => TEXT,
     };
-    let stored = fs::read(place).with_context(|| format!("{}", place.display()))?;
+    let stored = fs::read(full_path).with_context(|| format!("{}", full_path.display()))?;
     // If a page from an earlier version cannot be regenerated, serve the stored page.
-    let regenerated = earlier::regenerated(place, &stored).and_then(Result::ok);
+    let regenerated = earlier::regenerated(full_path, &stored).and_then(Result::ok);
     let body = regenerated.map_or(stored, String::into_bytes);
     Ok(Response::of(content_type, body))
 }

@@ -152,13 +152,13 @@ impl Comparison {
     pub fn to_text(&self) -> String {
         let (runs, rest) = self.sections.split_first().expect("the runs come first");
         let count = self.addresses.len();
-        let mut about = Vec::new();
+        let mut run_lines = Vec::new();
         for index in 0..count {
-            let known = runs
+            let rows_with_values = runs
                 .rows
                 .iter()
                 .filter(|row| !["", "–"].contains(&&*row.values[index]));
-            about.extend(known.enumerate().map(|(line, row)| {
+            run_lines.extend(rows_with_values.enumerate().map(|(line, row)| {
                 let letter = if line == 0 {
                     letter(index)
                 } else {
@@ -167,7 +167,7 @@ impl Comparison {
                 vec![
                     letter,
                     row.name.clone(),
-                    short(&row.values[index], MAX_FACT_CHARS),
+                    truncate_cell(&row.values[index], MAX_FACT_CHARS),
                 ]
             }));
         }
@@ -186,7 +186,7 @@ impl Comparison {
             for row in &section.rows {
                 let cells = row
                     .cells()
-                    .map(|cell| short(&cell, (MAX_FACT_CHARS / count).max(MIN_CELL_CHARS)));
+                    .map(|cell| truncate_cell(&cell, (MAX_FACT_CHARS / count).max(MIN_CELL_CHARS)));
                 lines.push(
                     [format!("  {}", row.name)]
                         .into_iter()
@@ -196,7 +196,7 @@ impl Comparison {
             }
             lines.extend(section.note.map(|note| vec![wrapped(note, "  ")]));
         }
-        format!("{}\n{}", aligned(&about), aligned(&lines))
+        format!("{}\n{}", aligned(&run_lines), aligned(&lines))
     }
 
     /// Returns the comparison as a JSON object that maps each section to its rows. `a`, `b` and `change` refer to the
@@ -340,7 +340,7 @@ fn identity(runs: &[ComparedRun]) -> Vec<ComparedRow> {
         ("seed", |run| Some(run.record()?.known_seed()?.to_string())),
         ("label", |run| run.record()?.label.clone()),
         ("program", |run| Some(run.record()?.program.join(" "))),
-        ("verdict", |run| Some(run.stored.shown_status())),
+        ("verdict", |run| Some(run.stored.display_status())),
         ("assessment", ComparedRun::assessment),
         ("why", ComparedRun::explanation),
     ];
@@ -374,16 +374,19 @@ fn options(runs: &[ComparedRun]) -> Vec<ComparedRow> {
 }
 
 fn metrics(runs: &[ComparedRun]) -> Vec<ComparedRow> {
-    let own: BTreeSet<&Metric> = runs
+    let workload_metrics: BTreeSet<&Metric> = runs
         .iter()
         .filter_map(|run| run.stored.result.as_ref()?.metrics())
         .flat_map(|metrics| metrics.values.keys())
         .filter(|metric| matches!(metric, Metric::Workload(_)))
         .collect();
-    let rows = Metric::COMMON.iter().chain(own).filter_map(|metric| {
-        let value = |run: &ComparedRun| run.stored.metric(metric);
-        numeric_row(metric.name(), runs.iter().map(value))
-    });
+    let rows = Metric::COMMON
+        .iter()
+        .chain(workload_metrics)
+        .filter_map(|metric| {
+            let value = |run: &ComparedRun| run.stored.metric(metric);
+            numeric_row(metric.name(), runs.iter().map(value))
+        });
     let operations = |run: &ComparedRun| Some(run.history.pairs().count() as f64);
     let operations = numeric_row("operations", runs.iter().map(operations));
     operations.into_iter().chain(rows).collect()
@@ -413,14 +416,14 @@ fn numeric_row(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<
     if values.iter().all(Option::is_none) {
         return None;
     }
-    let shown = |value: &Option<f64>| value.map_or("–".to_owned(), number);
-    let changed = |value: &Option<f64>| Some(change(values[0]?, (*value)?));
+    let format_value = |value: &Option<f64>| value.map_or("–".to_owned(), number);
+    let format_change = |value: &Option<f64>| Some(change(values[0]?, (*value)?));
     Some(ComparedRow {
         name: name.to_owned(),
-        values: values.iter().map(shown).collect(),
+        values: values.iter().map(format_value).collect(),
         changes: values
             .iter()
-            .map(|value| changed(value).unwrap_or_default())
+            .map(|value| format_change(value).unwrap_or_default())
             .collect(),
     })
 }
@@ -444,7 +447,7 @@ fn number(value: f64) -> String {
 
 /// Returns the first line of a cell, truncated to `chars_max` characters. A path keeps its end, which is more specific
 /// than its beginning.
-fn short(text: &str, chars_max: usize) -> String {
+fn truncate_cell(text: &str, chars_max: usize) -> String {
     let line = text.lines().next().unwrap_or_default();
     let length = line.chars().count();
     if length <= chars_max {

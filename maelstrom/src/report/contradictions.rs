@@ -15,7 +15,7 @@ pub(super) fn all(results: &Results) -> Vec<Contradiction> {
     let found = found.map(|found| Contradiction::new(found.anomaly, found.text, found.operations));
     explained_anomaly
         .into_iter()
-        .chain(limited(found))
+        .chain(take_proven(found))
         .collect()
 }
 
@@ -29,10 +29,10 @@ pub(super) fn stored(results: &Json) -> Vec<Contradiction> {
             ["anomaly", "text"].map(|name| finding[name].as_str().unwrap_or_default().to_owned());
         Contradiction::new(anomaly, text, operations.collect())
     });
-    limited(found).collect()
+    take_proven(found).collect()
 }
 
-fn limited(found: impl Iterator<Item = Contradiction>) -> impl Iterator<Item = Contradiction> {
+fn take_proven(found: impl Iterator<Item = Contradiction>) -> impl Iterator<Item = Contradiction> {
     let proven = found.filter(|found| !found.operations.is_empty());
     proven.take(MAX_CONTRADICTIONS)
 }

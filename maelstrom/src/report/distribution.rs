@@ -80,13 +80,13 @@ fn histogram(sorted: &[f64], scale: Scale) -> Vec<(f64, f64)> {
         let bar = (scale.place(sample) * BARS as f64) as usize;
         counts[bar.min(BARS - 1)] += 1;
     }
-    let most = counts.iter().copied().max().unwrap_or(1).max(1) as f64;
+    let max_count = counts.iter().copied().max().unwrap_or(1).max(1) as f64;
     let mut points: Vec<(f64, f64)> = counts
         .iter()
         .enumerate()
         .map(|(bar, &count)| {
             let left = scale.value(bar as f64 / BARS as f64);
-            (left, 50.0 * count as f64 / most)
+            (left, 50.0 * count as f64 / max_count)
         })
         .collect();
     points.push((scale.value(1.0), 0.0));

@@ -19,24 +19,24 @@ pub(super) const MODULES: [Module; 3] = files! {
 };
 
 /// Renders an explanation's claim and cause as the page heading.
-pub(super) fn heading(story: &Explanation) -> Markup {
+pub(super) fn heading(explanation: &Explanation) -> Markup {
     html! {
         h1.claim {
-            @match &story.cause {
-                Some(cause) => { b { (story.claim) ":" } " " (cause) "." }
-                None => { b { (story.claim) "." } }
+            @match &explanation.cause {
+                Some(cause) => { b { (explanation.claim) ":" } " " (cause) "." }
+                None => { b { (explanation.claim) "." } }
             }
         }
-        @if let Some(replay) = story.replay_summary() { p { (replay) } }
+        @if let Some(replay) = explanation.replay_summary() { p { (replay) } }
     }
 }
 
 /// Renders an explanation's diagram and its list of events.
-pub(super) fn figure(story: &Explanation, links: &Links<'_>) -> Markup {
+pub(super) fn figure(explanation: &Explanation, links: &Links<'_>) -> Markup {
     html! {
         style id="story-style" { (PreEscaped(STYLE)) }
-        figure.story id="story" data-name=(story.anomaly) {
-            (drawings(story))
+        figure.story id="story" data-name=(explanation.anomaly) {
+            (drawings(explanation))
             div.walk hidden {
                 button type="button" data-walk="back" aria-label="Previous event" { "←" }
                 button type="button" data-walk="next" aria-label="Next event" { "→" }
@@ -47,7 +47,7 @@ pub(super) fn figure(story: &Explanation, links: &Links<'_>) -> Markup {
                 }
             }
             ol.events {
-                @for (number, event) in story.events.iter().enumerate() {
+                @for (number, event) in explanation.events.iter().enumerate() {
                     li id={ "event-" (number + 1) } data-event=(number) { (sentence(event, links)) }
                 }
             }
@@ -56,16 +56,16 @@ pub(super) fn figure(story: &Explanation, links: &Links<'_>) -> Markup {
 }
 
 /// Renders the diagram of an additional explanation, without controls.
-pub(super) fn pictures(story: &Explanation) -> Markup {
-    html! { div.story { (drawings(story)) } }
+pub(super) fn pictures(explanation: &Explanation) -> Markup {
+    html! { div.story { (drawings(explanation)) } }
 }
 
 /// Renders the diagram in both layouts. The page shows the one that fits the screen.
-fn drawings(story: &Explanation) -> Markup {
-    let drawn = |layout| PreEscaped(draw(story, layout));
+fn drawings(explanation: &Explanation) -> Markup {
+    let render = |layout| PreEscaped(draw(explanation, layout));
     html! {
-        div.wide { (drawn(Layout::Wide)) }
-        div.narrow { (drawn(Layout::Narrow)) }
+        div.wide { (render(Layout::Wide)) }
+        div.narrow { (render(Layout::Narrow)) }
     }
 }
 
@@ -73,8 +73,8 @@ fn sentence(event: &Event, links: &Links<'_>) -> Markup {
     let time = format!("{:.3} s", event.at.as_secs_f64());
     let link = match event.record {
         Record::Operation(index) => links
-            .place(index)
-            .map(|place| (place, format!("operation {index}"))),
+            .timeline_url(index)
+            .map(|url| (url, format!("operation {index}"))),
         Record::Message(id) if links.has_messages() => {
             Some((format!("messages.html#m={id}"), format!("message {id}")))
         }
@@ -83,6 +83,6 @@ fn sentence(event: &Event, links: &Links<'_>) -> Markup {
     html! {
         span.time { (time) }
         span.text { (event.text) }
-        @if let Some((place, name)) = link { a href=(place) { (name) } }
+        @if let Some((url, name)) = link { a href=(url) { (name) } }
     }
 }

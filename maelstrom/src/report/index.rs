@@ -67,17 +67,17 @@ pub(super) fn page(
         Some(Verdict::Valid) if warnings::prove_bug(summary.warnings) => page::VALID_WITH_BUG,
         Some(verdict) => verdict.name(),
     };
-    let story = results.and_then(Results::explained);
+    let explained = results.and_then(Results::explained);
     let content = html! {
-        @match story {
-            Some(story) => {
+        @match explained {
+            Some(explained) => {
                 p.about {
                     (page::badge(name)) " "
                     span.quiet { (summary.description) }
                 }
-                (explanation::heading(story))
-                (explanation::figure(story, &sources.links))
-                (meaning(summary.workload, &story.anomaly))
+                (explanation::heading(explained))
+                (explanation::figure(explained, &sources.links))
+                (meaning(summary.workload, &explained.anomaly))
             }
             None => {
                 h1 { (summary.workload) " " (page::badge(name)) }
@@ -88,9 +88,9 @@ pub(super) fn page(
         @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
         (adversary::moves(summary.history, results.and_then(Results::explained)))
         @if let Some(results) = results { (log_excerpt(results, &sources.links)) }
-        (why(summary, results, &sources.links))
+        (why_section(summary, results, &sources.links))
         @if let Some(results) = results {
-            (further(results, summary.history))
+            (further_anomalies(results, summary.history))
         }
         (warnings::others(summary.warnings, &results.map_or_else(Vec::new, Results::remarks)))
         (unsuccessful::table(summary.history))
@@ -100,7 +100,7 @@ pub(super) fn page(
         (plots(sources, usual_plots, results))
         (file_list(files))
         pre #tip hidden {}
-        @if story.is_some() { (modules::run("story.js", &explanation::MODULES)) }
+        @if explained.is_some() { (modules::run("story.js", &explanation::MODULES)) }
         script { (PreEscaped(include_str!("assets/plots.js"))) }
     };
     let title = format!("{} · {name} · {}", summary.workload, summary.description);
@@ -108,15 +108,15 @@ pub(super) fn page(
     page::render(&title, STYLE, &nav, &content)
 }
 
-fn why(summary: &RunSummary<'_>, results: Option<&Results>, links: &Links<'_>) -> Markup {
+fn why_section(summary: &RunSummary<'_>, results: Option<&Results>, links: &Links<'_>) -> Markup {
     let failure = summary.failure.map(|failure| format!("{failure:#}"));
     // The top of the page already states and defines the explained anomaly, so omit it here.
     let reason = failure.or_else(|| results.and_then(Results::reasons));
-    let named = results
+    let explained_anomaly = results
         .and_then(Results::explained)
-        .map(|story| &*story.anomaly);
+        .map(|explained| &*explained.anomaly);
     let terms = results.map_or_else(Vec::new, Results::terms).into_iter();
-    let terms = terms.filter(|term| Some(&**term) != named);
+    let terms = terms.filter(|term| Some(&**term) != explained_anomaly);
     let terms: Vec<_> = terms
         .filter_map(|term| anomalies::of_name(summary.workload, &term))
         .collect();
@@ -170,31 +170,32 @@ fn meaning(workload: &str, anomaly: &str) -> Markup {
 }
 
 /// Renders the cycles and logs of the anomalies that the main explanation does not cover.
-fn further(results: &Results, history: &History) -> Markup {
+fn further_anomalies(results: &Results, history: &History) -> Markup {
     let further = Explanation::further(results, history);
     html! {
         @if !further.is_empty() { h2 { "Further anomalies" } }
-        @for named in further.iter().take(MAX_EXTRA_DIAGRAMS) {
-            h3 { (named.anomaly) }
-            (explanation::pictures(named))
-            ol.events { @for event in &named.events { li { (event.text) } } }
+        @for anomaly_explanation in further.iter().take(MAX_EXTRA_DIAGRAMS) {
+            h3 { (anomaly_explanation.anomaly) }
+            (explanation::pictures(anomaly_explanation))
+            ol.events { @for event in &anomaly_explanation.events { li { (event.text) } } }
         }
     }
 }
 
 /// Draws all plots, starting with the workload-specific ones.
-fn plots(sources: &Sources<'_>, usual: &[String], results: Option<&Results>) -> Markup {
+fn plots(sources: &Sources<'_>, usual_plots: &[String], results: Option<&Results>) -> Markup {
     let history = sources.summary.history;
     let faults = &sources.faults;
-    let mut shown = results.map_or_else(Vec::new, |results| results.workload().charts(history));
+    let mut all_charts =
+        results.map_or_else(Vec::new, |results| results.workload().charts(history));
     let title = "Latency of successful operations";
-    shown.push(latencies(title, history, None, faults));
-    let drawn = shown
+    all_charts.push(latencies(title, history, None, faults));
+    let drawn = all_charts
         .iter()
         .filter_map(|chart| charts::draw(chart, history.end(), faults));
     html! {
         @for plot in drawn { div.scroll { (PreEscaped(plot)) } }
-        @for plot in usual { div.scroll { (PreEscaped(plot)) } }
+        @for plot in usual_plots { div.scroll { (PreEscaped(plot)) } }
     }
 }
 
@@ -264,8 +265,8 @@ fn file_list(files: &[String]) -> Markup {
     html! {
         h2 { "Files" }
         table {
-            @for (name, what) in FILES.into_iter().filter(|(name, _)| is_present(name)) {
-                tr { td { a href=(name) { (name) } } td { (what) } }
+            @for (name, description) in FILES.into_iter().filter(|(name, _)| is_present(name)) {
+                tr { td { a href=(name) { (name) } } td { (description) } }
             }
         }
     }

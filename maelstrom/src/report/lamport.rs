@@ -105,12 +105,12 @@ impl Layout {
         endpoints.sort_by_key(|&endpoint| !is_client(table, endpoint));
         // Break ties by send order, so that a reply comes after the receipt of its request.
         let mut events = BTreeSet::new();
-        for (place, message) in messages.iter().enumerate() {
-            events.insert((message.sent_us, 2 * place));
+        for (position, message) in messages.iter().enumerate() {
+            events.insert((message.sent_us, 2 * position));
             events.extend(
                 message
                     .received_us
-                    .map(|at| (at.max(message.sent_us), 2 * place + 1)),
+                    .map(|at| (at.max(message.sent_us), 2 * position + 1)),
             );
         }
         let mut rows_of_messages = vec![[0; 2]; messages.len()];

@@ -49,7 +49,7 @@ impl<'a> Timings<'a> {
     /// Collects the timings of a history.
     pub fn of(history: &'a History) -> Timings<'a> {
         let (by_f, end) = (timings(history), history.end());
-        let scale = Scale::log(by_f.values().flatten().map(|ended| ended.latency_ms));
+        let scale = Scale::log(by_f.values().flatten().map(|timing| timing.latency_ms));
         Timings { by_f, end, scale }
     }
 
@@ -57,18 +57,20 @@ impl<'a> Timings<'a> {
     pub fn by_outcome(&self) -> impl Iterator<Item = (Series, Vec<&Timing>)> {
         let series = OUTCOMES.into_iter().flat_map(|(outcome, colour)| {
             let functions = self.by_f.iter().enumerate();
-            functions.map(move |(mark, (f, ended))| {
+            functions.map(move |(mark, (f, of_function))| {
                 let series = Series {
                     name: format!("{f} {}", outcome.name()),
                     colour,
                     mark,
                     ..Series::default()
                 };
-                let ended = ended.iter().filter(|ended| ended.outcome == outcome);
-                (series, ended.collect::<Vec<_>>())
+                let of_function = of_function
+                    .iter()
+                    .filter(|timing| timing.outcome == outcome);
+                (series, of_function.collect::<Vec<_>>())
             })
         });
-        series.filter(|(_, ended)| !ended.is_empty())
+        series.filter(|(_, of_function)| !of_function.is_empty())
     }
 }
 
@@ -77,10 +79,13 @@ pub(super) fn raw(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
     let (end, scale) = (timings.end, timings.scale);
     let title = "Latency of each operation";
     let mut plot = Plot::over_time(title, "latency (ms)", end, scale, faults);
-    for (series, ended) in timings.by_outcome() {
+    for (series, of_series) in timings.by_outcome() {
         plot.points(&Series {
-            points: ended.iter().map(|it| (it.begun, it.latency_ms)).collect(),
-            operations: ended.iter().map(|it| it.index).collect(),
+            points: of_series
+                .iter()
+                .map(|it| (it.begun, it.latency_ms))
+                .collect(),
+            operations: of_series.iter().map(|it| it.index).collect(),
             ..series
         });
     }
@@ -93,8 +98,8 @@ pub(super) fn quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
     let title = format!("Latency: quantiles over {window} s");
     let (end, scale) = (timings.end, timings.scale);
     let mut plot = Plot::over_time(&title, "latency (ms)", end, scale, faults);
-    for (mark, (f, ended)) in timings.by_f.iter().enumerate() {
-        let windows = windows(ended, window);
+    for (mark, (f, of_function)) in timings.by_f.iter().enumerate() {
+        let windows = windows(of_function, window);
         for (share, colour) in QUANTILES {
             let points = windows
                 .iter()
@@ -114,13 +119,19 @@ pub(super) fn quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
 }
 
 /// Returns the midpoint and the sorted latencies of each window in which an operation began.
-fn windows(ended: &[Timing], window: f64) -> Vec<(f64, Vec<f64>)> {
-    let number = |ended: &Timing| (ended.begun / window) as u64;
-    let windows = ended.chunk_by(|a, b| number(a) == number(b)).map(|all| {
-        let mut latencies: Vec<f64> = all.iter().map(|ended| ended.latency_ms).collect();
-        latencies.sort_unstable_by(f64::total_cmp);
-        ((number(&all[0]) as f64 + 0.5) * window, latencies)
-    });
+fn windows(timings: &[Timing], window: f64) -> Vec<(f64, Vec<f64>)> {
+    let window_index = |timing: &Timing| (timing.begun / window) as u64;
+    let windows = timings
+        .chunk_by(|a, b| window_index(a) == window_index(b))
+        .map(|in_window| {
+            let mut latencies: Vec<f64> =
+                in_window.iter().map(|timing| timing.latency_ms).collect();
+            latencies.sort_unstable_by(f64::total_cmp);
+            (
+                (window_index(&in_window[0]) as f64 + 0.5) * window,
+                latencies,
+            )
+        });
     windows.collect()
 }
 
@@ -132,8 +143,9 @@ pub(super) fn window_seconds(timings: &Timings<'_>, seconds_max: f64) -> f64 {
 }
 
 fn window_length(seconds: f64, operations: usize, seconds_max: f64) -> f64 {
-    let (few, many) = MIN_WINDOWS;
-    let windows_min = (operations as f64 / MIN_OPERATIONS_PER_WINDOW).clamp(few, many);
+    let (lower_bound, upper_bound) = MIN_WINDOWS;
+    let windows_min =
+        (operations as f64 / MIN_OPERATIONS_PER_WINDOW).clamp(lower_bound, upper_bound);
     let lengths = [30.0, 10.0, 5.0, 2.0, 1.0, 0.5, 0.2, 0.1];
     let fits = |length: &f64| *length <= seconds_max && seconds / length >= windows_min;
     let length = lengths.into_iter().find(fits).unwrap_or(0.1);

@@ -44,7 +44,7 @@ impl<'a> Links<'a> {
     }
 
     /// Returns the URL of an operation in the timeline, or `None` if there is no such operation.
-    pub fn place(&self, index: usize) -> Option<String> {
+    pub fn timeline_url(&self, index: usize) -> Option<String> {
         let operation = self.history.get(index).filter(|op| op.is_client())?;
         let invocation = self.history.invocation(operation).unwrap_or(operation);
         Some(format!("timeline.html#i{}", invocation.index))
@@ -74,11 +74,11 @@ impl<'a> Links<'a> {
 
     fn operation(&self, digits: &str) -> Markup {
         let index = digits.parse().ok();
-        let place = index.and_then(|index| self.place(index));
+        let url = index.and_then(|index| self.timeline_url(index));
         html! {
-            @match (place, index) {
-                (Some(place), Some(index)) => {
-                    a href=(place) title="in the timeline" { (digits) }
+            @match (url, index) {
+                (Some(url), Some(index)) => {
+                    a href=(url) title="in the timeline" { (digits) }
                     @if self.has_messages() {
                         " [" a href={ "messages.html#op=" (index) } { "messages" } "]"
                     }

@@ -37,8 +37,8 @@ pub fn write_for_maelstrom(
         .into_iter()
         .filter(|name| run.file(name).exists())
     {
-        let kept = run.file(&format!("maelstrom-{name}"));
-        fs::rename(run.file(name), &kept).with_context(|| kept.display().to_string())?;
+        let renamed = run.file(&format!("maelstrom-{name}"));
+        fs::rename(run.file(name), &renamed).with_context(|| renamed.display().to_string())?;
     }
     let record = run.record()?.unwrap_or_default();
     let mut description = record.description.clone();

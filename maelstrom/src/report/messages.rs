@@ -22,26 +22,26 @@ const MODULES: [Module; 26] = files! {
 };
 
 /// Renders a page that contains the player. `entry` is the module that starts it, `data` is the embedded data, and
-/// `own` lists the page's additional modules.
+/// `extra_modules` lists the page's additional modules.
 pub(crate) fn player_page(
     title: &str,
     nav: &Markup,
     data: &Markup,
     entry: &str,
-    own: &[Module],
+    extra_modules: &[Module],
 ) -> String {
     let content = html! {
         (PreEscaped(ELEMENTS))
         (data)
-        (modules::run(entry, &[&MODULES, own].concat()))
+        (modules::run(entry, &[&MODULES, extra_modules].concat()))
     };
     let style = [modules::CLUSTER_STYLE, STYLE].concat();
     page::render(title, &style, nav, &content)
 }
 
 /// Renders a run's `messages.html`.
-pub(super) fn page(shown: &Sources<'_, '_>, states: &StateLog, log: &Log) -> String {
-    let [columns, bodies] = Recording::new(shown)
+pub(super) fn page(sources: &Sources<'_, '_>, states: &StateLog, log: &Log) -> String {
+    let [columns, bodies] = Recording::new(sources)
         .with_states(states)
         .with_log(log)
         .packed();
@@ -49,7 +49,7 @@ pub(super) fn page(shown: &Sources<'_, '_>, states: &StateLog, log: &Log) -> Str
         script #data type="application/octet-stream" { (PreEscaped(columns)) }
         script #bodies type="application/octet-stream" { (PreEscaped(bodies)) }
     };
-    let title = format!("Player · {}", shown.workload);
+    let title = format!("Player · {}", sources.workload);
     let nav = page::nav("messages.html", true);
     player_page(&title, &nav, &data, "page.js", &[])
 }

@@ -96,20 +96,20 @@ pub fn write(
     warnings
 }
 
-/// Like [`write`], but for a run that has already been [explained](explain). `files_to_come` names the files that are
+/// Like [`write`], but for a run that has already been [explained](explain). `pending_files` names the files that are
 /// being written concurrently, so that the pages can link to them.
 pub fn draw(
     directory: &Path,
     summary: &RunSummary<'_>,
     messages: Option<&MessageTable>,
     mut results: Option<&mut Results>,
-    files_to_come: &[&str],
+    pending_files: &[&str],
 ) -> Vec<String> {
     let mut warnings = Vec::new();
     // Maelstrom writes the results and their details itself.
     let is_maelstroms = directory.join(NET_JOURNAL).is_dir();
     let links = Links::new(summary.history, messages);
-    let wrong = results
+    let all_contradictions = results
         .as_deref()
         .map_or_else(Vec::new, contradictions::all);
     let anomalies = results.as_deref().map(anomalous_operations);
@@ -139,7 +139,7 @@ pub fn draw(
     // For a large run, the timeline, the plots and the player each take seconds to render.
     let (timeline, player, plots) = thread::scope(|scope| {
         let (workload, anomalies) = (summary.workload, &sources.anomalies);
-        let of_operations = scope.spawn(|| {
+        let operations_thread = scope.spawn(|| {
             let timeline = timeline::page(workload, history, faults, anomalies, links);
             let saved = save("timeline.html", &timeline);
             // Free the timeline, so that the plots can reuse its memory.
@@ -149,20 +149,23 @@ pub fn draw(
             (saved, plots.map(|plot| plot(&timings, faults)))
         });
         let player = messages.map(|table| {
-            let shown = recording::Sources {
+            let player_sources = recording::Sources {
                 workload,
                 history,
                 table,
                 faults,
-                contradictions: &wrong,
+                contradictions: &all_contradictions,
                 logs: &node_logs(directory),
             };
-            save("messages.html", &messages::page(&shown, &states, &log))
+            save(
+                "messages.html",
+                &messages::page(&player_sources, &states, &log),
+            )
         });
-        let (timeline, plots) = of_operations.join().expect("drawing does not panic");
+        let (timeline, plots) = operations_thread.join().expect("drawing does not panic");
         (timeline, player.unwrap_or(Ok(())), plots)
     });
-    let mut saved = |written| note(&mut warnings, written);
+    let mut saved = |written| warn_if_unwritten(&mut warnings, written);
     let timeline = saved(timeline);
     saved(player);
     if let Some(table) = messages {
@@ -178,11 +181,11 @@ pub fn draw(
     if let Some(results) = results.as_deref_mut() {
         attach_reports(results, raw.or(quantiles), rate, timeline);
         if !is_maelstroms {
-            note(&mut warnings, details::write(directory, history, results));
+            warn_if_unwritten(&mut warnings, details::write(directory, history, results));
         }
     }
     let page = file_names(directory).and_then(|mut files| {
-        files.extend(files_to_come.iter().map(|&name| name.to_owned()));
+        files.extend(pending_files.iter().map(|&name| name.to_owned()));
         files.sort_unstable();
         files.dedup();
         if results.is_some() && !is_maelstroms {
@@ -192,7 +195,7 @@ pub fn draw(
         let page = index::page(&sources, &plots, results.as_deref(), &files);
         save("index.html", &page)
     });
-    note(&mut warnings, page);
+    warn_if_unwritten(&mut warnings, page);
     warnings
 }
 
@@ -214,8 +217,8 @@ pub fn explain(
     if let Some(results) = results {
         // Use the message log only if it is complete. A truncated log cannot prove a cause such as "the value was never
         // sent again".
-        let whole = messages.as_ref().filter(|table| !table.is_truncated());
-        results.explain(summary.history, whole);
+        let complete_log = messages.as_ref().filter(|table| !table.is_truncated());
+        results.explain(summary.history, complete_log);
         // Ignore read errors here, because `draw` warns about them.
         results.show_states(&RunDirectory::open(directory).states().unwrap_or_default());
         let log = RunDirectory::open(directory).node_log();
@@ -224,8 +227,8 @@ pub fn explain(
         // values or a replay refuted the suspected cause.
         let has_cause = results
             .explained()
-            .is_some_and(|story| story.cause_name.is_some());
-        if let Some(table) = whole.filter(|_| has_cause) {
+            .is_some_and(|main_explanation| main_explanation.cause_name.is_some());
+        if let Some(table) = complete_log.filter(|_| has_cause) {
             let values = results.workload().values_to_trace();
             for path in paths(summary.history, table, &values) {
                 results.explain_further(Some(path));
@@ -274,20 +277,20 @@ fn node_logs(directory: &Path) -> Vec<String> {
 /// Returns the operations cited by the explanation and the findings. The explanation's operations are reversed, so that
 /// the contradiction at its end comes first.
 fn anomalous_operations(results: &Results) -> Vec<usize> {
-    let named = results.explained().map(Explanation::operations);
-    let named = named.into_iter().flat_map(|named| named.into_iter().rev());
+    let cited = results.explained().map(Explanation::operations);
+    let cited = cited.into_iter().flat_map(|cited| cited.into_iter().rev());
     let findings = results.findings().into_iter();
-    let mut known = BTreeSet::new();
-    let named = named.chain(findings.flat_map(|finding| finding.operations));
-    let named = named.filter(|&index| known.insert(index));
-    named.take(MAX_ANOMALIES).collect()
+    let mut seen = BTreeSet::new();
+    let cited = cited.chain(findings.flat_map(|finding| finding.operations));
+    let cited = cited.filter(|&index| seen.insert(index));
+    cited.take(MAX_ANOMALIES).collect()
 }
 
 /// The maximum number of operations that pages mark as anomalous.
 const MAX_ANOMALIES: usize = 1000;
 
 /// If `written` is an error, adds a warning and returns the error message.
-fn note(warnings: &mut Vec<String>, written: Result<()>) -> Option<String> {
+fn warn_if_unwritten(warnings: &mut Vec<String>, written: Result<()>) -> Option<String> {
     let problem = format!("{:#}", written.err()?);
     warnings.push(format!("a report is missing: {problem}"));
     Some(problem)

@@ -28,14 +28,14 @@ pub(super) const MARK: &str = "<script type=\"importmap\">";
 
 /// Renders the script elements that run `entry` with all of its imports. They belong at the end of a page, at most
 /// once. `own` lists the modules that are available in addition to the shared modules.
-pub(crate) fn run(entry: &str, own: &[Module]) -> Markup {
-    let known: BTreeMap<&str, &str> = SHARED.iter().chain(own).copied().collect();
+pub(crate) fn run(entry: &str, extra_modules: &[Module]) -> Markup {
+    let available: BTreeMap<&str, &str> = SHARED.iter().chain(extra_modules).copied().collect();
     let mut needed = vec![entry];
     let mut imports = String::new();
     let mut next = 0;
     while let Some(&name) = needed.get(next) {
         next += 1;
-        let source = known.get(name).copied();
+        let source = available.get(name).copied();
         let source = source.unwrap_or_else(|| panic!("there is no module {name}"));
         let (mapped, imported) = with_mapped_imports(source);
         for name in imported {

@@ -37,11 +37,11 @@ const RUN_PAGES: [(&str, &str); 4] = [
 
 /// Renders the navigation links between the pages of a run. The player is linked only if `has_messages` is set.
 pub(super) fn nav(current: &str, has_messages: bool) -> Markup {
-    let is_there = |(file, _): &(&str, &str)| has_messages || *file != "messages.html";
+    let exists = |(file, _): &(&str, &str)| has_messages || *file != "messages.html";
     html! {
         nav {
             a href="../../" title="The list of runs, where eddy serve shows them" { "all runs" }
-            @for (file, name) in RUN_PAGES.into_iter().filter(is_there) {
+            @for (file, name) in RUN_PAGES.into_iter().filter(exists) {
                 @if file == current { b { (name) } } @else { a href=(file) { (name) } }
             }
         }
@@ -55,8 +55,8 @@ pub(super) fn home() -> Markup {
 
 /// Percent-encodes the characters that are special in URLs.
 pub(super) fn encoded(name: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/+".contains(&byte);
-    let encode = |byte: u8| match plain(byte) {
+    let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/+".contains(&byte);
+    let encode = |byte: u8| match is_unreserved(byte) {
         true => char::from(byte).to_string(),
         false => format!("%{byte:02X}"),
     };
@@ -67,11 +67,11 @@ pub(super) fn encoded(name: &str) -> String {
 pub(super) const VALID_WITH_BUG: &str = "valid, but has a bug";
 
 /// Renders a run's outcome as a colored badge.
-pub(super) fn badge(end: &str) -> Markup {
-    let class = match end {
-        "valid" | "invalid" | "unknown" | "running" => end,
+pub(super) fn badge(outcome: &str) -> Markup {
+    let class = match outcome {
+        "valid" | "invalid" | "unknown" | "running" => outcome,
         VALID_WITH_BUG => "invalid",
         _ => "broke-off",
     };
-    html! { span class={ "verdict " (class) } { (end) } }
+    html! { span class={ "verdict " (class) } { (outcome) } }
 }

@@ -91,9 +91,9 @@ impl Plot {
     }
 
     /// Creates a plot with arbitrary axes, and reserves `room` pixels above them.
-    pub fn of_values(title: &str, x_axis: Axis<'_>, y_axis: Axis<'_>, room: f64) -> Plot {
+    pub fn of_values(title: &str, x_axis: Axis<'_>, y_axis: Axis<'_>, top_margin: f64) -> Plot {
         let ((x_label, x), (y_label, y)) = (x_axis, y_axis);
-        let top = TOP + room;
+        let top = TOP + top_margin;
         let range = format!("{LEFT},{RIGHT},{top},{BOTTOM}");
         let data = [
             ("data-range", range),

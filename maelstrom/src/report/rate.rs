@@ -31,11 +31,11 @@ pub(super) fn rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
 }
 
 /// Returns the midpoint and the completions per second of each window, including empty windows.
-fn rates(ended: &[&Timing], window: f64, end: Duration) -> Vec<(f64, f64)> {
+fn rates(timings: &[&Timing], window: f64, end: Duration) -> Vec<(f64, f64)> {
     let last = (end.as_secs_f64() / window) as usize;
     let mut counts = vec![0u64; last + 1];
-    for ended in ended {
-        counts[last.min(((ended.begun + ended.latency_ms / 1000.0) / window) as usize)] += 1;
+    for timing in timings {
+        counts[last.min(((timing.begun + timing.latency_ms / 1000.0) / window) as usize)] += 1;
     }
     let middle = |number: usize| ((number as f64 + 0.5) * window).min(end.as_secs_f64());
     let counts = counts.into_iter().enumerate();

@@ -30,8 +30,9 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
 
 /// Returns whether a directory contains a run.
 pub(super) fn is_run(path: &Path) -> bool {
-    let marks = ["test.json", "eddy.log", "jepsen.log"];
-    RunDirectory::open(path).has_history() || marks.iter().any(|name| path.join(name).is_file())
+    let marker_files = ["test.json", "eddy.log", "jepsen.log"];
+    RunDirectory::open(path).has_history()
+        || marker_files.iter().any(|name| path.join(name).is_file())
 }
 
 /// Returns the subdirectories of a directory, excluding symbolic links.

@@ -89,11 +89,11 @@ impl Assessment {
 /// Returns whether our own solution misses only latency limits, and only in runs on an overloaded machine. Its
 /// simulated tests show that it is fast enough. Other programs have no such evidence, so they are not excused.
 pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool {
-    let mut counts = suite.limits.clone();
-    counts.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));
-    let is_excused = |run: &RunResult| {
+    let mut non_latency_limits = suite.limits.clone();
+    non_latency_limits.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));
+    let is_within_limits = |run: &RunResult| {
         let limits = if run.load.is_some_and(Load::is_busy) {
-            &counts
+            &non_latency_limits
         } else {
             &suite.limits
         };
@@ -101,7 +101,7 @@ pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool
     };
     suite.is_our_solution
         && !missed(runs, &suite.limits, "").is_empty()
-        && runs.iter().all(is_excused)
+        && runs.iter().all(is_within_limits)
 }
 
 #[cfg(test)]
@@ -111,7 +111,7 @@ mod tests {
     use super::*;
     use crate::results::SuiteResult;
 
-    fn warned(kinds: [Option<WarningKind>; 2]) -> SuiteResult {
+    fn result_with_warnings(kinds: [Option<WarningKind>; 2]) -> SuiteResult {
         let mut result = SuiteResult::example_3d(&[1.0, 1.0]);
         for (run, kind) in result.runs.iter_mut().zip(kinds) {
             run.warnings.extend(kind.map(|kind| Warning {
@@ -128,19 +128,24 @@ mod tests {
     fn valid_run_with_a_warning_that_proves_a_bug_is_neither_solved_nor_met() {
         let reason = "1 of 2 runs failed. Valid, but a warning proves a bug: n0 did something";
         for kind in [WarningKind::UnreadableWrites, WarningKind::MalformedLine] {
-            let result = warned([None, Some(kind)]);
+            let result = result_with_warnings([None, Some(kind)]);
             assert_eq!(result.assessment().reason(), Some(reason));
             assert!(!result.is_met());
         }
-        assert!(warned([None, Some(WarningKind::LateReply)]).is_met());
+        assert!(result_with_warnings([None, Some(WarningKind::LateReply)]).is_met());
     }
 
     #[test]
     fn fault_must_be_tested_by_at_least_one_run() {
         let untested = Some(WarningKind::UntestedFault);
-        assert_eq!(warned([untested, None]).assessment(), Assessment::Solved);
         assert_eq!(
-            warned([untested, untested]).assessment().name(),
+            result_with_warnings([untested, None]).assessment(),
+            Assessment::Solved
+        );
+        assert_eq!(
+            result_with_warnings([untested, untested])
+                .assessment()
+                .name(),
             "inconclusive"
         );
     }
@@ -162,7 +167,7 @@ mod tests {
             result.suite.is_our_solution = is_ours;
             result.runs[0].load = Some(Load { average, cores: 2 });
             assert_eq!(result.assessment().name(), expected);
-            assert_eq!(result.is_excused(), expected == "inconclusive");
+            assert_eq!(result.is_excused_by_overload(), expected == "inconclusive");
         }
     }
 

@@ -21,4 +21,4 @@ pub use reference::{Reference, ReferenceRun};
 pub use run::{Ending, Outcome, RunResult, first_statement, is_valid_in_eddy};
 pub use stored::{StoredRun, exported_status};
 pub use suite::SuiteResult;
-pub use targets::{Spread, beside_limits, bound, number, shown};
+pub use targets::{Spread, bound, format_against_limits, number, number_or_dash};

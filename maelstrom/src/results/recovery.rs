@@ -37,7 +37,7 @@ impl RunResult {
             )));
         }
         let bug = self.bug()?;
-        let word = match bug.kind.recovery_status()? {
+        let status_label = match bug.kind.recovery_status()? {
             RecoveryStatus::Lost => "Lost",
             _ => "Stuck",
         };
@@ -45,15 +45,18 @@ impl RunResult {
         let cause = self.explanation.as_deref().and_then(first_statement);
         let reason = match cause {
             _ if self.verdict()? == Verdict::Valid => {
-                format!("{word}, although the run is valid: {evidence}")
+                format!("{status_label}, although the run is valid: {evidence}")
             }
             Some(cause) if self.only_misses_values() => {
                 let cause = cause.trim_end_matches('.');
-                format!("Invalid: {cause}. {word}: {evidence}")
+                format!("Invalid: {cause}. {status_label}: {evidence}")
             }
             // Under a swarm's faults, the lack of successful requests is not a bug by itself.
             Some(cause) if self.may_lack_verdict && !self.has_anomaly() => {
-                format!("{word}: {evidence}. Verdict {}: {cause}", self.status())
+                format!(
+                    "{status_label}: {evidence}. Verdict {}: {cause}",
+                    self.status()
+                )
             }
             _ => return None,
         };

@@ -180,9 +180,9 @@ impl RunResult {
 
     /// Returns what the run shows about the program. Every command relies on this classification.
     pub fn outcome(&self) -> Outcome {
-        let reason = |what: &str, why: Option<&str>| match why.and_then(first_statement) {
-            Some(statement) => format!("{what}: {statement}"),
-            None => what.to_owned(),
+        let reason = |headline: &str, detail: Option<&str>| match detail.and_then(first_statement) {
+            Some(statement) => format!("{headline}: {statement}"),
+            None => headline.to_owned(),
         };
         let explanation = self.explanation.as_deref();
         let verdict = match &self.ending {
@@ -207,7 +207,7 @@ impl RunResult {
             return outcome;
         }
         let bug = self.bug().map(|bug| &*bug.first);
-        let (what, why) = match (verdict, bug, self.denied_warnings.as_deref()) {
+        let (headline, detail) = match (verdict, bug, self.denied_warnings.as_deref()) {
             (Verdict::Valid, None, None) => return Outcome::Passed,
             (Verdict::Valid, None, denied) => ("Valid, but --deny-warnings fails it", denied),
             (Verdict::Valid, bug, _) => ("Valid, but a warning proves a bug", bug),
@@ -220,9 +220,9 @@ impl RunResult {
         };
         let lacks_evidence = verdict != Verdict::Valid && !self.has_anomaly();
         if self.may_lack_verdict && lacks_evidence && bug.is_none() {
-            Outcome::Inconclusive(reason(what, why))
+            Outcome::Inconclusive(reason(headline, detail))
         } else {
-            Outcome::Bug(reason(what, why))
+            Outcome::Bug(reason(headline, detail))
         }
     }
 

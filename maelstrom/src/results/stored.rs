@@ -83,7 +83,7 @@ impl StoredRun {
     }
 
     /// Returns the [status](StoredRun::status) for a table, in capitals if it needs attention.
-    pub fn shown_status(&self) -> String {
+    pub fn display_status(&self) -> String {
         match self.status() {
             "running" => "still running".to_owned(),
             "valid" => "valid".to_owned(),
@@ -165,15 +165,15 @@ fn program_of(command: &[String], run: &Path) -> String {
     if store.ends_with(MAELSTROM_STORE) {
         store = store.ancestors().nth(2).unwrap_or(store);
     }
-    let place = store.parent().unwrap_or(store);
+    let store_parent = store.parent().unwrap_or(store);
     let words = command.iter().map(|word| {
         let path = Path::new(word);
-        let in_place = path.strip_prefix(place).unwrap_or(path);
+        let relative = path.strip_prefix(store_parent).unwrap_or(path);
         match (path.parent().and_then(Path::file_name), path.file_name()) {
-            (Some(parent), Some(name)) if parent == "bin" && in_place.is_absolute() => {
+            (Some(parent), Some(name)) if parent == "bin" && relative.is_absolute() => {
                 name.as_ref()
             }
-            _ => in_place,
+            _ => relative,
         }
     });
     let words: Vec<_> = words.map(|word| word.to_string_lossy()).collect();
@@ -188,11 +188,15 @@ mod tests {
 
     #[test]
     fn aborted_run_has_its_program_and_the_first_line_of_its_reason() {
-        let place = tempfile::tempdir().unwrap();
-        let path = place.path().join("store/echo/time");
+        let temp_dir = tempfile::tempdir().unwrap();
+        let path = temp_dir.path().join("store/echo/time");
         fs::create_dir_all(&path).unwrap();
         let mut directory = RunDirectory::at(&path).unwrap();
-        let node = place.path().canonicalize().unwrap().join("alice/node.py");
+        let node = temp_dir
+            .path()
+            .canonicalize()
+            .unwrap()
+            .join("alice/node.py");
         let record = RunRecord {
             program: vec!["/usr/bin/python3".into(), node.display().to_string()],
             ..RunRecord::default()
@@ -208,8 +212,8 @@ mod tests {
 
     #[test]
     fn run_of_maelstrom_is_explained_by_its_failed_checkers() {
-        let place = tempfile::tempdir().unwrap();
-        let directory = RunDirectory::open(place.path());
+        let temp_dir = tempfile::tempdir().unwrap();
+        let directory = RunDirectory::open(temp_dir.path());
         for (section, is_valid, cause) in [
             ("", true, None),
             (":anomaly-types (:G1a :G1c)", false, Some("G1a, G1c")),

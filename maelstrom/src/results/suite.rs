@@ -13,7 +13,7 @@ use crate::suite::{GoalUse, Suite};
 use crate::workload::Settings;
 
 /// A run is reported as too slow if its request rate is below this fraction of the requested rate.
-const RATE_REACHED: f64 = 0.9;
+const MIN_RATE_FRACTION: f64 = 0.9;
 
 /// Requests arrive at random, so a short test misses its rate by chance. A shortfall of fewer standard deviations than
 /// this is not reported.
@@ -82,7 +82,7 @@ impl SuiteResult {
 
     /// Returns whether the suite failed only because the machine was overloaded. Such a failure does not affect the
     /// exit code.
-    pub fn is_excused(&self) -> bool {
+    pub fn is_excused_by_overload(&self) -> bool {
         is_slow_only_under_load(&self.suite, &self.runs)
     }
 
@@ -118,11 +118,11 @@ impl SuiteResult {
 
     /// Returns why this run alone fails the suite, or `None` if it does not.
     pub fn shortfall(&self, run: &RunResult) -> Option<String> {
-        let alone = slice::from_ref(run);
-        if let Assessment::NotSolved(reason) = Assessment::of(&self.suite, alone) {
+        let single_run = slice::from_ref(run);
+        if let Assessment::NotSolved(reason) = Assessment::of(&self.suite, single_run) {
             return Some(reason);
         }
-        let misses = self.enforced_misses(alone);
+        let misses = self.enforced_misses(single_run);
         (!misses.is_empty()).then(|| misses.join("; "))
     }
 
@@ -153,10 +153,11 @@ impl SuiteResult {
         let settings = self.settings.as_ref()?;
         let seconds = settings.time_limit.as_secs_f64();
         let expected = settings.rate * seconds;
-        let enough = (RATE_REACHED * expected).min(expected - RATE_DEVIATIONS * expected.sqrt());
+        let threshold =
+            (MIN_RATE_FRACTION * expected).min(expected - RATE_DEVIATIONS * expected.sqrt());
         let checked = self.runs.iter().filter(|run| run.metrics().is_some());
         let fewest = checked.map(|run| run.operations).min()? as f64;
-        (fewest < enough).then_some(fewest / seconds)
+        (fewest < threshold).then_some(fewest / seconds)
     }
 
     /// Returns a sentence about a rate well below the requested one.

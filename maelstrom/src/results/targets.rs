@@ -53,22 +53,25 @@ pub(super) fn missed(
     kind: &str,
 ) -> Vec<String> {
     let miss = |(metric, &target): (&Metric, &f64)| {
-        let lacking = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
+        let without_metric = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
             !metrics.values.contains_key(metric) && !metrics.unmeasured.contains(metric)
         });
-        if let Some(metrics) = lacking {
+        if let Some(metrics) = without_metric {
             return Some(no_such_metric(metric, metrics));
         }
         let value = worst(runs, metric).filter(|&v| !metric.is_within(v, target))?;
-        let mut shown = number(metric, value);
+        let mut value_text = number(metric, value);
         // Print more digits if the rounded value would appear to meet the target.
-        if shown.parse().is_ok_and(|v| metric.is_within(v, target)) {
-            shown = rounded(value, 7);
+        if value_text
+            .parse()
+            .is_ok_and(|v| metric.is_within(v, target))
+        {
+            value_text = rounded(value, 7);
         }
         let side = if metric.is_least() { "below" } else { "above" };
         let (name, unit) = in_words(metric);
         Some(format!(
-            "{name} is {shown}{unit}, {side} {kind} of {target}{unit}"
+            "{name} is {value_text}{unit}, {side} {kind} of {target}{unit}"
         ))
     };
     targets.iter().filter_map(miss).collect()
@@ -99,7 +102,7 @@ fn no_such_metric(metric: &Metric, metrics: &Metrics) -> String {
 }
 
 /// Formats the metrics of a run next to Fly.io's limits for a suite. Returns `None` if there are no limits.
-pub fn beside_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
+pub fn format_against_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
     let beside = |(metric, &limit): (&Metric, &f64)| {
         let value = metrics.values.get(metric).copied();
         let is_met = value.is_some_and(|value| metric.is_within(value, limit));
@@ -107,7 +110,7 @@ pub fn beside_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
         format!(
             "{} {} {} {mark}",
             metric.name(),
-            shown(metric, value),
+            number_or_dash(metric, value),
             bound(metric, limit)
         )
     };
@@ -130,7 +133,7 @@ pub fn number(metric: &Metric, value: f64) -> String {
 }
 
 /// Returns the value of a metric as [`number`] does, or a dash if it was not measured.
-pub fn shown(metric: &Metric, value: Option<f64>) -> String {
+pub fn number_or_dash(metric: &Metric, value: Option<f64>) -> String {
     value.map_or("–".to_owned(), |value| number(metric, value))
 }
 
@@ -153,7 +156,7 @@ mod tests {
         );
         let history = history("0 invoke read nil\n0 ok read []");
         let metrics = Metrics::read(&edn::parse(&results).unwrap(), &history);
-        beside_limits(&Suite::named("3d").unwrap()[0], &metrics).unwrap()
+        format_against_limits(&Suite::named("3d").unwrap()[0], &metrics).unwrap()
     }
 
     #[test]

@@ -53,7 +53,7 @@ pub struct Console {
     /// `None` if the file could not be created.
     log: Option<LineStream<String>>,
     /// The total size of the messages submitted to the log, including any beyond its limit.
-    noted_bytes: Cell<usize>,
+    logged_bytes: Cell<usize>,
     bar: Option<ProgressBar>,
     /// The second of the run that the bar shows.
     shown_second: Option<u64>,
@@ -69,7 +69,7 @@ impl Console {
     pub fn new(log: Option<LineStream<String>>, verbosity: Verbosity) -> Console {
         Console {
             log,
-            noted_bytes: Cell::new(0),
+            logged_bytes: Cell::new(0),
             bar: None,
             shown_second: None,
             // Maelstrom's log of every operation takes the place of a progress bar.
@@ -85,7 +85,7 @@ impl Console {
 
     /// Writes a line on the console and in the log.
     pub fn say(&mut self, text: &str) {
-        self.note("INFO", text, self.verbosity == Verbosity::Log);
+        self.emit("INFO", text, self.verbosity == Verbosity::Log);
     }
 
     /// Reports that the analysis of a history with this many entries has begun.
@@ -100,9 +100,9 @@ impl Console {
         self.spin_if_long("Writing the history and the pages of", entries);
     }
 
-    fn spin_if_long(&mut self, what: &str, entries: usize) {
+    fn spin_if_long(&mut self, activity: &str, entries: usize) {
         if self.shows_progress && entries >= LARGE_HISTORY {
-            self.spin(format!("{what} {}", counted(entries / 2, "operation")));
+            self.spin(format!("{activity} {}", counted(entries / 2, "operation")));
         }
     }
 
@@ -125,9 +125,9 @@ impl Console {
         Some(format!("not written: {error:#}"))
     }
 
-    fn note(&self, level: &str, text: &str, is_shown: bool) {
-        let before = self.noted_bytes.get();
-        self.noted_bytes.set(before + text.len());
+    fn emit(&self, level: &str, text: &str, is_shown: bool) {
+        let before = self.logged_bytes.get();
+        self.logged_bytes.set(before + text.len());
         if !RUN_LOG_BYTES.is_exceeded_by(before + text.len()) {
             self.log(level, text);
         } else if !RUN_LOG_BYTES.is_exceeded_by(before) {
@@ -200,7 +200,7 @@ impl Observer for Console {
     }
 
     fn warning(&mut self, text: &str) {
-        self.note("WARN", text, self.verbosity != Verbosity::Quiet);
+        self.emit("WARN", text, self.verbosity != Verbosity::Quiet);
     }
 
     fn progress(&mut self, elapsed: Duration, total: Duration) {

@@ -38,27 +38,27 @@ pub struct Finished {
     /// Whether `--deny-warnings` was given.
     pub denies_warnings: bool,
     /// Whether the report pages have yet to be written.
-    pub(super) has_pages_to_come: bool,
+    pub(super) has_pending_pages: bool,
 }
 
 impl Finished {
     /// Returns the path of the run's page; `None` if it could not be written.
     pub fn page(&self) -> Option<PathBuf> {
         let page = self.directory.join("index.html");
-        (self.has_pages_to_come || page.is_file()).then_some(page)
+        (self.has_pending_pages || page.is_file()).then_some(page)
     }
 
     /// Returns the content of `results.json`.
     pub fn to_json(&self) -> serde_json::Value {
         let page = self.page();
-        let whole = RunResults {
+        let run_results = RunResults {
             results: &self.results,
             history: &self.history,
             record: Some(&self.record),
             warnings: &self.warnings,
             page: page.as_deref(),
         };
-        whole.to_json()
+        run_results.to_json()
     }
 
     /// Writes the results.
@@ -71,7 +71,7 @@ impl Finished {
 
 /// A run whose verdict is known and stored. The files that are slow to write for a large run are still pending: the
 /// other history formats and the report pages.
-pub struct Judged {
+pub struct CheckedRun {
     pub(super) finished: Finished,
     pub(super) directory: RunDirectory,
     pub(super) journal: Journal,
@@ -81,7 +81,7 @@ pub struct Judged {
     pub(super) console: Console,
 }
 
-impl Judged {
+impl CheckedRun {
     /// Returns the run with its verdict.
     pub fn finished(&self) -> &Finished {
         &self.finished
@@ -96,10 +96,10 @@ impl Judged {
             warnings,
             ..
         } = &mut self.finished;
-        let differs = warnings
+        let is_nondeterministic = warnings
             .iter()
             .any(|warning| warning.kind == WarningKind::ReplayDiffers);
-        if results.workload().verdict() != Verdict::Invalid || differs {
+        if results.workload().verdict() != Verdict::Invalid || is_nondeterministic {
             return;
         }
         let (messages, _) = report::explain(
@@ -117,7 +117,7 @@ impl Judged {
     /// the verdict: the results, the log and the `latest` links.
     pub fn explain(&mut self) {
         let skips_messages = self.skips_messages();
-        let Judged {
+        let CheckedRun {
             finished,
             directory,
             journal,
@@ -159,7 +159,7 @@ impl Judged {
     /// Writes all other files, on two threads.
     pub fn write_files(self) -> Finished {
         let skips_messages = self.skips_messages();
-        let Judged {
+        let CheckedRun {
             mut finished,
             directory,
             journal,
@@ -200,7 +200,7 @@ impl Judged {
             missing
         });
         finished.unwritten.extend(missing);
-        finished.has_pages_to_come = false;
+        finished.has_pending_pages = false;
         interrupts.undisturbed(|| finished.write(&directory));
         console.clear();
         finished

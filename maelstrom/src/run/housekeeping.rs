@@ -24,7 +24,7 @@ static NEW_RUNS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 static HAS_GROWN: AtomicBool = AtomicBool::new(false);
 
 /// Whether this process has already printed the notice about the store's size.
-static IS_MENTIONED: AtomicBool = AtomicBool::new(false);
+static IS_NOTICE_PRINTED: AtomicBool = AtomicBool::new(false);
 
 /// Creates the directory of a new run in the store.
 ///
@@ -70,12 +70,12 @@ impl OwnRuns {
 
 /// Prints a line if this process has added a run to a store of more than 1 GB, at most once.
 pub fn mention_large_store() {
-    if IS_MENTIONED.load(Ordering::Relaxed) || !HAS_GROWN.swap(false, Ordering::Relaxed) {
+    if IS_NOTICE_PRINTED.load(Ordering::Relaxed) || !HAS_GROWN.swap(false, Ordering::Relaxed) {
         return;
     }
     let bytes = size(Path::new(STORE));
     if bytes > LARGE_STORE_BYTES {
-        IS_MENTIONED.store(true, Ordering::Relaxed);
+        IS_NOTICE_PRINTED.store(true, Ordering::Relaxed);
         say(format_args!(
             "note: {STORE}/ holds {:.1} GB. Delete the runs that you no longer need (`eddy list` shows them), or all \
              of them with: rm -r {STORE}",
@@ -89,8 +89,8 @@ fn size(directory: &Path) -> u64 {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries
         .map(|entry| match entry.metadata() {
-            Ok(found) if found.is_dir() => size(&entry.path()),
-            Ok(found) => found.len(),
+            Ok(entry_metadata) if entry_metadata.is_dir() => size(&entry.path()),
+            Ok(entry_metadata) => entry_metadata.len(),
             Err(_) => 0,
         })
         .sum()

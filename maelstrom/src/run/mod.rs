@@ -16,10 +16,10 @@ mod summary;
 mod unchecked;
 mod warnings;
 
-pub use finished::{Finished, Judged};
-pub use perform::{Audience, Crashed, judge_run, perform};
+pub use finished::{CheckedRun, Finished};
+pub use perform::{Crashed, LiveSession, perform, run_and_check};
 pub use real_time_check::fails_only_in_simulation;
 pub use replay::WHY_REPLAYS_DIFFER;
-pub use result::{failed_run, in_memory, in_memory_with_replay, keep, result_of, stored};
-pub use shown::shown;
+pub use result::{failed_run, in_memory, in_memory_with_replay, result_of, store_run, stored};
+pub use shown::run_and_print;
 pub use summary::{Summary, bug_line, verdict_line};

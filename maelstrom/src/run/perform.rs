@@ -5,21 +5,21 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 
-use super::recorder::{Recorder, SCHEDULE_FILE, note};
+use super::recorder::{Recorder, SCHEDULE_FILE, record_write_error};
 use super::replay::note_replay;
-use super::{Finished, Judged, housekeeping, unchecked};
+use super::{CheckedRun, Finished, housekeeping, unchecked};
 use crate::check::{self, Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
-use crate::results::{Metrics, beside_limits};
+use crate::results::{Metrics, format_against_limits};
 use crate::seed::Seed;
-use crate::spec::{Output, RunPlan, TestSpec, Verbosity, ends_all_runs, record};
+use crate::spec::{Output, RunPlan, TestSpec, Verbosity, is_fatal_to_all_runs, record};
 use crate::steering::Person;
 use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 
 /// The connection between a live run and the users who watch and steer it.
-pub struct Audience<'a> {
+pub struct LiveSession<'a> {
     /// The server that shows the run.
     pub live: &'a Live,
     /// The source of the users' commands.
@@ -46,24 +46,24 @@ impl fmt::Display for Crashed {
         if let Some(command) = &self.replay {
             write!(f, "\nreplay: {command}")?;
         }
-        let place = self.directory.display();
+        let run_path = self.directory.display();
         write!(
             f,
-            "\nThe operations until then are in {place}; check them with: eddy analyze {place}"
+            "\nThe operations until then are in {run_path}; check them with: eddy analyze {run_path}"
         )
     }
 }
 
 impl std::error::Error for Crashed {}
 
-/// Performs one run, checks it, and writes all its files to the store. Combines [`judge_run`] and
-/// [`Judged::write_files`].
+/// Performs one run, checks it, and writes all its files to the store. Combines [`run_and_check`] and
+/// [`CheckedRun::write_files`].
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`judge_run`].
+/// Returns the same errors as [`run_and_check`].
 pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<Finished> {
-    judge_run(spec, seed, verbosity, Output::Summary, None).map(Judged::write_files)
+    run_and_check(spec, seed, verbosity, Output::Summary, None).map(CheckedRun::write_files)
 }
 
 /// Performs one run, optionally with live viewers, and checks it. On return, the store has the verdict, the operations
@@ -77,13 +77,13 @@ pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<Fini
 /// Returns an error if the node program cannot be run, a node crashes or fails to initialize, or the run's directory
 /// cannot be created. The partial data of an aborted run is still stored. The error is [`Interrupted`] if the user
 /// interrupted this process before the run began.
-pub fn judge_run(
+pub fn run_and_check(
     spec: &TestSpec,
     seed: Seed,
     verbosity: Verbosity,
     output: Output,
-    audience: Option<Audience<'_>>,
-) -> Result<Judged> {
+    session: Option<LiveSession<'_>>,
+) -> Result<CheckedRun> {
     let interrupts = Interrupts::watch()?;
     if interrupts.arrived() {
         return Err(Interrupted.into());
@@ -94,30 +94,27 @@ pub fn judge_run(
     }
     let mut directory =
         housekeeping::create_run(spec.workload.name()).context("cannot store the run")?;
-    let mut repeated = spec.clone();
-    if audience.is_some() || spec.commands.is_some() && spec.config.schedule.is_none() {
+    let mut replay_spec = spec.clone();
+    if session.is_some() || spec.commands.is_some() && spec.config.schedule.is_none() {
         // The replay command uses the recorded commands as its schedule.
-        repeated.config.schedule = Some(directory.file(SCHEDULE_FILE));
+        replay_spec.config.schedule = Some(directory.file(SCHEDULE_FILE));
     }
-    let run = RunPlan::new(&repeated, seed).map_err(anyhow::Error::msg)?;
+    let run = RunPlan::new(&replay_spec, seed).map_err(anyhow::Error::msg)?;
     let mut record = record(&run, &command);
-    if let Some((_, repeat)) = audience
-        .iter()
-        .find_map(|audience| audience.prefix.as_ref())
-    {
-        record.command = Some(repeat.clone());
+    if let Some((_, resume_command)) = session.iter().find_map(|session| session.prefix.as_ref()) {
+        record.command = Some(resume_command.clone());
     }
     let mut unwritten = Vec::new();
-    note(&mut unwritten, directory.begin(&record));
+    record_write_error(&mut unwritten, directory.begin(&record));
     unchecked::prepare(&interrupts, &directory, &record, true, output);
-    let reporter = audience
+    let reporter = session
         .as_ref()
-        .map(|audience| audience.live.reporter.clone());
+        .map(|session| session.live.reporter.clone());
     let mut recorder = Recorder::create(&directory, spec, verbosity, reporter, &mut unwritten);
     recorder.console.say(&record.description);
     let launching = format!("launching {}", record.program.join(" "));
     recorder.console.say(&launching);
-    let outcome = observe(&run, command, &directory, audience, &mut recorder);
+    let outcome = run_cluster(&run, command, &directory, session, &mut recorder);
     let mut console = recorder.finish(&mut unwritten);
     let mut outcome = outcome.inspect_err(|error| {
         // Ignore a write failure, because the run's error is printed anyway.
@@ -138,7 +135,7 @@ pub fn judge_run(
         false => "Run complete",
     });
     if let Some(failure) = failure.filter(|_| !is_interrupted) {
-        let has_crashed = !ends_all_runs(&failure);
+        let has_crashed = !is_fatal_to_all_runs(&failure);
         let is_replayable = has_crashed && spec.config.is_simulated();
         if is_replayable {
             note_replay(spec, seed, &directory, &mut console);
@@ -184,9 +181,9 @@ pub fn judge_run(
         directory: directory.path().to_owned(),
         is_interrupted,
         denies_warnings: spec.config.deny_warnings,
-        has_pages_to_come: true,
+        has_pending_pages: true,
     };
-    let mut judged = Judged {
+    let mut checked = CheckedRun {
         finished,
         directory,
         journal: outcome.journal,
@@ -195,14 +192,14 @@ pub fn judge_run(
         console,
     };
     if spec.config.is_simulated() {
-        judged.test_cause(&|intervention| {
+        checked.test_cause(&|intervention| {
             let replay = run.for_replay();
             replay.faults.borrow_mut().intervene(intervention);
             run.simulate(replay).ok()?.into_checked_history()
         });
     }
-    judged.explain();
-    Ok(judged)
+    checked.explain();
+    Ok(checked)
 }
 
 /// Checks the recorded history of a run.
@@ -215,17 +212,17 @@ fn check_history(run: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> 
     }
     let metrics = Metrics::read(&results.to_edn(), history);
     let challenges = run.official().iter();
-    let limits = challenges.filter_map(|suite| beside_limits(suite, &metrics));
+    let limits = challenges.filter_map(|suite| format_against_limits(suite, &metrics));
     results.set_targets(limits.collect());
     results
 }
 
 /// Runs the nodes and the clients.
-fn observe(
+fn run_cluster(
     run: &RunPlan<'_>,
     command: host::Command,
     directory: &RunDirectory,
-    audience: Option<Audience<'_>>,
+    session: Option<LiveSession<'_>>,
     recorder: &mut Recorder,
 ) -> Result<Outcome> {
     let config = &run.test.config;
@@ -245,12 +242,12 @@ fn observe(
     }
     let mut host = ProcessHost::new(command, nodes, &log_dir)?
         .echo_stderr(config.log_stderr)
-        .watch_states(audience.is_some() || run.watches_states_in_real_time());
-    if let Some(audience) = audience {
+        .watch_states(session.is_some() || run.watches_states_in_real_time());
+    if let Some(session) = session {
         let waker = host.waker()?;
-        audience.live.attach(directory.path(), move || waker.wake());
-        plan.prefix = audience.prefix.map(|(prefix, _)| prefix);
-        plan.steering = Some(Box::new(audience.commands));
+        session.live.attach(directory.path(), move || waker.wake());
+        plan.prefix = session.prefix.map(|(prefix, _)| prefix);
+        plan.steering = Some(Box::new(session.commands));
     }
     Ok(runner::run(plan, &mut host, recorder))
 }

@@ -22,14 +22,14 @@ const TIME_LIMIT: Duration = Duration::from_secs(3);
 pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult) -> Option<String> {
     let has_stalled = result.verdict() != Some(Verdict::Valid)
         && result.warning(WarningKind::SilentNode).is_some();
-    let what = match result.ending {
+    let symptom = match result.ending {
         Ending::Aborted => "aborts",
         Ending::Checked(_) if has_stalled => "stalls",
         _ => return None,
     };
-    let short = shortened(spec)?;
+    let short_test = shortened(spec)?;
     let fails_in_simulation = |seed| {
-        short
+        short_test
             .simulate(seed)
             .is_ok_and(|run| crashes_or_stalls(&run))
     };
@@ -39,15 +39,15 @@ pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult)
     {
         return None;
     }
-    let run = RunPlan::new(&short, seed)
+    let run = RunPlan::new(&short_test, seed)
         .ok()?
         .in_real_time(Arc::default())
         .ok()?;
     let has_bug = run.warnings().iter().any(|it| it.kind.proves_bug());
     (!crashes_or_stalls(&run) && run.verdict() != Verdict::Invalid && !has_bug).then(|| {
         format!(
-            "The run {what} in simulation, but a real-time check of {} s passed, so the simulator may be the cause.",
-            short.settings.time_limit.as_secs()
+            "The run {symptom} in simulation, but a real-time check of {} s passed, so the simulator may be the cause.",
+            short_test.settings.time_limit.as_secs()
         )
     })
 }
@@ -67,16 +67,16 @@ fn shortened(spec: &TestSpec) -> Option<TestSpec> {
     {
         return None;
     }
-    let mut short = spec.clone();
-    short.settings.time_limit = spec.settings.time_limit.min(TIME_LIMIT);
-    let share = short
+    let mut short_test = spec.clone();
+    short_test.settings.time_limit = spec.settings.time_limit.min(TIME_LIMIT);
+    let share = short_test
         .settings
         .time_limit
         .div_duration_f64(spec.settings.time_limit);
-    short.message_limit = spec
+    short_test.message_limit = spec
         .message_limit
         .map(|limit| (share * limit as f64) as u64);
-    Some(short)
+    Some(short_test)
 }
 
 fn crashes_or_stalls(run: &Run) -> bool {

@@ -20,13 +20,14 @@ use eddy_bench::trace::{LogLine, NodeState, StateReport};
 pub const SCHEDULE_FILE: &str = "schedule.jsonl";
 
 /// Adds a message to `unwritten` if writing a file failed.
-pub fn note(unwritten: &mut Vec<String>, written: Result<()>) {
+pub fn record_write_error(unwritten: &mut Vec<String>, written: Result<()>) {
     unwritten.extend(written.err().map(|error| format!("not written: {error:#}")));
 }
 
 /// Returns the file if it was created. Otherwise, adds the error to `unwritten` and returns `None`.
-fn created<T>(unwritten: &mut Vec<String>, file: Result<T>) -> Option<T> {
-    file.map_err(|error| note(unwritten, Err(error))).ok()
+fn created_or_reported<T>(unwritten: &mut Vec<String>, file: Result<T>) -> Option<T> {
+    file.map_err(|error| record_write_error(unwritten, Err(error)))
+        .ok()
 }
 
 /// Records a run on the console and in the store.
@@ -71,12 +72,12 @@ impl Recorder {
                 |command: &ScheduledCommand, line: &mut String| line.push_str(&command.to_line()),
             )
         });
-        let log = created(unwritten, directory.log_stream());
+        let log = created_or_reported(unwritten, directory.log_stream());
         Recorder {
             console: Console::new(log, verbosity),
-            history: created(unwritten, directory.history_stream()),
-            messages: created(unwritten, messages),
-            commands: commands.and_then(|file| created(unwritten, file)),
+            history: created_or_reported(unwritten, directory.history_stream()),
+            messages: created_or_reported(unwritten, messages),
+            commands: commands.and_then(|file| created_or_reported(unwritten, file)),
             directory: directory.path().to_owned(),
             states: None,
             node_log: None,
@@ -85,7 +86,7 @@ impl Recorder {
     }
 
     /// Returns the observers to which events are forwarded.
-    fn others(&mut self) -> impl Iterator<Item = &mut dyn Observer> {
+    fn observers(&mut self) -> impl Iterator<Item = &mut dyn Observer> {
         let reporter = self.reporter.as_mut().map(|reporter| reporter as _);
         [&mut self.console as _].into_iter().chain(reporter)
     }
@@ -99,7 +100,7 @@ impl Recorder {
             self.node_log.map(|lines| lines?.finish()),
         ];
         for written in written.into_iter().flatten() {
-            note(unwritten, written);
+            record_write_error(unwritten, written);
         }
         self.console
     }
@@ -110,7 +111,8 @@ impl Observer for Recorder {
         if let Some(history) = &self.history {
             history.push(operation.clone());
         }
-        self.others().for_each(|other| other.operation(operation));
+        self.observers()
+            .for_each(|observer| observer.operation(operation));
     }
 
     fn command(&mut self, at: Duration, command: &Command) {
@@ -118,11 +120,12 @@ impl Observer for Recorder {
             let command = command.clone();
             commands.push(ScheduledCommand { at, command });
         }
-        self.others().for_each(|other| other.command(at, command));
+        self.observers()
+            .for_each(|observer| observer.command(at, command));
     }
 
     fn state(&mut self, state: &NodeState) {
-        self.others().for_each(|other| other.state(state));
+        self.observers().for_each(|observer| observer.state(state));
     }
 
     fn state_report(&mut self, report: StateReport) {
@@ -142,11 +145,12 @@ impl Observer for Recorder {
     }
 
     fn milestone(&mut self, text: &str) {
-        self.others().for_each(|other| other.milestone(text));
+        self.observers()
+            .for_each(|observer| observer.milestone(text));
     }
 
     fn warning(&mut self, text: &str) {
-        self.others().for_each(|other| other.warning(text));
+        self.observers().for_each(|observer| observer.warning(text));
     }
 
     fn progress(&mut self, elapsed: Duration, total: Duration) {

@@ -101,7 +101,7 @@ impl Finished {
 /// # Errors
 ///
 /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
-pub fn keep(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
+pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
     let record = record(plan, &plan.command()?);
     let mut page = run.store(Path::new("store"), &record, Some(report::write))?;
     page.pop();

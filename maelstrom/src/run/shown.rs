@@ -7,8 +7,8 @@ use eddy_bench::stderr::say;
 use super::changed_program::variation_that_still_fails;
 use super::console::print;
 use super::{
-    Crashed, Finished, Judged, failed_run, fails_only_in_simulation, housekeeping, judge_run,
-    shrink,
+    CheckedRun, Crashed, Finished, failed_run, fails_only_in_simulation, housekeeping,
+    run_and_check, shrink,
 };
 use crate::Workbench;
 use crate::check::Verdict;
@@ -20,8 +20,8 @@ use crate::spec::{Reporting, TestSpec};
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`judge_run`], except that a node crash is a result.
-pub fn shown(
+/// Returns the same errors as [`run_and_check`], except that a node crash is a result.
+pub fn run_and_print(
     spec: &TestSpec,
     seed: Seed,
     reporting: &Reporting,
@@ -29,22 +29,22 @@ pub fn shown(
 ) -> Result<RunResult> {
     let variation = variation_that_still_fails(spec, seed)?;
     let spec = variation.as_ref().unwrap_or(spec);
-    let judged = match judge_run(spec, seed, reporting.verbosity(), reporting.output(), None) {
+    let checked = match run_and_check(spec, seed, reporting.verbosity(), reporting.output(), None) {
         Err(crash) if crash.is::<Crashed>() => {
             say(format_args!("eddy: {crash:#}"));
             let result = failed_run(spec, seed, &crash);
             mention_simulator(spec, seed, &result);
             if reporting.shrink && spec.config.is_simulated() {
-                shrink::exactly(spec, seed, reporting)?;
+                shrink::by_replay(spec, seed, reporting)?;
             }
             return Ok(result);
         }
-        judged => judged?,
+        checked => checked?,
     };
-    mention_simulator(spec, seed, &judged.finished().to_result());
+    mention_simulator(spec, seed, &checked.finished().to_result());
     // Print this notice first, because the verdict must be the last line.
     housekeeping::mention_large_store();
-    let finished = conclude(spec, seed, judged, reporting, workbench)?;
+    let finished = conclude(spec, seed, checked, reporting, workbench)?;
     let mut result = finished.to_result();
     if let Some(warnings) = &result.denied_warnings {
         say(format_args!(
@@ -60,10 +60,10 @@ pub fn shown(
 /// Prints a notice if a run crashed or stalled only because it was simulated.
 fn mention_simulator(spec: &TestSpec, seed: Seed, result: &RunResult) {
     if spec.config.is_simulated()
-        && let Some(doubt) = fails_only_in_simulation(spec, seed, result)
+        && let Some(caveat) = fails_only_in_simulation(spec, seed, result)
     {
         say(format_args!(
-            "INCONCLUSIVE: {doubt} Run the test without --simulate and --seeds."
+            "INCONCLUSIVE: {caveat} Run the test without --simulate and --seeds."
         ));
     }
 }
@@ -72,23 +72,22 @@ fn mention_simulator(spec: &TestSpec, seed: Seed, result: &RunResult) {
 fn conclude(
     spec: &TestSpec,
     seed: Seed,
-    judged: Judged,
+    checked: CheckedRun,
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<Finished> {
     let output = reporting.output();
-    let is_invalid = judged.finished().results.verdict() == Verdict::Invalid;
+    let is_invalid = checked.finished().results.verdict() == Verdict::Invalid;
     if !(reporting.shrink && is_invalid) || Interrupts::watch()?.arrived() {
-        return Ok(judged.print_and_write_files(output));
+        return Ok(checked.print_and_write_files(output));
     }
-    let finished = judged.write_files();
+    let finished = checked.write_files();
     let directory = finished.directory.display();
     print(&format!("The run is invalid. Its files are in {directory}"));
     if !spec.config.is_simulated() {
-        let smallest =
-            shrink::statistically(spec, seed, &finished, reporting.shrink_for, workbench);
+        let smallest = shrink::by_trials(spec, seed, &finished, reporting.shrink_for, workbench);
         smallest.as_ref().unwrap_or(&finished).print(output);
-    } else if !shrink::exactly(spec, seed, reporting)? {
+    } else if !shrink::by_replay(spec, seed, reporting)? {
         finished.print(output);
     }
     Ok(finished)

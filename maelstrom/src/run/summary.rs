@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::as_maelstrom;
 use super::console::print;
 use super::warnings::by_kind;
-use super::{Finished, Judged};
+use super::{CheckedRun, Finished};
 use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
 use crate::simulation::Warning;
@@ -61,7 +61,7 @@ impl Finished {
     }
 }
 
-impl Judged {
+impl CheckedRun {
     /// Prints the results of the run and writes its files. A summary is printed first, because writing a large run
     /// takes a while. The other output formats are printed last, because they include data that is added while writing.
     pub fn print_and_write_files(self, output: Output) -> Finished {
@@ -71,9 +71,9 @@ impl Judged {
             return finished;
         }
         self.finished().print(output);
-        let mentioned = self.finished().unwritten.len();
+        let already_printed = self.finished().unwritten.len();
         let finished = self.write_files();
-        for problem in &finished.unwritten[mentioned..] {
+        for problem in &finished.unwritten[already_printed..] {
             print(&format!("warning: {problem}"));
         }
         finished
@@ -116,8 +116,8 @@ impl Summary<'_> {
         lines.extend(self.results.targets().iter().cloned());
         lines.push(verdict.name().to_uppercase());
         let tail = self.tail(verdict);
-        let room = LINES_MAX - lines.len() - tail.len();
-        lines.extend(self.cause(room));
+        let lines_left = LINES_MAX - lines.len() - tail.len();
+        lines.extend(self.cause(lines_left));
         lines.extend(tail);
         lines
     }
@@ -173,22 +173,22 @@ impl Summary<'_> {
 
     /// Returns why the verdict is not `valid`, in at most `room` lines: the explanation, and then what the
     /// checkers report.
-    fn cause(&self, room: usize) -> Vec<String> {
+    fn cause(&self, lines_left: usize) -> Vec<String> {
         let explanation = self.results.explained().into_iter();
-        let named = explanation.flat_map(|explanation| {
+        let explanation_lines = explanation.flat_map(|explanation| {
             [explanation.headline()]
                 .into_iter()
                 .chain(explanation.lines())
                 .chain(explanation.replay_summary())
         });
-        let mut lines: Vec<String> = named.map(|line| shortened(&line)).collect();
+        let mut lines: Vec<String> = explanation_lines.map(|line| shortened(&line)).collect();
         lines.extend(self.last_moves());
         lines.extend(self.results.log_lines());
         let reasons = self.results.reasons().unwrap_or_default();
         lines.extend(reasons.lines().map(shortened));
-        if lines.len() > room {
-            let hidden = lines.len() - (room - 1);
-            lines.truncate(room - 1);
+        if lines.len() > lines_left {
+            let hidden = lines.len() - (lines_left - 1);
+            lines.truncate(lines_left - 1);
             lines.push(format!("… {hidden} more lines, on the page"));
         }
         lines

@@ -15,13 +15,13 @@ pub fn write(
     record: &RunRecord,
     is_interrupted: bool,
 ) -> (serde_json::Value, String) {
-    let why = format!(
+    let reason = format!(
         "interrupted before the checkers finished; check the recorded history with: eddy analyze {}",
         run.path().display()
     );
     // Ignore a write failure, because the reason is also printed on the console.
-    let written = run.write_unchecked(record, is_interrupted, &why);
-    (written.unwrap_or_default(), why)
+    let written = run.write_unchecked(record, is_interrupted, &reason);
+    (written.unwrap_or_default(), reason)
 }
 
 /// Registers a hook that stores and prints an unknown verdict if the user quits before the analysis ends.
@@ -34,13 +34,13 @@ pub fn prepare(
 ) {
     let (run, record) = (run.reopen(), record.clone());
     interrupts.before_the_end(move || {
-        let (json, why) = write(&run, &record, is_interrupted);
+        let (json, reason) = write(&run, &record, is_interrupted);
         // Ignore any warnings, because the process is about to exit.
         run.link_latest();
         print(&match output {
             Output::Json => format!("{json:#}"),
             Output::Summary | Output::Verbose => format!(
-                "{}\nUNKNOWN\n{why}\n{}",
+                "{}\nUNKNOWN\n{reason}\n{}",
                 record.description,
                 verdict_line(Verdict::Unknown)
             ),

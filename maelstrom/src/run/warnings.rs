@@ -19,17 +19,17 @@ pub(super) fn by_kind(warnings: &[Warning]) -> Vec<String> {
     let lines = kinds.into_iter().map(|((_, kind), warnings)| {
         let total: u64 = warnings.iter().map(|warning| warning.count).sum();
         let nodes: Vec<&str> = warnings.iter().filter_map(|w| w.node.as_deref()).collect();
-        let place = match nodes.len() {
+        let node_list = match nodes.len() {
             0 => String::new(),
             1..=NODES_MAX => format!(" ({})", nodes.join(", ")),
-            more => format!(
+            node_count => format!(
                 " ({} and {} other nodes)",
                 nodes[..NODES_MAX - 1].join(", "),
-                more - NODES_MAX + 1
+                node_count - NODES_MAX + 1
             ),
         };
         format!(
-            "{}: {total}{place}. The first: {}",
+            "{}: {total}{node_list}. The first: {}",
             kind.label(),
             warnings[0].first
         )

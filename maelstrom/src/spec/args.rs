@@ -47,7 +47,7 @@ impl TestArgs {
             .try_get_matches_from(words)
             .map_err(|error| anyhow!(problem_of(&error)))?;
         let mut args = TestArgs::from_arg_matches(&matches)?;
-        args.config.workload_options = given(&matches, &workbench.workloads);
+        args.config.workload_options = workload_option_values(&matches, &workbench.workloads);
         Ok(args)
     }
 
@@ -68,13 +68,13 @@ impl TestConfig {
         let (config, reporting) =
             TestArgs::parse(words.iter().map(Into::into), workbench)?.into_parts();
         let before_dashes = "give it to `eddy suite` itself, before the --";
-        let single = "give it to `eddy test`";
+        let single_test_advice = "give it to `eddy test`";
         let misplaced = [
             ("--bin", config.bin.is_some(), before_dashes),
             ("--junit", reporting.junit.is_some(), before_dashes),
             ("--json", reporting.json, before_dashes),
-            ("--shrink", reporting.shrink, single),
-            ("--verbose", reporting.verbose, single),
+            ("--shrink", reporting.shrink, single_test_advice),
+            ("--verbose", reporting.verbose, single_test_advice),
         ];
         if let Some((name, _, advice)) = misplaced.iter().find(|(_, is_given, _)| *is_given) {
             bail!("{name} cannot be among the options of a suite: {advice}");
@@ -100,18 +100,18 @@ fn problem_of(error: &clap::Error) -> String {
 /// Adds the options of all workloads to a command, without duplicates. As in Maelstrom, every workload accepts the
 /// options of the others and ignores them.
 pub fn with_options(command: Command, workloads: &Workloads) -> Command {
-    let options = all(workloads).into_values();
-    options.fold(command, |command, (spec, users)| {
-        command.arg(argument(spec, &users.join(", ")))
+    let options = all_options(workloads).into_values();
+    options.fold(command, |command, (spec, workload_names)| {
+        command.arg(argument(spec, &workload_names.join(", ")))
     })
 }
 
-fn argument(spec: OptionSpec, users: &str) -> Arg {
+fn argument(spec: OptionSpec, workload_names: &str) -> Arg {
     let name = spec.name.to_string();
     let argument = Arg::new(name.clone())
         .long(name)
         .help_heading("Workload options");
-    let help = format!("{} ({users})", spec.help);
+    let help = format!("{} ({workload_names})", spec.help);
     let argument = if spec.is_flag() {
         argument
             .help(help)
@@ -128,8 +128,11 @@ fn argument(spec: OptionSpec, users: &str) -> Arg {
 }
 
 /// Returns the values of the workload options on the command line, by name.
-pub fn given(matches: &ArgMatches, workloads: &Workloads) -> BTreeMap<String, String> {
-    let names = all(workloads).into_keys();
+pub fn workload_option_values(
+    matches: &ArgMatches,
+    workloads: &Workloads,
+) -> BTreeMap<String, String> {
+    let names = all_options(workloads).into_keys();
     let values = names.filter_map(|name| {
         // Some commands have no such options.
         let value = matches.try_get_one::<String>(&name).ok()??.clone();
@@ -139,13 +142,13 @@ pub fn given(matches: &ArgMatches, workloads: &Workloads) -> BTreeMap<String, St
 }
 
 /// Returns every option by name, with the workloads that declare it.
-fn all(workloads: &Workloads) -> BTreeMap<String, (OptionSpec, Vec<String>)> {
+fn all_options(workloads: &Workloads) -> BTreeMap<String, (OptionSpec, Vec<String>)> {
     let mut all: BTreeMap<String, (OptionSpec, Vec<String>)> = BTreeMap::new();
     for workload in workloads.iter() {
         for spec in workload.options() {
             let name = spec.name.to_string();
-            let (_, users) = all.entry(name).or_insert((spec, Vec::new()));
-            users.push(workload.name().to_owned());
+            let (_, workload_names) = all.entry(name).or_insert((spec, Vec::new()));
+            workload_names.push(workload.name().to_owned());
         }
     }
     all

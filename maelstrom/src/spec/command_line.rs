@@ -125,13 +125,13 @@ impl TestConfig {
 impl TestSpec {
     /// Returns the shortest equivalent configuration, without defaults, seeds or logging options.
     fn canonical(&self) -> TestConfig {
-        fn unless<T: PartialEq>(default: T, value: T) -> Option<T> {
+        fn non_default<T: PartialEq>(default: T, value: T) -> Option<T> {
             (value != default).then_some(value)
         }
         let (config, settings) = (self.config.clone(), &self.settings);
         let defaults = Settings::of_history(&*self.workload);
         let count = settings.nodes.len();
-        let clients = unless(
+        let clients = non_default(
             self.workload.default_concurrency(count),
             settings.concurrency,
         );
@@ -141,11 +141,12 @@ impl TestSpec {
             preempt: config.preempt,
             workload: Some(self.workload.name().to_owned()),
             concurrency: clients.map(Concurrency::total),
-            time_limit: unless(defaults.time_limit, settings.time_limit).map(|it| it.as_secs()),
-            rate: unless(defaults.rate, settings.rate),
+            time_limit: non_default(defaults.time_limit, settings.time_limit)
+                .map(|it| it.as_secs()),
+            rate: non_default(defaults.rate, settings.rate),
             latency: config.latency.filter(|latency| *latency > 0),
-            latency_dist: unless(Distribution::Constant, self.latency.distribution()),
-            nemesis_interval: unless(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval()),
+            latency_dist: non_default(Distribution::Constant, self.latency.distribution()),
+            nemesis_interval: non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval()),
             // In a swarm, an empty list means no faults and a missing one means all.
             nemesis: config
                 .nemesis
@@ -186,8 +187,8 @@ fn are_numbered(nodes: &[String], first: usize) -> bool {
 
 /// Quotes a word for a shell, if necessary.
 pub fn quoted(word: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
-    if !word.is_empty() && word.chars().all(plain) {
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
+    if !word.is_empty() && word.chars().all(is_safe) {
         word.to_owned()
     } else {
         format!("'{}'", word.replace('\'', r"'\''"))

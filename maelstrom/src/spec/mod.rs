@@ -26,7 +26,7 @@ pub use config::TestConfig;
 pub use official::{Conditions, OfficialTest, applicable_options, challenges_of, official_tests};
 pub use record::record;
 pub use reporting::{Output, Reporting, Verbosity};
-pub use run_plan::{RunPlan, ends_all_runs};
+pub use run_plan::{RunPlan, is_fatal_to_all_runs};
 pub use seeds::Seeds;
 pub use stamp::{stamp, stamps};
 
@@ -38,7 +38,7 @@ use crate::steering;
 use crate::suite::Suite;
 use crate::workload::{AnyWorkload, Settings};
 use node_names::node_names;
-use values::{Concurrency, refuse_dashes};
+use values::{Concurrency, reject_typographic_dashes};
 
 /// The time limit of a live cluster that runs until it is stopped: one day.
 pub const ENDLESS_TIME_LIMIT: Duration = Duration::from_secs(86_400);
@@ -81,11 +81,11 @@ impl TestSpec {
     /// Returns a warning for each given option that has no effect on this test.
     pub fn ineffective_options(&self) -> Vec<String> {
         let config = &self.config;
-        let own = self.workload.options();
+        let declared = self.workload.options();
         let mut problems: Vec<String> = config
             .workload_options
             .keys()
-            .filter(|name| own.iter().all(|spec| spec.name != **name))
+            .filter(|name| declared.iter().all(|spec| spec.name != **name))
             .map(|name| format!("--{name} has no effect on this workload"))
             .collect();
         let has_faults = !config.faults().is_empty() || config.swarm;
@@ -117,7 +117,7 @@ impl TestConfig {
     pub fn resolve(self, workbench: &Workbench) -> Result<TestSpec, String> {
         let workload = workbench.workloads.find(self.workload())?;
         let nodes = node_names(&self)?;
-        refuse_dashes(&self.node_args)?;
+        reject_typographic_dashes(&self.node_args)?;
         let latency = Latency::new(
             self.latency.unwrap_or(0),
             self.latency_dist.unwrap_or_default(),
@@ -199,9 +199,9 @@ impl TestConfig {
 
 /// Reads a schedule of commands for a cluster.
 fn read_commands(path: &Path, settings: &Settings) -> Result<steering::Schedule, String> {
-    let named = |problem: String| format!("--schedule {}: {problem}", path.display());
-    let text = read_text(path).map_err(|error| named(format!("{error:#}")))?;
-    steering::Schedule::parse(&text, &settings.nodes).map_err(named)
+    let with_path = |problem: String| format!("--schedule {}: {problem}", path.display());
+    let text = read_text(path).map_err(|error| with_path(format!("{error:#}")))?;
+    steering::Schedule::parse(&text, &settings.nodes).map_err(with_path)
 }
 
 #[cfg(test)]

@@ -18,28 +18,28 @@ const NAME_BYTES_MAX: usize = 64;
 pub fn node_names(config: &TestConfig) -> Result<Vec<String>, String> {
     let names = match config.node_count {
         Some(count) => (0..count).map(|node| format!("n{node}")).collect(),
-        None => named(config)?,
+        None => explicit_names(config)?,
     };
     if NODES.is_exceeded_by(names.len()) {
         return Err(format!("{} nodes exceed the limit of {NODES}", names.len()));
     }
-    let mut known = BTreeSet::new();
-    if let Some(twice) = names.iter().find(|name| !known.insert(*name)) {
-        return Err(format!("node {twice:?} is named twice"));
+    let mut seen = BTreeSet::new();
+    if let Some(duplicate) = names.iter().find(|name| !seen.insert(*name)) {
+        return Err(format!("node {duplicate:?} is named twice"));
     }
-    names.iter().try_for_each(|name| accept(name))?;
+    names.iter().try_for_each(|name| validate_name(name))?;
     Ok(names)
 }
 
-fn named(config: &TestConfig) -> Result<Vec<String>, String> {
+fn explicit_names(config: &TestConfig) -> Result<Vec<String>, String> {
     let mut names = Vec::new();
     if let Some(file) = &config.nodes_file {
-        let place = file.display();
-        let text = read_text(file).map_err(|error| format!("--nodes-file {place}: {error:#}"))?;
-        names.extend(listed(&text).map(str::to_owned));
+        let path = file.display();
+        let text = read_text(file).map_err(|error| format!("--nodes-file {path}: {error:#}"))?;
+        names.extend(names_in_file(&text).map(str::to_owned));
         if names.is_empty() {
             return Err(format!(
-                "--nodes-file {place} names no nodes: expected one name on each line"
+                "--nodes-file {path} names no nodes: expected one name on each line"
             ));
         }
     }
@@ -62,25 +62,25 @@ fn named(config: &TestConfig) -> Result<Vec<String>, String> {
 
 /// Returns the names in a nodes file. Maelstrom expects one name per line. Eddy also accepts quotes, and spaces, commas
 /// or semicolons as separators. A line that begins with # is a comment.
-fn listed(text: &str) -> impl Iterator<Item = &str> {
+fn names_in_file(text: &str) -> impl Iterator<Item = &str> {
     let lines = text
         .lines()
         .filter(|line| !line.trim_start().starts_with('#'));
-    let separates = |c: char| c.is_whitespace() || c == ',' || c == ';';
-    let names = lines.flat_map(move |line| line.split(separates));
+    let is_separator = |c: char| c.is_whitespace() || c == ',' || c == ';';
+    let names = lines.flat_map(move |line| line.split(is_separator));
     let names = names.map(|name| name.trim_matches(['"', '\'']));
     names.filter(|name| !name.is_empty())
 }
 
 /// Rejects invalid names. The node's log and data directory are named after it, so a name must not escape the run
 /// directory.
-fn accept(name: &str) -> Result<(), String> {
-    let plain = |c: char| c.is_alphanumeric() || "-_.".contains(c);
+fn validate_name(name: &str) -> Result<(), String> {
+    let is_allowed = |c: char| c.is_alphanumeric() || "-_.".contains(c);
     let problem = if name.is_empty() {
         "it is empty"
     } else if name.len() > NAME_BYTES_MAX {
         "it is longer than 64 bytes"
-    } else if !name.chars().all(plain) || name.starts_with('.') {
+    } else if !name.chars().all(is_allowed) || name.starts_with('.') {
         "names consist of letters, digits, hyphens, underscores and dots, and do not begin with a dot"
     } else if is_client(name) {
         "names of the form c1 belong to clients"
@@ -110,7 +110,11 @@ mod tests {
             "n1;n2",
             "n1, n2",
         ] {
-            assert_eq!(listed(text).collect::<Vec<_>>(), ["n1", "n2"], "{text:?}");
+            assert_eq!(
+                names_in_file(text).collect::<Vec<_>>(),
+                ["n1", "n2"],
+                "{text:?}"
+            );
         }
     }
 
@@ -129,12 +133,12 @@ mod tests {
             ("c17", "clients"),
             ("lin-kv", "service"),
         ] {
-            let error = accept(name).expect_err(name);
+            let error = validate_name(name).expect_err(name);
             assert!(error.contains(problem), "{name:?}: {error}");
         }
         for name in ["n0", "c", "cat", "node-1.example", "Łódź"] {
-            assert_eq!(accept(name), Ok(()), "{name}");
+            assert_eq!(validate_name(name), Ok(()), "{name}");
         }
-        assert!(accept(&"n".repeat(65)).is_err());
+        assert!(validate_name(&"n".repeat(65)).is_err());
     }
 }

@@ -68,7 +68,7 @@ impl TestSpec {
     }
 
     /// Returns whether the run of a seed exercises both partitions and recovery. Always true without partitions.
-    pub fn is_tested_by(&self, seed: Seed) -> bool {
+    pub fn exercises_partitions(&self, seed: Seed) -> bool {
         let Settings {
             nodes, time_limit, ..
         } = &self.settings;
@@ -215,7 +215,7 @@ impl RunPlan<'_> {
         .preempt(self.preempt)
         .limit_messages(self.test.message_limit);
         plan.keeps_states = true;
-        Run::perform(plan, host, self.summary()).unless_failure(ends_all_runs)
+        Run::perform(plan, host, self.summary()).unless_failure(is_fatal_to_all_runs)
     }
 
     /// Performs the run in real time without storing it. Setting `is_canceled` ends the run like an interrupt.
@@ -229,7 +229,7 @@ impl RunPlan<'_> {
             keeps_states: true,
             ..self.for_runner()
         };
-        Run::perform(plan, host, self.summary()).unless_failure(ends_all_runs)
+        Run::perform(plan, host, self.summary()).unless_failure(is_fatal_to_all_runs)
     }
 
     /// Returns whether real-time nodes are asked to report their state.
@@ -259,12 +259,12 @@ impl RunPlan<'_> {
     /// every run.
     fn schedules(&self) -> Vec<Schedule> {
         let TestSpec { config, faults, .. } = self.test;
-        let mut named = config.timed_faults();
+        let mut timed_names = config.timed_faults();
         if self.sampled.is_some() {
-            named.retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
+            timed_names.retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
         }
         let adversary = config.adversary().filter(|_| self.sampled.is_none());
-        let timed = named
+        let timed = timed_names
             .iter()
             .map(|name| faults.find(name).expect("the test's faults exist"))
             .map(|spec| spec.schedule(config.nemesis_interval()));
@@ -346,7 +346,7 @@ impl RunPlan<'_> {
 }
 
 /// Returns whether a failure is unrelated to the nodes' behavior and makes further runs pointless.
-pub fn ends_all_runs(failure: &Error) -> bool {
+pub fn is_fatal_to_all_runs(failure: &Error) -> bool {
     let exhausted = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
     let lacks_resources = failure
         .chain()
@@ -413,7 +413,7 @@ mod tests {
         let tested = |options: &str| {
             let test = plan(&format!("-w echo --node-count 2 --time-limit 20 {options}")).unwrap();
             (1..=20)
-                .filter(|seed| test.is_tested_by(Seed(*seed)))
+                .filter(|seed| test.exercises_partitions(Seed(*seed)))
                 .count()
         };
         assert!((1..15).contains(&tested("--nemesis partition")));

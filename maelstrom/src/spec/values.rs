@@ -128,7 +128,7 @@ pub fn parse_label(text: &str) -> Result<String, String> {
 
 /// Rejects arguments that begin with a typographic dash. They are options copied from a web page, and would otherwise
 /// be passed to the node.
-pub fn refuse_dashes(arguments: &[String]) -> Result<(), String> {
+pub fn reject_typographic_dashes(arguments: &[String]) -> Result<(), String> {
     const DASHES: [(char, &str); 4] = [
         ('\u{2013}', "an en dash"),
         ('\u{2014}', "an em dash"),

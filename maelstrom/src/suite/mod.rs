@@ -23,7 +23,7 @@ use serde::{Deserialize, Deserializer};
 
 use eddy_bench::metrics::Metric;
 pub use programs::{directory_of_eddy, is_executable};
-pub use swarm::{Demands, Strategy};
+pub use swarm::{Requirements, Strategy};
 
 /// The built-in suites.
 const SUITES: &str = include_str!("../../suites.toml");

@@ -37,7 +37,7 @@ impl Strategy {
 }
 
 /// The cluster size and the faults that a solution must handle.
-pub struct Demands {
+pub struct Requirements {
     pub scale: Scale,
     /// The number of nodes in the suite.
     pub nodes: usize,
@@ -47,9 +47,9 @@ pub struct Demands {
     pub has_partitions: bool,
 }
 
-impl Demands {
+impl Requirements {
     /// Returns the sequence of strategies that successive seeds cycle through.
-    pub fn turns(&self) -> &'static [Strategy] {
+    pub fn rotation(&self) -> &'static [Strategy] {
         use Strategy::{Adversary as A, HighLoad as H, RandomFaults as R};
         let scale = self.scale;
         // The lengths are odd so that every strategy gets both odd and even seeds.
@@ -110,7 +110,7 @@ impl Demands {
     }
 
     fn faults_of(&self, strategy: Strategy) -> Vec<&str> {
-        let own: &[&str] = match strategy {
+        let strategy_faults: &[&str] = match strategy {
             Strategy::HighLoad | Strategy::NoFaults => return Vec::new(),
             Strategy::Adversary => &[Adversary::NAME],
             Strategy::RandomFaults if self.loses_messages() => &UNRELIABLE_NETWORK,
@@ -119,10 +119,10 @@ impl Demands {
         // The adversary injects the faults of an unreliable network itself.
         let is_covered = |fault: &str| {
             fault == Adversary::NAME
-                || own.contains(&fault)
+                || strategy_faults.contains(&fault)
                 || strategy == Strategy::Adversary && UNRELIABLE_NETWORK.contains(&fault)
         };
-        let mut faults = own.to_vec();
+        let mut faults = strategy_faults.to_vec();
         for fault in &self.faults {
             if !is_covered(fault) && !faults.contains(&fault.as_str()) {
                 faults.push(fault);
@@ -135,7 +135,7 @@ impl Demands {
 impl Suite {
     /// Returns whether this suite inherits the requirement to tolerate partitions from an earlier part of the same
     /// challenge.
-    pub fn follows_partitions(&self) -> bool {
+    pub fn inherits_partition_tolerance(&self) -> bool {
         let group = self.challenge_group();
         official_tests().iter().any(|other| {
             group.is_some()
@@ -153,17 +153,17 @@ mod tests {
     use super::*;
 
     /// Returns the faults of all strategies for five nodes.
-    fn faults(given: &[&str], has_partitions: bool) -> String {
-        let demands = Demands {
+    fn faults(requested: &[&str], has_partitions: bool) -> String {
+        let requirements = Requirements {
             scale: Scale::SMALL,
             nodes: 5,
-            faults: given.iter().map(ToString::to_string).collect(),
+            faults: requested.iter().map(ToString::to_string).collect(),
             has_partitions,
         };
-        let lists: BTreeSet<String> = demands
-            .turns()
+        let lists: BTreeSet<String> = requirements
+            .rotation()
             .iter()
-            .map(|strategy| demands.config(*strategy).faults().join(","))
+            .map(|strategy| requirements.config(*strategy).faults().join(","))
             .collect();
         Vec::from_iter(lists).join(" | ")
     }
@@ -183,10 +183,12 @@ mod tests {
     }
 
     #[test]
-    fn only_the_parts_after_one_with_partitions_follow_it() {
+    fn later_parts_inherit_the_partition_requirement() {
         let official = Suite::official();
-        let following = official.iter().filter(|suite| suite.follows_partitions());
-        let names = Vec::from_iter(following.map(Suite::short_name));
+        let inheriting = official
+            .iter()
+            .filter(|suite| suite.inherits_partition_tolerance());
+        let names = Vec::from_iter(inheriting.map(Suite::short_name));
         assert_eq!(names, ["3d", "3e", "6c"]);
     }
 }

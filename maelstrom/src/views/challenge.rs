@@ -52,10 +52,14 @@ impl Screen<'_> {
 
     fn details(&self, result: &SuiteResult) -> String {
         let assessment = result.assessment();
-        let shown = result.runs.get(result.witness().unwrap_or(0));
+        let featured_run = result.runs.get(result.witness().unwrap_or(0));
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrapped(reason, "")));
-        remarks.extend(shown.and_then(crash_details));
-        remarks.extend(shown.into_iter().flat_map(|run| run.log_lines.clone()));
+        remarks.extend(featured_run.and_then(crash_details));
+        remarks.extend(
+            featured_run
+                .into_iter()
+                .flat_map(|run| run.log_lines.clone()),
+        );
         if assessment == Assessment::Solved && !self.spec.config.faults().is_empty() {
             remarks.extend(Recoveries(&result.runs).confirmation().map(str::to_owned));
         }
@@ -72,17 +76,17 @@ impl Screen<'_> {
         )];
         parts.extend(self.metrics(result));
         let mut links = Vec::new();
-        if let Some(command) = shown
+        if let Some(command) = featured_run
             .and_then(|run| run.replay.as_ref())
             .filter(|_| assessment != Assessment::Solved)
         {
             links.push(vec!["replay:".to_owned(), command.clone()]);
         }
-        if let Some(report) = shown.and_then(RunResult::report) {
+        if let Some(report) = featured_run.and_then(RunResult::report) {
             links.push(vec!["report:".to_owned(), report.display().to_string()]);
         }
         links.extend(
-            self.next_steps(result, shown)
+            self.next_steps(result, featured_run)
                 .into_iter()
                 .map(|step| vec!["next:".to_owned(), step]),
         );
@@ -99,11 +103,11 @@ impl Screen<'_> {
         metrics.push(Metric::Ok);
         let comparisons = self.line.comparisons(&metrics);
         let has_limits = comparisons.iter().any(Comparison::has_limit);
-        let row = |[metric, own, limit, ours]: [String; 4]| {
+        let row = |[metric, yours, limit, ours]: [String; 4]| {
             if has_limits {
-                vec![metric, own, limit, ours]
+                vec![metric, yours, limit, ours]
             } else {
-                vec![metric, own, ours]
+                vec![metric, yours, ours]
             }
         };
         let header = ["worst run", "yours", "Fly.io's limit", "our solution"];
@@ -115,12 +119,12 @@ impl Screen<'_> {
     }
 
     /// Returns commands to run or files to read, each with its purpose as a shell comment.
-    fn next_steps(&self, result: &SuiteResult, shown: Option<&RunResult>) -> Vec<String> {
+    fn next_steps(&self, result: &SuiteResult, featured_run: Option<&RunResult>) -> Vec<String> {
         let (eddy, suite) = (this_program(), &self.line.suite);
         let program = program_options(&self.spec.config);
-        let directory = shown.and_then(|run| run.directory.as_ref());
+        let directory = featured_run.and_then(|run| run.directory.as_ref());
         let directory = directory.map(|path| quoted(&path.to_string_lossy()));
-        let on_run = |command: &str, purpose: &str| {
+        let command_for_run = |command: &str, purpose: &str| {
             directory
                 .as_ref()
                 .map(|directory| format!("{eddy} {command} {directory}  # {purpose}"))
@@ -156,22 +160,26 @@ impl Screen<'_> {
             Assessment::Inconclusive(_) if result.runs.iter().all(|run| run.is_valid_in_eddy) => {
                 vec![Some(protocol)]
             }
-            Assessment::Inconclusive(_) if shown.and_then(RunResult::metrics).is_some() => {
+            Assessment::Inconclusive(_) if featured_run.and_then(RunResult::metrics).is_some() => {
                 vec![Some(format!("{eddy} test {name} --seeds 20 {program}"))]
             }
             Assessment::Inconclusive(_) => {
                 vec![Some(format!("{eddy} test {name} --bench eddy {program}"))]
             }
             Assessment::NotSolved(_) if result.is_correct() => {
-                vec![on_run("traffic", "where the messages and the time go")]
+                vec![command_for_run(
+                    "traffic",
+                    "where the messages and the time go",
+                )]
             }
             Assessment::NotSolved(_) => {
                 let can_shrink = result.bench == Bench::Simulated
                     && !self.is_shrunk
-                    && shown.is_some_and(|run| !run.anomalies.is_empty() && !breaks_protocol(run));
+                    && featured_run
+                        .is_some_and(|run| !run.anomalies.is_empty() && !breaks_protocol(run));
                 let shrink =
                     format!("{eddy} test {name} --shrink {program}  # the smallest run that fails");
-                let messages = on_run("messages", "every message of the run")
+                let messages = command_for_run("messages", "every message of the run")
                     .filter(|_| result.bench != Bench::Maelstrom);
                 vec![messages, Some(if can_shrink { shrink } else { protocol })]
             }

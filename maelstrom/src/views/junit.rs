@@ -41,8 +41,12 @@ impl Case {
     }
 
     /// Returns the case of a run that has no verdict.
-    pub fn aborted(name: &str, why: &str) -> Case {
-        Case::new(name, Duration::ZERO, CaseOutcome::Error(why.to_owned()))
+    pub fn aborted(name: &str, failure_text: &str) -> Case {
+        Case::new(
+            name,
+            Duration::ZERO,
+            CaseOutcome::Error(failure_text.to_owned()),
+        )
     }
 
     /// Returns the test case for a run. `problem` is the reason for its failure, if any.
@@ -85,15 +89,15 @@ pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
     let mut cases = Vec::new();
     for result in results {
         let name = format!("{} on {}", result.suite.name, result.bench.name());
-        let doubt = match Assessment::of(&result.suite, &result.runs) {
-            Assessment::Inconclusive(reason) if !result.is_excused() => {
+        let inconclusive_reason = match Assessment::of(&result.suite, &result.runs) {
+            Assessment::Inconclusive(reason) if !result.is_excused_by_overload() => {
                 Some(format!("Inconclusive: {reason}"))
             }
             _ => None,
         };
-        cases.extend(result.runs.iter().enumerate().map(|(round, run)| {
-            let problem = result.shortfall(run).or(doubt.clone());
-            Case::of_run(&format!("{name}, run {}", round + 1), run, problem)
+        cases.extend(result.runs.iter().enumerate().map(|(run_index, run)| {
+            let problem = result.shortfall(run).or(inconclusive_reason.clone());
+            Case::of_run(&format!("{name}, run {}", run_index + 1), run, problem)
         }));
         if let Some(reason) = &result.skipped {
             cases.push(Case::new(
@@ -111,7 +115,7 @@ pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
     cases
 }
 
-/// Writes the report of the runs so far, if `path` is given. `began` is the start time of the first run.
+/// Writes the report of the runs so far, if `path` is given. `start_time` is when the first run began.
 ///
 /// # Errors
 ///
@@ -119,17 +123,17 @@ pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
 pub fn write(
     path: Option<&Path>,
     suite: &str,
-    began: &ZonedDateTime,
+    start_time: &ZonedDateTime,
     cases: &[Case],
 ) -> Result<()> {
     let Some(path) = path else {
         return Ok(());
     };
-    let text = xml(suite, began, cases);
+    let text = xml(suite, start_time, cases);
     std::fs::write(path, text).with_context(|| format!("--junit {}", path.display()))
 }
 
-fn xml(suite: &str, began: &ZonedDateTime, cases: &[Case]) -> String {
+fn xml(suite: &str, start_time: &ZonedDateTime, cases: &[Case]) -> String {
     let count = |matches: fn(&CaseOutcome) -> bool| {
         cases.iter().filter(|case| matches(&case.outcome)).count()
     };
@@ -141,20 +145,20 @@ fn xml(suite: &str, began: &ZonedDateTime, cases: &[Case]) -> String {
             errors=(count(|outcome| matches!(outcome, CaseOutcome::Error(_))))
             skipped=(count(|outcome| matches!(outcome, CaseOutcome::Skipped(_))))
             time=(seconds(cases.iter().map(|case| case.time).sum()))
-            timestamp=(began.strftime("%Y-%m-%dT%H:%M:%S")) hostname=(printable(&host_name())) {
+            timestamp=(start_time.strftime("%Y-%m-%dT%H:%M:%S")) hostname=(printable(&host_name())) {
             properties {}
             @for case in cases {
                 testcase classname=(printable(&class)) name=(printable(&case.name)) time=(seconds(case.time)) {
                     @match &case.outcome {
                         CaseOutcome::Passed => {}
-                        CaseOutcome::Failed(why) => {
-                            failure message=(first_line(why)) type="verdict" { (printable(why)) }
+                        CaseOutcome::Failed(failure_text) => {
+                            failure message=(first_line(failure_text)) type="verdict" { (printable(failure_text)) }
                         }
-                        CaseOutcome::Error(why) => {
-                            error message=(first_line(why)) type="broke-off" { (printable(why)) }
+                        CaseOutcome::Error(failure_text) => {
+                            error message=(first_line(failure_text)) type="broke-off" { (printable(failure_text)) }
                         }
-                        CaseOutcome::Skipped(why) => {
-                            skipped message=(first_line(why)) { (printable(why)) }
+                        CaseOutcome::Skipped(failure_text) => {
+                            skipped message=(first_line(failure_text)) { (printable(failure_text)) }
                         }
                     }
                 }
@@ -169,8 +173,8 @@ fn xml(suite: &str, began: &ZonedDateTime, cases: &[Case]) -> String {
     )
 }
 
-fn first_line(why: &str) -> String {
-    printable(why.lines().next().unwrap_or_default())
+fn first_line(failure_text: &str) -> String {
+    printable(failure_text.lines().next().unwrap_or_default())
 }
 
 /// Returns the host name, or `localhost` if it is unknown, as the schema requires.
@@ -215,8 +219,8 @@ mod tests {
                 CaseOutcome::Skipped("no kill".to_owned()),
             ),
         ];
-        let began: ZonedDateTime = "2026-11-25T18:30:00+00:00[UTC]".parse().unwrap();
-        let text = xml("echo & co", &began, &cases);
+        let start_time: ZonedDateTime = "2026-11-25T18:30:00+00:00[UTC]".parse().unwrap();
+        let text = xml("echo & co", &start_time, &cases);
         let document = roxmltree::Document::parse(&text).unwrap();
         let suite = document.root_element();
         let counts = ["tests", "failures", "errors", "skipped"].map(|name| suite.attribute(name));

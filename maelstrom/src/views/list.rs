@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value as Json, json};
 
 use crate::report::RunRecord;
-use crate::results::{Metric, StoredRun, exported_status, shown};
+use crate::results::{Metric, StoredRun, exported_status, number_or_dash};
 use crate::table::Table;
 
 /// Returns a line for each run, with the cause of any failure. `hidden` is the number of older runs that are omitted.
@@ -38,10 +38,10 @@ fn cells(path: &Path, run: &StoredRun) -> [String; 7] {
     let label = record.and_then(|record| record.label.clone());
     [
         path.display().to_string(),
-        run.shown_status(),
+        run.display_status(),
         run.operations
             .map_or("–".to_owned(), |count| count.to_string()),
-        shown(&Metric::Ok, run.metric(&Metric::Ok)),
+        number_or_dash(&Metric::Ok, run.metric(&Metric::Ok)),
         label.unwrap_or("–".to_owned()),
         run.program.clone(),
         record

@@ -36,16 +36,16 @@ pub fn seconds(micros: i64) -> f64 {
 
 fn text_line(table: &MessageTable, row: &MessageRow) -> String {
     let [src, dest] = table.ends(row);
-    let took = match row.received_us {
+    let delay_or_fate = match row.received_us {
         Some(at) => format!("{:>9.3} ms", (at - row.sent_us) as f64 / 1000.0),
         None => format!("{:>12}", fate(row)),
     };
-    let copies = if row.is_duplicated { " twice" } else { "" };
+    let duplicate_note = if row.is_duplicated { " twice" } else { "" };
     let operation = row
         .operation
         .map_or(String::new(), |index| format!(" (operation {index})"));
     format!(
-        "{:>7} {:>11.6} s {took}  {src} → {dest}{copies}  {}{operation}",
+        "{:>7} {:>11.6} s {delay_or_fate}  {src} → {dest}{duplicate_note}  {}{operation}",
         row.id,
         seconds(row.sent_us),
         table.body(row)
@@ -116,7 +116,7 @@ mod tests {
 "#;
 
     #[test]
-    fn line_shows_times_ends_body_and_operation() {
+    fn line_shows_times_endpoints_body_and_operation() {
         let table = MessageTable::read(LOG.as_bytes()).unwrap();
         assert_eq!(
             text_line(&table, &table.rows[0]),

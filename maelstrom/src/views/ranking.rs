@@ -79,8 +79,10 @@ impl Ranking {
             entry.map(|entry| entry.result.bench)
         };
         let ours = bench(false).unwrap_or(Bench::Simulated);
-        let place = match bench(true).filter(|&own| own != ours) {
-            Some(own) => format!("yours {} and ours {}", own.phrase(), ours.phrase()),
+        let harness_phrase = match bench(true).filter(|&users_bench| users_bench != ours) {
+            Some(users_bench) => {
+                format!("yours {} and ours {}", users_bench.phrase(), ours.phrase())
+            }
             None => ours.phrase().to_owned(),
         };
         let runs = counted(
@@ -91,7 +93,7 @@ impl Ranking {
                 .unwrap_or(0),
             "run",
         );
-        format!("Median and range of {runs} per program, {place}.")
+        format!("Median and range of {runs} per program, {harness_phrase}.")
     }
 
     fn with_limits(&self) -> impl Iterator<Item = &Suite> {
@@ -172,7 +174,8 @@ impl Ranking {
         reasons
     }
 
-    /// Returns the chart, with msgs/op on the x axis and a panel for each latency. A program without metrics has no point.
+    /// Returns the chart, with msgs/op on the x axis and a panel for each latency. A program without metrics has no
+    /// point.
     pub fn to_svg(&self) -> String {
         let [msgs_per_op, latencies @ ..] = &Metric::MAIN;
         let point = |entry: &Entry| {

@@ -37,10 +37,10 @@ impl Recoveries<'_> {
             (RecoveryStatus::Stuck, "stuck"),
             (RecoveryStatus::Lost, "with lost values"),
         ]
-        .map(|(status, words)| (self.count(status), words))
+        .map(|(status, label)| (self.count(status), label))
         .into_iter()
         .filter(|(count, _)| *count > 0)
-        .map(|(count, words)| format!("{} {words}", counted(count, "run")));
+        .map(|(count, label)| format!("{} {label}", counted(count, "run")));
         let mut text = format!(
             "Recovery: {}. The worst recovery time was {:.1} s (seed {seed}).",
             list(counts),
@@ -63,15 +63,15 @@ impl Recoveries<'_> {
 
     /// Returns a line for each kind of note, with its first example.
     pub fn notes(&self) -> impl Iterator<Item = String> {
-        NOTES.into_iter().filter_map(|(kind, words)| {
-            let mut noted = self
+        NOTES.into_iter().filter_map(|(kind, label)| {
+            let mut affected_runs = self
                 .0
                 .iter()
                 .filter_map(|run| Some((run.seed?, run.warning(kind)?)));
-            let (seed, warning) = noted.next()?;
-            let runs = counted(1 + noted.count(), "run");
+            let (seed, warning) = affected_runs.next()?;
+            let runs = counted(1 + affected_runs.count(), "run");
             Some(format!(
-                "note: {words} in {runs}. Seed {seed}: {}",
+                "note: {label} in {runs}. Seed {seed}: {}",
                 warning.first
             ))
         })
@@ -94,12 +94,14 @@ impl Recoveries<'_> {
         })
     }
 
-    fn known(&self) -> impl Iterator<Item = &Recovery> {
+    fn checked_recoveries(&self) -> impl Iterator<Item = &Recovery> {
         self.0.iter().filter_map(|run| run.recovery.as_ref())
     }
 
     fn count(&self, status: RecoveryStatus) -> usize {
-        self.known().filter(|it| it.status == status).count()
+        self.checked_recoveries()
+            .filter(|it| it.status == status)
+            .count()
     }
 
     /// Returns the longest recovery time among the runs that recovered, and the first seed with that time.
@@ -114,7 +116,8 @@ impl Recoveries<'_> {
     }
 
     fn failovers(&self) -> impl Iterator<Item = &Failover> {
-        self.known().flat_map(|recovery| &recovery.failovers)
+        self.checked_recoveries()
+            .flat_map(|recovery| &recovery.failovers)
     }
 
     fn failover_times(&self) -> impl Iterator<Item = Duration> {

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use super::challenge::unquoted_warnings;
 use super::json::of_runs;
 use super::note_assessment;
-use crate::results::{Assessment, Bench, Metric, Reference, SuiteResult, bound, shown};
+use crate::results::{Assessment, Bench, Metric, Reference, SuiteResult, bound, number_or_dash};
 use crate::suite::Suite;
 use crate::table::{Table, wrapped};
 
@@ -50,11 +50,11 @@ impl Comparison {
         let metric = &self.metric;
         [
             metric.name().to_owned(),
-            shown(metric, self.own),
+            number_or_dash(metric, self.own),
             self.limit
                 .map(|limit| bound(metric, limit))
                 .unwrap_or_default(),
-            shown(metric, self.ours),
+            number_or_dash(metric, self.ours),
         ]
     }
 }

@@ -17,10 +17,10 @@ use crate::spec::{RunPlan, TestSpec};
 use crate::table::{Table, aligned};
 
 /// The maximum number of seeds listed on a line.
-const SEEDS_SHOWN: usize = 8;
+const MAX_LISTED_SEEDS: usize = 8;
 
 /// The maximum number of explanation lines to show. The stored run has the rest.
-const LINES_SHOWN: usize = 6;
+const MAX_EXPLANATION_LINES: usize = 6;
 
 /// The maximum length of an explanation line, in characters.
 const LINE_CHARS_MAX: usize = 600;
@@ -265,9 +265,9 @@ fn anomaly_lines(name: &str, seeds: &[&RunResult]) -> String {
     let first = seeds[0];
     let mut lines = vec![format!("{name}: {}", seed_list(seeds))];
     let explanation = explanation(first).unwrap_or_default();
-    let shown = explanation.lines().take(LINES_SHOWN);
-    lines.extend(shown.map(|line| cut_off(line, LINE_CHARS_MAX)));
-    if explanation.lines().count() > LINES_SHOWN {
+    let excerpt = explanation.lines().take(MAX_EXPLANATION_LINES);
+    lines.extend(excerpt.map(|line| cut_off(line, LINE_CHARS_MAX)));
+    if explanation.lines().count() > MAX_EXPLANATION_LINES {
         lines.push("…".to_owned());
     }
     lines.extend(
@@ -286,13 +286,13 @@ fn anomaly_lines(name: &str, seeds: &[&RunResult]) -> String {
 
 /// Returns the number of seeds and the first ones: `3 seeds (4, 17, 20)`.
 fn seed_list(seeds: &[&RunResult]) -> String {
-    let shown = seeds
+    let listed = seeds
         .iter()
-        .take(SEEDS_SHOWN)
+        .take(MAX_LISTED_SEEDS)
         .filter_map(|result| result.seed);
-    let mut shown: Vec<String> = shown.map(|seed| seed.to_string()).collect();
-    if seeds.len() > SEEDS_SHOWN {
-        shown.push("…".to_owned());
+    let mut listed: Vec<String> = listed.map(|seed| seed.to_string()).collect();
+    if seeds.len() > MAX_LISTED_SEEDS {
+        listed.push("…".to_owned());
     }
-    format!("{} ({})", counted(seeds.len(), "seed"), shown.join(", "))
+    format!("{} ({})", counted(seeds.len(), "seed"), listed.join(", "))
 }

@@ -9,7 +9,7 @@ use eddy_bench::text::counted;
 
 use super::note_assessment;
 use crate::check::Verdict;
-use crate::results::{Assessment, Metric, RunResult, SuiteResult, bound, shown};
+use crate::results::{Assessment, Metric, RunResult, SuiteResult, bound, number_or_dash};
 use crate::suite::{GoalUse, Suite};
 use crate::table::{LINE_WIDTH, Table, wrapped};
 
@@ -76,9 +76,9 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
 
 /// Returns the metrics that have targets, and the first `main_count` main metrics. The success rate is included only if
 /// it has a limit or is below 1.
-fn metrics(group: &[&SuiteResult], usual: usize) -> Vec<Metric> {
-    let mut metrics: BTreeSet<&Metric> = group.iter().flat_map(|it| targeted(it)).collect();
-    metrics.extend(&Metric::MAIN[..usual]);
+fn metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
+    let mut metrics: BTreeSet<&Metric> = group.iter().flat_map(|it| targeted_metrics(it)).collect();
+    metrics.extend(&Metric::MAIN[..main_count]);
     let is_notable = |result: &&SuiteResult| {
         result.suite.limits.contains_key(&Metric::Ok)
             || result.worst(&Metric::Ok).is_some_and(|ok| ok < 1.0)
@@ -91,7 +91,7 @@ fn metrics(group: &[&SuiteResult], usual: usize) -> Vec<Metric> {
     metrics.into_iter().cloned().collect()
 }
 
-fn targeted(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
+fn targeted_metrics(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
     let suite = &result.suite;
     let goals = suite
         .goals
@@ -110,16 +110,16 @@ struct Columns {
 impl Columns {
     /// Returns the columns for the results of one program among `all`, with as many metrics as fit on a line.
     fn fitting(group: &[&SuiteResult], all: &[SuiteResult]) -> Columns {
-        let with_usual = |count: usize| Columns {
+        let with_main_metrics = |count: usize| Columns {
             metrics: metrics(group, count),
             has_bench: all.iter().any(|it| it.bench != all[0].bench),
             has_flags: group.iter().any(|it| !it.suite.args.is_empty()),
         };
         (1..=Metric::MAIN.len())
             .rev()
-            .map(with_usual)
+            .map(with_main_metrics)
             .find(|columns| columns.table(group).width() <= LINE_WIDTH)
-            .unwrap_or_else(|| with_usual(1))
+            .unwrap_or_else(|| with_main_metrics(1))
     }
 
     fn header(&self) -> Vec<&str> {
@@ -162,7 +162,7 @@ fn cell(result: &SuiteResult, metric: &Metric) -> String {
             ""
         }
     };
-    let mut text = shown(metric, value);
+    let mut text = number_or_dash(metric, value);
     if let Some(&limit) = suite.limits.get(metric) {
         text += &format!(" {}{}", bound(metric, limit), mark(limit));
     }
@@ -225,8 +225,10 @@ fn legend(results: &[SuiteResult]) -> String {
     };
     let mut sentences = match (counts().min().unwrap_or(1), counts().max().unwrap_or(1)) {
         (_, 1) => Vec::new(),
-        (least, most) if least == most => vec![format!("Worst of {}.", counted(most, "run"))],
-        (least, most) => vec![format!("Worst of {least} to {most} runs.")],
+        (min_runs, max_runs) if min_runs == max_runs => {
+            vec![format!("Worst of {}.", counted(max_runs, "run"))]
+        }
+        (min_runs, max_runs) => vec![format!("Worst of {min_runs} to {max_runs} runs.")],
     };
     if results.iter().any(|it| !it.suite.limits.is_empty()) {
         sentences.push("Fly.io's limit follows ≤ or ≥.".to_owned());
@@ -248,28 +250,29 @@ fn legend(results: &[SuiteResult]) -> String {
 
 /// Returns the outcome of all suites in one line.
 fn summary(results: &[SuiteResult]) -> String {
-    let ran: Vec<&SuiteResult> = results.iter().filter(|it| it.skipped.is_none()).collect();
-    let met = ran.iter().filter(|it| it.is_met()).count();
-    let mut line = format!("{met} of {} met", ran.len());
-    if let Some(first) = ran
+    let executed: Vec<&SuiteResult> = results.iter().filter(|it| it.skipped.is_none()).collect();
+    let met = executed.iter().filter(|it| it.is_met()).count();
+    let mut line = format!("{met} of {} met", executed.len());
+    if let Some(first) = executed
         .first()
-        .filter(|first| ran.iter().all(|it| it.bench == first.bench))
+        .filter(|first| executed.iter().all(|it| it.bench == first.bench))
     {
         line += &format!(" {}", first.bench.phrase());
     }
     let count = |name: &str| {
-        ran.iter()
+        executed
+            .iter()
             .filter(|it| !it.is_met() && it.assessment().name() == name)
             .count()
     };
-    for (count, what) in [
+    for (count, label) in [
         (count("not solved"), "not solved"),
         (count("inconclusive"), "inconclusive"),
         (count("solved"), "missed only our goal"),
-        (results.len() - ran.len(), "skipped"),
+        (results.len() - executed.len(), "skipped"),
     ] {
         if count > 0 {
-            line += &format!(", {count} {what}");
+            line += &format!(", {count} {label}");
         }
     }
     line + "."
@@ -284,13 +287,13 @@ mod tests {
 
     #[test]
     fn limits_goals_and_flags_are_on_the_line_of_their_suite() {
-        let mut shown = SuiteResult::example_3d(&[1.37]);
-        shown.suite.goal_use = GoalUse::Shown;
-        shown.suite.args = vec!["--profile".to_owned(), "frugal".to_owned()];
+        let mut with_shown_goal = SuiteResult::example_3d(&[1.37]);
+        with_shown_goal.suite.goal_use = GoalUse::Shown;
+        with_shown_goal.suite.args = vec!["--profile".to_owned(), "frugal".to_owned()];
         let results = [
             SuiteResult::example_3d(&[1.04, 53.2]),
             SuiteResult::example_3d(&[1.2]),
-            shown,
+            with_shown_goal,
         ];
         expect![[r#"
             suite         verdict  msgs/op               median ms  max ms              flags

@@ -17,7 +17,7 @@ use crate::suite::Strategy;
 use crate::table::{Table, aligned, wrapped};
 
 /// The factor by which the suggested follow-up search multiplies the number of seeds.
-const LONGER: u64 = 10;
+const LONGER_SEARCH_FACTOR: u64 = 10;
 
 /// The result of a swarm, with the command that started it.
 pub struct SwarmScreen<'a> {
@@ -47,10 +47,10 @@ struct Coverage {
 impl Coverage {
     fn add(&mut self, plan: &RunPlan<'_>, run: &RunResult) {
         let (settings, is_first) = (&plan.settings, self.runs == 0);
-        let widen = |[least, most]: [usize; 2], value: usize| {
+        let widen = |[low, high]: [usize; 2], value: usize| {
             [
-                if is_first { value } else { least.min(value) },
-                most.max(value),
+                if is_first { value } else { low.min(value) },
+                high.max(value),
             ]
         };
         let nodes = settings.nodes.len();
@@ -67,7 +67,7 @@ impl Coverage {
 impl SwarmScreen<'_> {
     /// Prints the assessment. Unless `is_brief`, also prints the coverage and the next steps.
     pub fn print(&self, is_brief: bool) {
-        let (colour, answer) = match self.result.assessment() {
+        let (colour, status) = match self.result.assessment() {
             Assessment::Solved => (Colour::Green, "NO BUG FOUND"),
             Assessment::NotSolved(_) => (Colour::Red, "NOT SOLVED"),
             Assessment::Inconclusive(_) => (Colour::Yellow, "INCONCLUSIVE"),
@@ -81,7 +81,7 @@ impl SwarmScreen<'_> {
             "in real time".to_owned()
         };
         let headline = format!(
-            "{} under the swarm: {answer} ({} in {:.0} s, {clock})",
+            "{} under the swarm: {status} ({} in {:.0} s, {clock})",
             self.name,
             counted(self.result.runs.len(), "run"),
             self.wall_time.as_secs_f64()
@@ -96,18 +96,21 @@ impl SwarmScreen<'_> {
     /// Returns the result as JSON.
     pub fn to_json(&self) -> Json {
         let assessment = self.result.assessment();
-        let strategies = self.coverage().into_iter().map(|(strategy, covered)| {
-            json!({
-                "strategy": strategy.name(),
-                "runs": covered.runs,
-                "preempted": covered.preempted,
-                "nodes": covered.nodes,
-                "clients-per-node": covered.clients_per_node,
-                "latency-ms": covered.latency_ms,
-                "operations": covered.operations,
-                "faults": covered.faults,
-            })
-        });
+        let strategies = self
+            .coverage()
+            .into_iter()
+            .map(|(strategy, strategy_coverage)| {
+                json!({
+                    "strategy": strategy.name(),
+                    "runs": strategy_coverage.runs,
+                    "preempted": strategy_coverage.preempted,
+                    "nodes": strategy_coverage.nodes,
+                    "clients-per-node": strategy_coverage.clients_per_node,
+                    "latency-ms": strategy_coverage.latency_ms,
+                    "operations": strategy_coverage.operations,
+                    "faults": strategy_coverage.faults,
+                })
+            });
         let failure = self.witness().map(|run| {
             json!({
                 "seed": run.seed,
@@ -194,11 +197,11 @@ impl SwarmScreen<'_> {
     }
 
     fn coverage_text(&self) -> String {
-        let range = |[least, most]: [usize; 2]| {
-            if least == most {
-                least.to_string()
+        let range = |[low, high]: [usize; 2]| {
+            if low == high {
+                low.to_string()
             } else {
-                format!("{least} to {most}")
+                format!("{low} to {high}")
             }
         };
         let mut table = Table::new([
@@ -211,17 +214,17 @@ impl SwarmScreen<'_> {
             "operations",
         ]);
         let mut faults: Vec<String> = Vec::new();
-        for (strategy, covered) in self.coverage() {
+        for (strategy, strategy_coverage) in self.coverage() {
             table.push([
                 strategy.name().to_owned(),
-                covered.runs.to_string(),
-                covered.preempted.to_string(),
-                range(covered.nodes),
-                range(covered.clients_per_node),
-                range(covered.latency_ms),
-                covered.operations.to_string(),
+                strategy_coverage.runs.to_string(),
+                strategy_coverage.preempted.to_string(),
+                range(strategy_coverage.nodes),
+                range(strategy_coverage.clients_per_node),
+                range(strategy_coverage.latency_ms),
+                strategy_coverage.operations.to_string(),
             ]);
-            faults.extend(covered.faults);
+            faults.extend(strategy_coverage.faults);
         }
         faults.sort();
         faults.dedup();
@@ -262,8 +265,8 @@ impl SwarmScreen<'_> {
                 links.push(("next:", format!("{shrink}  # the smallest run that fails")));
             }
         } else if let Some(last) = last_seed.filter(|_| !self.result.is_incomplete()) {
-            let more = LONGER * self.result.runs.len() as u64;
-            let (from, to) = (last.saturating_add(1), last.saturating_add(more));
+            let extra_seeds = LONGER_SEARCH_FACTOR * self.result.runs.len() as u64;
+            let (from, to) = (last.saturating_add(1), last.saturating_add(extra_seeds));
             let flags = if self.is_simulated() {
                 "--swarm"
             } else {

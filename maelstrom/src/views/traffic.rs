@@ -190,35 +190,32 @@ fn facts(traffic: &Traffic) -> Vec<Vec<String>> {
         .collect()
 }
 
-fn value_facts(spread: &ValueStats) -> Vec<(&'static str, String)> {
-    let share = |count: usize| percent(count, spread.deliveries);
-    let mut known = format!(
+fn value_facts(stats: &ValueStats) -> Vec<(&'static str, String)> {
+    let share = |count: usize| percent(count, stats.deliveries);
+    let mut already_known = format!(
         "{} of the values that arrived",
-        share(spread.duplicates + spread.resent)
+        share(stats.duplicates + stats.resent)
     );
-    if spread.resent > 0 {
-        known += &format!("; {} from the same sender again", share(spread.resent));
+    if stats.resent > 0 {
+        already_known += &format!("; {} from the same sender again", share(stats.resent));
     }
     let per_message = format!(
         "{:.1} in the {} messages that delivered any",
-        spread.per_message(),
-        spread.carriers
+        stats.per_message(),
+        stats.carriers
     );
     let mut facts = vec![
         ("values per message", per_message),
-        ("already known", known),
+        ("already known", already_known),
         (
             "links with values",
-            format!(
-                "{}; a spanning tree has {}",
-                spread.links, spread.tree_links
-            ),
+            format!("{}; a spanning tree has {}", stats.links, stats.tree_links),
         ),
     ];
-    if spread.incomplete > 0 {
+    if stats.incomplete > 0 {
         let count = format!(
             "{} of {} values never reached every node",
-            spread.incomplete, spread.values
+            stats.incomplete, stats.values
         );
         facts.push(("incomplete", count));
     }

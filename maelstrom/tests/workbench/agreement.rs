@@ -66,9 +66,9 @@ impl TestDirectory {
 
     /// Creates a directory in which even root cannot write to the store.
     fn without_store() -> TestDirectory {
-        let place = TestDirectory::new();
-        place.write("store", "");
-        place
+        let test_dir = TestDirectory::new();
+        test_dir.write("store", "");
+        test_dir
     }
 
     fn write(&self, file: &str, text: &str) {
@@ -173,23 +173,23 @@ fn commands_agree_on_seeds_assessment_and_exit_code() {
             ..
         } = case;
         let name = format!("challenge {challenge} {flaw} {}", case.shard);
-        let place = TestDirectory {
+        let test_dir = TestDirectory {
             shard: case.shard,
             ..TestDirectory::new()
         };
-        place.write("scorecard.toml", &format!("{challenge} = './node {flaw}'"));
+        test_dir.write("scorecard.toml", &format!("{challenge} = './node {flaw}'"));
         let seeds = format!("--seeds {seed_count}");
-        let answers = [
+        let outputs = [
             format!("test {challenge} --bin node {seeds} --json -- {flaw}"),
             format!("scorecard --only {challenge} {seeds} --json"),
             format!("suite {challenge} --bin node {seeds} --json suite.json -- -- {flaw}"),
             format!("test {options} --bin node {seeds} --json -- {flaw}"),
         ]
-        .map(|command| place.eddy(&command));
-        assert_eq!(answers.each_ref().map(|it| it.code), case.codes, "{name}");
+        .map(|command| test_dir.eddy(&command));
+        assert_eq!(outputs.each_ref().map(|it| it.code), case.codes, "{name}");
 
-        let [test, scorecard, _, workload] = &answers;
-        let suite: Json = serde_json::from_str(&place.read("suite.json")).unwrap();
+        let [test, scorecard, _, workload] = &outputs;
+        let suite: Json = serde_json::from_str(&test_dir.read("suite.json")).unwrap();
         let assessed = [
             &test.json()["challenges"][0],
             &scorecard.json()["challenges"][0],
@@ -203,12 +203,12 @@ fn commands_agree_on_seeds_assessment_and_exit_code() {
             let seeds: Json = runs.iter().map(|run| run["seed"].clone()).collect();
             assert_eq!(seeds, json!(case.seeds), "{name}: {result}");
         }
-        assert_eq!(place.read("shards.jsonl").lines().count(), 4, "{name}");
+        assert_eq!(test_dir.read("shards.jsonl").lines().count(), 4, "{name}");
 
         // Only challenges with several solutions have a ranking. `rank` deliberately exits with 0, because it is not a
         // test.
         if case.test == COUNTER {
-            let rank = place.eddy(&format!(
+            let rank = test_dir.eddy(&format!(
                 "rank {challenge} --bin node {seeds} --json -- {flaw}"
             ));
             assert_eq!(
@@ -222,21 +222,21 @@ fn commands_agree_on_seeds_assessment_and_exit_code() {
 }
 
 #[test]
-fn unwritable_store_is_never_the_fault_of_the_node() {
+fn unwritable_store_is_never_blamed_on_the_node() {
     if !can_simulate() {
         return;
     }
-    let place = TestDirectory::without_store();
-    place.write("scorecard.toml", "1 = './node'");
+    let test_dir = TestDirectory::without_store();
+    test_dir.write("scorecard.toml", "1 = './node'");
     for command in [
         "test 1 --bin node",
         "test -w echo --bin node --simulate",
         "suite 1 --bin node --simulate --json suite.json",
         "scorecard --only 1 --bench eddy",
     ] {
-        let answer = place.eddy(command);
-        let text = (answer.stdout + &answer.stderr).to_lowercase();
-        assert_eq!(answer.code, 255, "{command}: {text}");
+        let command_output = test_dir.eddy(command);
+        let text = (command_output.stdout + &command_output.stderr).to_lowercase();
+        assert_eq!(command_output.code, 255, "{command}: {text}");
         assert!(
             text.contains("cannot store the run") && !text.contains("not solved"),
             "{command}: {text}"
@@ -249,17 +249,17 @@ fn unwritable_store_does_not_hide_an_anomaly() {
     if !can_simulate() {
         return;
     }
-    let place = TestDirectory::without_store();
-    let small = "--bin node --node-count 2 --rate 10 --time-limit 2 --seeds 1 --json";
-    let swarm = place.eddy(&format!("test 4 --swarm {small}"));
-    let seeds = place.eddy(&format!("test -w g-counter {small}"));
+    let test_dir = TestDirectory::without_store();
+    let small_test = "--bin node --node-count 2 --rate 10 --time-limit 2 --seeds 1 --json";
+    let swarm = test_dir.eddy(&format!("test 4 --swarm {small_test}"));
+    let seeds = test_dir.eddy(&format!("test -w g-counter {small_test}"));
     let found = [&swarm.json()["failure"], &seeds.json()["anomalies"][0]];
-    for (answer, failure) in [&swarm, &seeds].into_iter().zip(found) {
-        assert_eq!(answer.code, 1);
+    for (command_output, failure) in [&swarm, &seeds].into_iter().zip(found) {
+        assert_eq!(command_output.code, 1);
         assert!(
-            answer.stderr.contains("seed 1 has no report"),
+            command_output.stderr.contains("seed 1 has no report"),
             "{}",
-            answer.stderr
+            command_output.stderr
         );
         assert!(
             failure["explanation"].as_str().unwrap().contains("read"),
@@ -274,26 +274,26 @@ fn swarm_fails_a_cluster_that_refuses_requests_even_without_faults() {
         return;
     }
     let search = "test 1 --swarm --bin node --node-count 6 --rate 20 --seeds 10 --json -- refuses-in-large-clusters";
-    let answer = TestDirectory::new().eddy(search);
+    let command_output = TestDirectory::new().eddy(search);
     assert_eq!(
-        answer.json()["assessment"],
+        command_output.json()["assessment"],
         "not solved",
         "{}",
-        answer.stdout
+        command_output.stdout
     );
 }
 
 #[test]
-fn user_faults_lift_unachievable_availability_requirements() {
+fn faults_that_stop_nodes_remove_the_availability_requirement() {
     if !can_simulate() {
         return;
     }
-    let place = TestDirectory::new();
+    let test_dir = TestDirectory::new();
     let replay = |arguments: &str| {
-        let answer = place.eddy(&format!(
+        let command_output = test_dir.eddy(&format!(
             "test {arguments} --bin node --seeds 1 --time-limit 1 --json -- crashes"
         ));
-        let json = answer.json();
+        let json = command_output.json();
         let commands = [
             &json["failure"]["replay"],
             &json["challenges"][0]["runs"][0]["command"],

@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-use crate::comparing::{can_simulate, eddy, workplace};
+use crate::comparing::{can_simulate, eddy, test_directory};
 
 /// Runs its arguments under a seccomp filter that denies ptrace, as a container does.
 const WITHOUT_PTRACE: &str = r#"
@@ -23,8 +23,8 @@ assert libc.prctl(38, 1, 0, 0, 0) == 0 and libc.prctl(22, 2, program, 0, 0) == 0
 os.execv(sys.argv[1], sys.argv[1:])
 "#;
 
-fn read(place: &TempDir, file: &str) -> String {
-    fs::read_to_string(place.path().join(file)).unwrap()
+fn read(dir: &TempDir, file: &str) -> String {
+    fs::read_to_string(dir.path().join(file)).unwrap()
 }
 
 fn json(text: &str) -> Json {
@@ -36,42 +36,42 @@ fn warning_that_proves_a_bug_is_not_solved_in_any_command() {
     if !can_simulate() {
         return;
     }
-    let place = workplace();
+    let dir = test_directory();
     fs::write(
-        place.path().join("scorecard.toml"),
+        dir.path().join("scorecard.toml"),
         "1 = 'maelstrom-echo noisy'",
     )
     .unwrap();
-    let card = json(&eddy(&place, "scorecard --only 1 --seeds 2 --json", 1));
+    let card = json(&eddy(&dir, "scorecard --only 1 --seeds 2 --json", 1));
     let reason = card["challenges"][0]["reason"].as_str().unwrap();
     assert!(reason.contains("a warning proves a bug"), "{reason}");
 
     let test = json(&eddy(
-        &place,
+        &dir,
         "test 1 --bin maelstrom-echo --seeds 2 --json --label Ann -- noisy",
         1,
     ));
     assert_eq!(test["challenges"][0]["reason"], reason);
     let suite =
         "suite 1 --bin maelstrom-echo --json out.json --junit out.xml -- --seeds 2 -- noisy";
-    assert!(eddy(&place, suite, 1).contains("NOT MET"));
-    assert_eq!(json(&read(&place, "out.json"))[0]["reason"], reason);
-    assert!(read(&place, "out.xml").contains("tests=\"2\" failures=\"2\""));
-    assert!(eddy(&place, "list", 0).contains("a warning proves a bug"));
-    assert!(eddy(&place, "compare store/latest store/latest", 0).contains("1 not solved"));
+    assert!(eddy(&dir, suite, 1).contains("NOT MET"));
+    assert_eq!(json(&read(&dir, "out.json"))[0]["reason"], reason);
+    assert!(read(&dir, "out.xml").contains("tests=\"2\" failures=\"2\""));
+    assert!(eddy(&dir, "list", 0).contains("a warning proves a bug"));
+    assert!(eddy(&dir, "compare store/latest store/latest", 0).contains("1 not solved"));
 
     // A plain test keeps Maelstrom's exit code and last line.
     for runs in ["--simulate", "--seeds 1"] {
         let plain = format!(
             "test -w echo --node-count 1 --time-limit 2 --bin maelstrom-echo --junit out.xml {runs} -- noisy"
         );
-        let output = eddy(&place, &plain, 0);
+        let output = eddy(&dir, &plain, 0);
         let last: Vec<&str> = output.lines().rev().take(2).collect();
         assert!(
             last[0].starts_with("Everything looks good!") && last[1].starts_with("NOT SOLVED"),
             "{output}"
         );
-        assert!(read(&place, "out.xml").contains("failures=\"1\""));
+        assert!(read(&dir, "out.xml").contains("failures=\"1\""));
     }
 }
 
@@ -80,9 +80,9 @@ fn unsolved_challenge_fits_on_a_screen_and_its_replay_fails_too() {
     if !can_simulate() {
         return;
     }
-    let place = workplace();
+    let dir = test_directory();
     let screen = eddy(
-        &place,
+        &dir,
         "test --bin maelstrom-broadcast 3c --seeds 1 --node-count 2 --time-limit 4 --nemesis-interval 1",
         1,
     );
@@ -96,7 +96,7 @@ fn unsolved_challenge_fits_on_a_screen_and_its_replay_fails_too() {
     let replay = screen
         .lines()
         .find_map(|line| line.strip_prefix("replay:  eddy "));
-    assert!(eddy(&place, replay.unwrap(), 1).contains("INVALID"));
+    assert!(eddy(&dir, replay.unwrap(), 1).contains("INVALID"));
 }
 
 #[test]
@@ -104,12 +104,12 @@ fn machine_without_ptrace_runs_in_real_time_unless_simulation_is_requested() {
     if !can_simulate() {
         return;
     }
-    let place = workplace();
+    let dir = test_directory();
     let run = |arguments: &str| {
         let output = Command::new("python3")
             .args(["-c", WITHOUT_PTRACE, env!("CARGO_BIN_EXE_eddy")])
             .args(arguments.split(' '))
-            .current_dir(place.path())
+            .current_dir(dir.path())
             .output()
             .unwrap();
         let text = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
@@ -132,7 +132,7 @@ fn machine_without_ptrace_runs_in_real_time_unless_simulation_is_requested() {
 
 #[test]
 fn binary_for_another_system_is_refused() {
-    let place = workplace();
+    let dir = test_directory();
     let mut elf = b"\x7fELF\x02\x01\x01".to_vec();
     elf.resize(64, 0);
     let mut binaries = vec![(elf, "Linux on another processor")];
@@ -140,10 +140,10 @@ fn binary_for_another_system_is_refused() {
         binaries.push((b"\xcf\xfa\xed\xfe\x0c\0\0\x01".to_vec(), "macOS"));
     }
     for (bytes, system) in binaries {
-        let path = place.path().join("foreign");
+        let path = dir.path().join("foreign");
         fs::write(&path, bytes).unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
-        let error = eddy(&place, "test 1 --bin foreign", 254);
+        let error = eddy(&dir, "test 1 --bin foreign", 254);
         assert!(
             error.contains(&format!("a binary for {system}")) && error.contains("GOOS="),
             "{error}"
@@ -156,9 +156,9 @@ fn watch_tests_the_program_again_after_it_changes() {
     if !can_simulate() {
         return;
     }
-    let place = workplace();
-    let program = place.path().join("maelstrom-echo");
-    let correct = read(&place, "maelstrom-echo");
+    let dir = test_directory();
+    let program = dir.path().join("maelstrom-echo");
+    let correct = read(&dir, "maelstrom-echo");
     fs::write(&program, correct.replace("\"noisy\" in sys.argv", "True")).unwrap();
     let mut child = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args([
@@ -170,7 +170,7 @@ fn watch_tests_the_program_again_after_it_changes() {
             "1",
             "--watch",
         ])
-        .current_dir(place.path())
+        .current_dir(dir.path())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()
@@ -190,11 +190,11 @@ fn watch_tests_the_program_again_after_it_changes() {
 
 #[test]
 fn watch_ignores_a_file_that_the_node_writes() {
-    let place = workplace();
-    fs::write(place.path().join("node.sh"), "echo started >> \"$1\"\n").unwrap();
+    let dir = test_directory();
+    fs::write(dir.path().join("node.sh"), "echo started >> \"$1\"\n").unwrap();
     let mut child = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args("test 1 --bin /bin/sh --bench eddy --watch -- node.sh node.log".split(' '))
-        .current_dir(place.path())
+        .current_dir(dir.path())
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
         .spawn()
@@ -216,10 +216,10 @@ fn shrunk_challenge_shows_only_the_smallest_run() {
     if !can_simulate() {
         return;
     }
-    let place = workplace();
-    fs::write(place.path().join("node.sh"), "exit 3\n").unwrap();
+    let dir = test_directory();
+    fs::write(dir.path().join("node.sh"), "exit 3\n").unwrap();
     let screen = eddy(
-        &place,
+        &dir,
         "test 3B --bin /bin/sh --seeds 1 --shrink -- node.sh",
         1,
     );
@@ -232,16 +232,16 @@ fn interrupted_scorecard_keeps_the_finished_rows() {
     if !can_simulate() {
         return;
     }
-    let place = workplace();
+    let dir = test_directory();
     // With `--jobs 1`, challenge 1 has finished by the time the 3a node starts and interrupts Eddy.
-    let interrupting = "#!/bin/sh\nkill -INT $(cat \"$1\")\nexec cat > /dev/null\n";
-    fs::write(place.path().join("maelstrom-broadcast"), interrupting).unwrap();
-    let pid_file = place.path().join("pid");
+    let interrupting_node = "#!/bin/sh\nkill -INT $(cat \"$1\")\nexec cat > /dev/null\n";
+    fs::write(dir.path().join("maelstrom-broadcast"), interrupting_node).unwrap();
+    let pid_file = dir.path().join("pid");
     let list = format!("3a = 'maelstrom-broadcast {}'", pid_file.display());
-    fs::write(place.path().join("scorecard.toml"), list).unwrap();
+    fs::write(dir.path().join("scorecard.toml"), list).unwrap();
     let child = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args("scorecard --only 1,3a --bench eddy --jobs 1 --init-timeout 60 --json".split(' '))
-        .current_dir(place.path())
+        .current_dir(dir.path())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()
@@ -259,16 +259,16 @@ fn node_that_crashes_only_in_simulation_is_inconclusive() {
     if !can_simulate() {
         return;
     }
-    let place = workplace();
-    let correct = read(&place, "maelstrom-echo");
-    let with = |check: &str| {
+    let dir = test_directory();
+    let correct = read(&dir, "maelstrom-echo");
+    let status_with = |check: &str| {
         let program = correct.replace(
             "import json, sys",
             &format!("import json, sys, time\n{check}"),
         );
-        fs::write(place.path().join("maelstrom-echo"), program).unwrap();
+        fs::write(dir.path().join("maelstrom-echo"), program).unwrap();
         let card = json(&eddy(
-            &place,
+            &dir,
             "scorecard --only 1 --init-timeout 60 --json",
             1,
         ));
@@ -277,10 +277,10 @@ fn node_that_crashes_only_in_simulation_is_inconclusive() {
     // The date in a simulation differs from the real date.
     let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
     assert_eq!(
-        with(&format!("assert abs(time.time() - {now}) < 600")),
+        status_with(&format!("assert abs(time.time() - {now}) < 600")),
         "inconclusive"
     );
-    assert_eq!(with("assert False"), "not solved");
+    assert_eq!(status_with("assert False"), "not solved");
 }
 
 #[test]
@@ -288,7 +288,7 @@ fn seed_that_passes_after_a_change_is_tried_with_other_random_numbers() {
     if !can_simulate() {
         return;
     }
-    let place = workplace();
+    let dir = test_directory();
     // Use a shell script, because the search starts the node 50 times and Python starts much more slowly.
     let build = |bug: &str| {
         let script = format!(
@@ -296,12 +296,12 @@ fn seed_that_passes_after_a_change_is_tried_with_other_random_numbers() {
              exec '{}' node fixed-broadcast\n",
             env!("CARGO_BIN_EXE_eddy")
         );
-        fs::write(place.path().join("ids"), script).unwrap();
+        fs::write(dir.path().join("ids"), script).unwrap();
     };
     let replay = || {
         let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
             .args("test -q --simulate -w broadcast --bin ids --node-count 1 --time-limit 1 --rate 20 --seed 1".split(' '))
-            .current_dir(place.path())
+            .current_dir(dir.path())
             .output()
             .unwrap();
         (

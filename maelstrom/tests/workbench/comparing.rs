@@ -73,7 +73,7 @@ for line in sys.stdin:
 const UNSUPPORTED: &str = "#!/usr/bin/env python3\nimport os\nos.chroot('missing')\n";
 
 /// A stand-in for Maelstrom that reports a valid run of 3d with 24 messages per operation.
-const STAND_IN: &str = r#"#!/bin/sh
+const FAKE_MAELSTROM: &str = r#"#!/bin/sh
 run=store/broadcast/run$$
 mkdir -p $run
 echo '{:valid? true, :net {:servers {:msgs-per-op 24.0}},
@@ -83,17 +83,17 @@ rm -f store/latest
 ln -s broadcast/run$$ store/latest
 "#;
 
-pub(crate) fn workplace() -> TempDir {
+pub(crate) fn test_directory() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     // Broadcast runs start 25 nodes, so start Python without wrapper scripts and site packages.
-    let quick = |script| format!("#!{} -S{script}", python().unwrap_or("python3"));
+    let with_fast_python = |script| format!("#!{} -S{script}", python().unwrap_or("python3"));
     for (name, text) in [
-        ("maelstrom-broadcast", &*quick(WITHOUT_RETRIES)),
+        ("maelstrom-broadcast", &*with_fast_python(WITHOUT_RETRIES)),
         ("maelstrom-echo", ECHO),
         ("ids", IDS_FROM_START_TIME),
-        ("wasteful/maelstrom-broadcast", &quick(WASTEFUL)),
+        ("wasteful/maelstrom-broadcast", &with_fast_python(WASTEFUL)),
         ("maelstrom-kafka", UNSUPPORTED),
-        ("maelstrom", STAND_IN),
+        ("maelstrom", FAKE_MAELSTROM),
     ] {
         let path = directory.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -104,11 +104,11 @@ pub(crate) fn workplace() -> TempDir {
 }
 
 /// Runs Eddy, checks its exit code, and returns its standard output, or its standard error after a usage error.
-pub(crate) fn eddy(place: &TempDir, arguments: &str, code: i32) -> String {
+pub(crate) fn eddy(dir: &TempDir, arguments: &str, code: i32) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args(arguments.split(' '))
-        .current_dir(place.path())
-        .env("MAELSTROM", place.path().join("maelstrom"))
+        .current_dir(dir.path())
+        .env("MAELSTROM", dir.path().join("maelstrom"))
         .env("MAELSTROM_SKIP_CHECKS", "1")
         .output()
         .unwrap();
@@ -131,8 +131,8 @@ fn node_without_retries_solves_3b_but_not_3c() {
     if !can_simulate() {
         return;
     }
-    let place = workplace();
-    let card = eddy(&place, "scorecard --only 3b,3c,4 --seeds 1 --json", 1);
+    let dir = test_directory();
+    let card = eddy(&dir, "scorecard --only 3b,3c,4 --seeds 1 --json", 1);
     let card: Json = serde_json::from_str(&card).unwrap();
     let rows = card["challenges"].as_array().unwrap();
     let statuses: Vec<&Json> = rows.iter().map(|row| &row["status"]).collect();
@@ -142,16 +142,16 @@ fn node_without_retries_solves_3b_but_not_3c() {
         "{card:#}"
     );
     assert!(rows[0]["metrics"]["msgs/op"]["ours"].as_f64().unwrap() > 0.0);
-    assert!(!place.path().join("store").exists());
+    assert!(!dir.path().join("store").exists());
 }
 
 #[test]
-fn nodes_that_use_their_start_time_as_a_seed_differ() {
+fn simulated_nodes_have_different_start_times() {
     if !can_simulate() {
         return;
     }
     let test = "test --simulate -w unique-ids --bin ./ids --node-count 3 --time-limit 2 --rate 20 --seed 1";
-    let output = eddy(&workplace(), test, 0);
+    let output = eddy(&test_directory(), test, 0);
     assert!(output.contains("VALID"), "{output}");
 }
 
@@ -160,7 +160,11 @@ fn program_that_cannot_be_simulated_is_inconclusive_after_one_run() {
     if !can_simulate() {
         return;
     }
-    let card = eddy(&workplace(), "scorecard --only 5a --seeds 1000 --json", 1);
+    let card = eddy(
+        &test_directory(),
+        "scorecard --only 5a --seeds 1000 --json",
+        1,
+    );
     let row = &serde_json::from_str::<Json>(&card).unwrap()["challenges"][0];
     assert_eq!(row["status"], "inconclusive", "{card}");
     assert_eq!(row["runs"].as_array().unwrap().len(), 1);
@@ -178,7 +182,7 @@ fn scorecard_gives_up_far_above_the_limit_on_messages() {
         return;
     }
     let card = eddy(
-        &workplace(),
+        &test_directory(),
         "scorecard wasteful --only 3d --seeds 1 --json",
         1,
     );
@@ -193,20 +197,20 @@ fn simulated_suite_is_reproducible_and_its_traffic_shows_the_lost_values() {
     if !can_simulate() {
         return;
     }
-    let place = workplace();
+    let dir = test_directory();
     let metrics = || {
         eddy(
-            &place,
+            &dir,
             "suite 3c --bin maelstrom-broadcast --bench simulated --seeds 1 --json out.json",
             1,
         );
-        let rows = fs::read_to_string(place.path().join("out.json")).unwrap();
+        let rows = fs::read_to_string(dir.path().join("out.json")).unwrap();
         serde_json::from_str::<Json>(&rows).unwrap()[0]["runs"][0]["figures"].take()
     };
     let first = metrics();
     assert!(first["lost-count"].as_f64().unwrap() > 0.0);
     assert_eq!(first, metrics());
-    let report = eddy(&place, "traffic", 0);
+    let report = eddy(&dir, "traffic", 0);
     assert!(report.contains("never reached every node"), "{report}");
     assert!(
         report.ends_with("\"retry\" in challenges/broadcast/README.md\n"),
@@ -216,9 +220,9 @@ fn simulated_suite_is_reproducible_and_its_traffic_shows_the_lost_values() {
 
 #[test]
 fn scorecard_and_ranking_apply_the_limits_on_maelstrom() {
-    let place = workplace();
+    let dir = test_directory();
     let card = eddy(
-        &place,
+        &dir,
         "scorecard --only 3d,3e --bench maelstrom --markdown",
         1,
     );
@@ -230,12 +234,12 @@ fn scorecard_and_ranking_apply_the_limits_on_maelstrom() {
         assert!(card.contains(part), "{card}");
     }
     let table = eddy(
-        &place,
+        &dir,
         "rank 3d --bin maelstrom-broadcast --bench maelstrom --seeds 1",
         0,
     );
-    let own = table.lines().find(|line| line.starts_with('→')).unwrap();
-    let cells: Vec<&str> = own.split_whitespace().collect();
+    let users_row = table.lines().find(|line| line.starts_with('→')).unwrap();
+    let cells: Vec<&str> = users_row.split_whitespace().collect();
     assert_eq!(
         cells,
         ["→", "maelstrom-broadcast", "24.00", "175", "211", "✓", "✗"]
@@ -244,13 +248,13 @@ fn scorecard_and_ranking_apply_the_limits_on_maelstrom() {
         table.contains("yours on Maelstrom and ours in simulation"),
         "{table}"
     );
-    let chart = fs::read_to_string(place.path().join("store/rank/broadcast.svg")).unwrap();
+    let chart = fs::read_to_string(dir.path().join("store/rank/broadcast.svg")).unwrap();
     assert_eq!(chart.matches(">maelstrom-broadcast</text>").count(), 2);
 }
 
 #[test]
 fn bad_arguments_are_refused_with_what_was_expected() {
-    let place = workplace();
+    let dir = test_directory();
     for (arguments, expected) in [
         ("scorecard --only 4", "there is no program"),
         ("scorecard maelstrom-broadcast", "is not a directory"),
@@ -284,7 +288,7 @@ fn bad_arguments_are_refused_with_what_was_expected() {
         ("rank broadcast --bin nowhere", "cannot run nowhere"),
         ("traffic", "there is no run at store/latest"),
     ] {
-        let error = eddy(&place, arguments, 254);
+        let error = eddy(&dir, arguments, 254);
         assert!(error.contains(expected), "{arguments}: {error}");
     }
 }

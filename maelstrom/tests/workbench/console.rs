@@ -32,9 +32,9 @@ fn full_disk_loses_files_but_not_the_verdict() {
             "looks good",
         ],
     );
-    let place = |text| finished.text.find(text).expect("the text is printed");
+    let position = |text| finished.text.find(text).expect("the text is printed");
     assert!(
-        place("looks good") < place("a report is missing"),
+        position("looks good") < position("a report is missing"),
         "the verdict does not wait for the pages: {}",
         finished.text
     );
@@ -55,9 +55,10 @@ fn earlier_runs_are_analyzed_compared_and_listed() {
 
     assert_complete_results(&eddy);
     // Per-key results are stored like this, and must not be mistaken for runs.
-    let of_key = a.join("independent/0");
-    std::fs::create_dir_all(&of_key).expect("a directory can be made");
-    std::fs::copy(a.join("history.edn"), of_key.join("history.edn")).expect("a history is copied");
+    let key_directory = a.join("independent/0");
+    std::fs::create_dir_all(&key_directory).expect("a directory can be made");
+    std::fs::copy(a.join("history.edn"), key_directory.join("history.edn"))
+        .expect("a history is copied");
     let a = a.display();
     eddy.run(&format!("analyze {a}"))
         .expect(0, &["VALID", "2 nodes"]);
@@ -135,8 +136,8 @@ fn custom_suite_runs_with_its_targets() {
     assert!(junit.contains("tests=\"2\" failures=\"1\""), "{junit}");
     assert!(junit.contains("the maximum latency is "), "{junit}");
 
-    let alone = eddy.run("suite --file mine.toml mine --exact");
-    alone.expect(0, &["1 of 1 met"]);
+    let exact_run = eddy.run("suite --file mine.toml mine --exact");
+    exact_run.expect(0, &["1 of 1 met"]);
     eddy.run("suite --file mine.toml others")
         .expect(254, &["expected all, or one of mine, mine-missed"]);
     eddy.run("suite broadcast --exact")

@@ -1,4 +1,5 @@
-//! Checks that every `eddy` and `make` command in the README, the lessons and the first pages of the manual is accepted.
+//! Checks that every `eddy` and `make` command in the README, the lessons and the first pages of the manual is
+//! accepted.
 //!
 //! Eddy runs against nodes that exit immediately, so a test ends as soon as its options have been validated. Make only
 //! prints its recipes, and any `eddy` commands in them are checked in the same way. The book's tests cover `make
@@ -26,7 +27,7 @@ const USAGE_ERROR: i32 = 254;
 
 /// The commands that are actually run, because they need no stored runs and terminate on their own. Other commands only
 /// have their arguments parsed.
-const RUN: [&str; 7] = [
+const EXECUTED_COMMANDS: [&str; 7] = [
     "anomalies",
     "new",
     "rank",
@@ -152,22 +153,23 @@ impl Sandbox {
 
     fn check_eddy(&self, arguments: &str) -> Result<(), String> {
         let words: Vec<&str> = arguments.split_whitespace().collect();
-        let has = |word| words.contains(&word);
+        let has_word = |word| words.contains(&word);
         let program = words.iter().skip_while(|word| **word != "--bin").nth(1);
         // Prose often mentions an incomplete command, which cannot be run, as in `eddy new` or `eddy test --swarm`.
         let is_complete = words.get(1).is_some_and(|word| !word.starts_with('-'))
-            || has("--lang")
+            || has_word("--lang")
             || program.is_some();
-        let is_endless = has("--watch");
-        let needs_maelstrom = has("maelstrom") || has("both");
-        let is_run = RUN.contains(&words[0]) && is_complete && !is_endless && !needs_maelstrom;
+        let is_endless = has_word("--watch");
+        let needs_maelstrom = has_word("maelstrom") || has_word("both");
+        let should_run =
+            EXECUTED_COMMANDS.contains(&words[0]) && is_complete && !is_endless && !needs_maelstrom;
 
         // `eddy new` needs a directory without the reader's program.
         let directory = self.0.path().join("work");
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir(&directory).unwrap();
-        let added = match program {
-            _ if !is_run => "--help",
+        let extra_arguments = match program {
+            _ if !should_run => "--help",
             None if words[0] == "test" => "--bin /usr/bin/true",
             Some(path) if !path.starts_with('/') => {
                 self.write_script(&format!("work/{path}"), "");
@@ -176,8 +178,8 @@ impl Sandbox {
             _ => "",
         };
         let arguments = match arguments.split_once(" -- ") {
-            Some((options, rest)) => format!("{options} {added} -- {rest}"),
-            None => format!("{arguments} {added}"),
+            Some((options, rest)) => format!("{options} {extra_arguments} -- {rest}"),
+            None => format!("{arguments} {extra_arguments}"),
         };
         let output = self.shell(
             &directory,

@@ -103,6 +103,6 @@ fn killed_eddy_leaves_a_run_that_can_be_checked() {
     let results = json(&analysis.text);
     assert!(results["stats"]["count"].as_u64() >= Some(25), "{results}");
     assert_eq!(results["options"]["nodes"], serde_json::json!(["n0", "n1"]));
-    let warned = eddy.run("analyze store/current").text;
-    assert!(warned.contains("warning: the test harness exited without writing results"));
+    let analysis_text = eddy.run("analyze store/current").text;
+    assert!(analysis_text.contains("warning: the test harness exited without writing results"));
 }

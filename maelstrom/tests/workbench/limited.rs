@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 pub(super) use eddy_bench::skip::skipped;
 
 /// The exit status and output of a program.
-pub(super) struct Ended {
+pub(super) struct ProgramOutput {
     pub(super) status: ExitStatus,
     pub(super) stdout: String,
     pub(super) stderr: String,
 }
 
 /// Runs a program to completion. If that takes longer than `limit`, kills the program and panics.
-pub(super) fn run(command: &mut Command, limit: Duration) -> Ended {
+pub(super) fn run(command: &mut Command, limit: Duration) -> ProgramOutput {
     let mut files = [(); 2].map(|()| tempfile::tempfile().expect("a temporary file can be made"));
     let [out, err] = files
         .each_ref()
@@ -25,12 +25,12 @@ pub(super) fn run(command: &mut Command, limit: Duration) -> Ended {
     let mut child = command
         .spawn()
         .unwrap_or_else(|error| panic!("{command:?}: {error}"));
-    let began = Instant::now();
+    let start_time = Instant::now();
     let status = loop {
         if let Some(status) = child.try_wait().expect("a child can be waited for") {
             break status;
         }
-        if began.elapsed() > limit {
+        if start_time.elapsed() > limit {
             child
                 .kill()
                 .and_then(|()| child.wait())
@@ -40,7 +40,7 @@ pub(super) fn run(command: &mut Command, limit: Duration) -> Ended {
         std::thread::sleep(Duration::from_millis(20));
     };
     let [stdout, stderr] = files.each_mut().map(text);
-    Ended {
+    ProgramOutput {
         status,
         stdout,
         stderr,
@@ -58,10 +58,10 @@ fn text(file: &mut File) -> String {
 /// Searches the `PATH` for a program with one of these names.
 pub(super) fn find(names: &[&str]) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
-    let places: Vec<PathBuf> = std::env::split_paths(&path).collect();
-    let in_places = |name: &&str| {
-        let programs = places.iter().map(|place| place.join(name));
+    let directories: Vec<PathBuf> = std::env::split_paths(&path).collect();
+    let find_in_directories = |name: &&str| {
+        let programs = directories.iter().map(|directory| directory.join(name));
         programs.into_iter().find(|program| program.is_file())
     };
-    names.iter().find_map(in_places)
+    names.iter().find_map(find_in_directories)
 }

@@ -14,10 +14,10 @@ echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
 "#;
 
 /// Runs Eddy in a shell, after the commands in `setup`.
-fn run_after(eddy: &Eddy, before: &str, arguments: &str) -> Finished {
+fn run_after(eddy: &Eddy, setup: &str, arguments: &str) -> Finished {
     let run = eddy.command(arguments);
     let output = Command::new("/bin/sh")
-        .args(["-c", &format!("{before}; exec \"$0\" \"$@\"")])
+        .args(["-c", &format!("{setup}; exec \"$0\" \"$@\"")])
         .arg(run.get_program())
         .args(run.get_args())
         .current_dir(eddy.path("."))

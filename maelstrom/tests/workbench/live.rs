@@ -27,8 +27,8 @@ fn cluster_is_queried_disrupted_and_stopped_over_http() {
         "{reply}"
     );
 
-    let killed = json!({ "do": "kill", "node": "n1" });
-    assert_eq!(cluster.post("commands", &killed).0, 200);
+    let kill_command = json!({ "do": "kill", "node": "n1" });
+    assert_eq!(cluster.post("commands", &kill_command).0, 200);
     let (status, problem) = cluster.post("nodes/n1", &echo);
     assert_eq!(
         (status, &problem["error"]),
@@ -302,8 +302,8 @@ fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft()
         "the entry is solid",
         "document.querySelector('.cluster .leads .squares .safe, .cluster .leads .squares [data-entry]')?.classList.contains('safe')",
     );
-    let leads = "(document.querySelector('.cluster .leads')?.dataset.node ?? '')";
-    let first = page.run(leads);
+    let leader_expression = "(document.querySelector('.cluster .leads')?.dataset.node ?? '')";
+    let first = page.run(leader_expression);
     let first = first.as_str().expect("a node leads");
     page.run(&format!(
         "document.querySelector('[data-node={first}]').dispatchEvent(new KeyboardEvent('keydown', {{ key: 'Enter', bubbles: true }}))"
@@ -325,13 +325,13 @@ fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft()
     page.run(&press("ArrowRight"));
     page.until(
         "the state before the command is unchanged",
-        &format!("{leads} === '{first}'"),
+        &format!("{leader_expression} === '{first}'"),
     );
     page.run(&press("ArrowLeft"));
     page.run("location.hash = 't=5'");
     page.until(
         "another node leads",
-        &format!("{leads} !== '' && {leads} !== '{first}'"),
+        &format!("{leader_expression} !== '' && {leader_expression} !== '{first}'"),
     );
     page.run("document.documentElement.dataset.ready = 'stale'");
     page.go(&format!("{}/", cluster.base));

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use super::limited::find;
 
 /// A script that copies the directory `recorded` into the store as a new run. The new run's name sorts last.
-const STAND_IN: &str = r#"#!/bin/sh
+const FAKE_MAELSTROM: &str = r#"#!/bin/sh
 echo run >> ../../started
 run=store/broadcast/20260101T00000$(($(wc -l < ../../started))).000Z
 mkdir -p store/broadcast
@@ -19,37 +19,37 @@ echo "Wrote $run/results.edn"
 "#;
 
 /// A directory with a node, a stand-in for Maelstrom, and a `bin` directory that serves as the entire `PATH`.
-struct Workplace(TempDir);
+struct TestDirectory(TempDir);
 
-impl Workplace {
+impl TestDirectory {
     /// Creates a directory whose fake Maelstrom stores an invalid run of two nodes that do not gossip.
-    fn new() -> Workplace {
-        let place = Workplace(tempfile::tempdir().unwrap());
-        fs::create_dir(place.path("bin")).unwrap();
+    fn new() -> TestDirectory {
+        let dir = TestDirectory(tempfile::tempdir().unwrap());
+        fs::create_dir(dir.path("bin")).unwrap();
         for name in ["bash", "cat", "cp", "dirname", "mkdir", "wc"] {
-            symlink(find(&[name]).unwrap(), place.path("bin").join(name)).unwrap();
+            symlink(find(&[name]).unwrap(), dir.path("bin").join(name)).unwrap();
         }
         for name in ["node", "bin/java", "bin/git", "bin/gnuplot", "bin/dot"] {
-            place.script(name, "#!/bin/sh\n");
+            dir.script(name, "#!/bin/sh\n");
         }
-        place.script("maelstrom", STAND_IN);
+        dir.script("maelstrom", FAKE_MAELSTROM);
         let copied = Command::new("cp")
             .arg("-R")
             .arg(source("tests/stored/maelstrom/lost-values"))
-            .arg(place.path("recorded"))
+            .arg(dir.path("recorded"))
             .status();
         assert!(copied.unwrap().success());
-        place
+        dir
     }
 
     /// Creates a directory whose fake Maelstrom stores no results. Instead, it stores an excerpt of a real log in the
     /// file `name`.
-    fn with_excerpt(excerpt: &str, name: &str) -> Workplace {
-        let place = Workplace::new();
-        fs::remove_file(place.path("recorded/results.edn")).unwrap();
+    fn with_excerpt(excerpt: &str, name: &str) -> TestDirectory {
+        let dir = TestDirectory::new();
+        fs::remove_file(dir.path("recorded/results.edn")).unwrap();
         let logs = source("bench/src/running/store/upstream/logs");
-        fs::copy(logs.join(excerpt), place.path("recorded").join(name)).unwrap();
-        place
+        fs::copy(logs.join(excerpt), dir.path("recorded").join(name)).unwrap();
+        dir
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -95,49 +95,45 @@ fn assert_output((code, text): (i32, String), expected_code: i32, parts: &[&str]
 
 #[test]
 fn run_has_a_report_and_every_command_finds_it_without_a_path() {
-    let place = Workplace::new();
-    fs::write(place.path("recorded/timeline.html"), "Maelstrom's").unwrap();
+    let dir = TestDirectory::new();
+    fs::write(dir.path("recorded/timeline.html"), "Maelstrom's").unwrap();
     let (first, second) = ("20260101T000001.000Z", "20260101T000002.000Z");
     let report = format!("Report: store/upstream/store/broadcast/{first}/index.html");
     let explanation = "n0 had it, and did not pass it on to n1";
     assert_output(
-        place.eddy("suite 3b --bin ./node"),
+        dir.eddy("suite 3b --bin ./node"),
         1,
         &[&report, explanation],
     );
-    let read = |path: &str| fs::read_to_string(place.path(path)).unwrap();
+    let read = |path: &str| fs::read_to_string(dir.path(path)).unwrap();
     assert!(read("store/latest/index.html").contains(explanation));
-    assert!(place.path("store/broadcast/latest/messages.html").is_file());
+    assert!(dir.path("store/broadcast/latest/messages.html").is_file());
     assert_eq!(read("store/latest/maelstrom-timeline.html"), "Maelstrom's");
     assert_eq!(
         read("store/latest/results.edn"),
         read("recorded/results.edn")
     );
 
-    assert_output(
-        place.eddy("compare"),
-        254,
-        &["the only run of its workload"],
-    );
-    place.eddy("suite 3b --bin ./node");
-    assert_output(place.eddy("list"), 0, &[first, second, "1 value lost"]);
-    assert_output(place.eddy("analyze"), 1, &[second, explanation]);
-    assert_output(place.eddy("traffic"), 0, &["Maelstrom: broadcast, 2 nodes"]);
-    assert_output(place.eddy("compare"), 0, &[first, second]);
-    assert_output(place.eddy("messages --operation 2"), 0, &["n1", "read_ok"]);
+    assert_output(dir.eddy("compare"), 254, &["the only run of its workload"]);
+    dir.eddy("suite 3b --bin ./node");
+    assert_output(dir.eddy("list"), 0, &[first, second, "1 value lost"]);
+    assert_output(dir.eddy("analyze"), 1, &[second, explanation]);
+    assert_output(dir.eddy("traffic"), 0, &["Maelstrom: broadcast, 2 nodes"]);
+    assert_output(dir.eddy("compare"), 0, &[first, second]);
+    assert_output(dir.eddy("messages --operation 2"), 0, &["n1", "read_ok"]);
 }
 
 #[test]
 fn crashed_node_is_reported_with_its_error_and_has_a_report() {
-    let place = Workplace::with_excerpt("crash.txt", "jepsen.log");
+    let dir = TestDirectory::with_excerpt("crash.txt", "jepsen.log");
     let cause = "Node n0 crashed with exit status 1. Its last error: Traceback (most recent call last): \
                  KeyError: 'mesage'";
     assert_output(
-        place.eddy("suite 3b --bin ./node"),
+        dir.eddy("suite 3b --bin ./node"),
         255,
         &[cause, "index.html"],
     );
-    assert_output(place.eddy("list"), 0, &[cause]);
+    assert_output(dir.eddy("list"), 0, &[cause]);
 }
 
 #[test]
@@ -147,44 +143,44 @@ fn missing_tool_is_found_before_the_first_run() {
         ("gnuplot", "gnuplot", "3"),
         ("dot", "graphviz", "6"),
     ] {
-        let place = Workplace::new();
-        fs::remove_file(place.path("bin").join(tool)).unwrap();
-        let needs = format!("Maelstrom needs {tool}, which does not run here");
+        let dir = TestDirectory::new();
+        fs::remove_file(dir.path("bin").join(tool)).unwrap();
+        let message = format!("Maelstrom needs {tool}, which does not run here");
         let (apt, brew) = (
             format!("apt-get install {package}"),
             format!("brew install {package}"),
         );
-        let parts = [&*needs, &apt, &brew];
+        let parts = [&*message, &apt, &brew];
         assert_output(
-            place.eddy(&format!("suite {suite} --bin ./node")),
+            dir.eddy(&format!("suite {suite} --bin ./node")),
             254,
             &parts,
         );
-        assert!(!place.path("started").exists());
-        assert_output(place.run(&source("install-upstream"), ""), 1, &parts[1..]);
+        assert!(!dir.path("started").exists());
+        assert_output(dir.run(&source("install-upstream"), ""), 1, &parts[1..]);
         if tool != "dot" {
-            assert_output(place.run(&source("../scripts/check-bench"), ""), 2, &parts);
+            assert_output(dir.run(&source("../scripts/check-bench"), ""), 2, &parts);
         }
     }
 }
 
 #[test]
 fn row_and_time_left_appear_before_the_next_run_starts() {
-    let place = Workplace::new();
+    let dir = TestDirectory::new();
     let stand_in =
-        format!("{STAND_IN}cat ../../screen > ../../$(($(wc -l < ../../started))).seen\n");
-    place.script("maelstrom", &stand_in);
+        format!("{FAKE_MAELSTROM}cat ../../screen > ../../$(($(wc -l < ../../started))).seen\n");
+    dir.script("maelstrom", &stand_in);
     let command = format!(
         "#!/bin/sh\n'{}' \"$@\" > screen\n",
         env!("CARGO_BIN_EXE_eddy")
     );
-    place.script("to-file", &command);
+    dir.script("to-file", &command);
     assert_output(
-        place.run(&place.path("to-file"), "suite 3 --bin ./node"),
+        dir.run(&dir.path("to-file"), "suite 3 --bin ./node"),
         1,
         &["Running broadcast-3a, about 3 min left."],
     );
-    let seen = fs::read_to_string(place.path("3.seen")).unwrap();
+    let seen = fs::read_to_string(dir.path("3.seen")).unwrap();
     let rows: Vec<&str> = seen
         .lines()
         .filter_map(|line| line.strip_prefix("broadcast-")?.get(..2))
@@ -194,13 +190,13 @@ fn row_and_time_left_appear_before_the_next_run_starts() {
 
 #[test]
 fn traffic_mentions_the_load_only_of_an_overloaded_machine() {
-    let place = Workplace::new();
-    place.eddy("suite 3b --bin ./node");
-    let file = place.path("store/latest/load.json");
+    let dir = TestDirectory::new();
+    dir.eddy("suite 3b --bin ./node");
+    let file = dir.path("store/latest/load.json");
     assert!(file.is_file());
     for (average, is_mentioned) in [(0.5, false), (9.0, true)] {
         fs::write(&file, format!(r#"{{"average": {average}, "cores": 2}}"#)).unwrap();
-        let (_, text) = place.eddy("traffic");
+        let (_, text) = dir.eddy("traffic");
         assert_eq!(
             text.contains("overloaded (load 9.0"),
             is_mentioned,

@@ -90,13 +90,16 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Polls until the closure returns a value. Panics after a timeout.
 #[track_caller]
-pub(super) fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
+pub(super) fn wait_for<T>(description: &str, mut poll: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         if let Some(found) = poll() {
             return found;
         }
-        assert!(Instant::now() < deadline, "timed out waiting for {what}");
+        assert!(
+            Instant::now() < deadline,
+            "timed out waiting for {description}"
+        );
         std::thread::sleep(Duration::from_millis(20));
     }
 }
@@ -131,8 +134,8 @@ impl Running {
     }
 
     pub(super) fn wait(&mut self) -> Finished {
-        let ended = || self.child.try_wait().expect("eddy can be waited for");
-        let status = wait_for("the end of eddy", ended);
+        let exit_status = || self.child.try_wait().expect("eddy can be waited for");
+        let status = wait_for("the end of eddy", exit_status);
         Finished {
             code: status.code(),
             text: std::fs::read_to_string(&self.output).expect("the output is text"),
@@ -166,8 +169,8 @@ fn valid_run_writes_all_files_to_the_store() {
         assert!(eddy.path(file).is_file(), "{file} is missing");
     }
     for history in ["history.edn", "history.jsonl"] {
-        let again = eddy.run(&format!("analyze store/latest/{history} -w echo --json"));
-        again.expect(0, &["\"ok-count\""]);
+        let analysis = eddy.run(&format!("analyze store/latest/{history} -w echo --json"));
+        analysis.expect(0, &["\"ok-count\""]);
     }
 }
 
@@ -205,14 +208,14 @@ fn node_exit_aborts_the_run_and_shows_its_last_output() {
 
 #[test]
 fn bad_line_is_reported_and_later_lines_are_read() {
-    for (way, complaint) in [("garbage", "this is no message"), ("stranger", "n99")] {
+    for (misbehavior, expected_text) in [("garbage", "this is no message"), ("stranger", "n99")] {
         let eddy = Eddy::new();
         let run = eddy.run(&format!(
-            "test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 50 -- {way}"
+            "test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 50 -- {misbehavior}"
         ));
         run.expect(
             0,
-            &["n0 wrote a bad line on stdout", complaint, "looks good"],
+            &["n0 wrote a bad line on stdout", expected_text, "looks good"],
         );
         assert_eq!(eddy.results()["availability"]["ok-fraction"], 1.0);
     }
@@ -401,8 +404,9 @@ fn relative_arguments_work_and_symlinks_are_not_resolved() {
     eddy.run("test -w echo --bin /bin/sh --node-count 1 --time-limit 1 -- node.sh")
         .expect(0, &["Everything looks good!"]);
 
-    let by_link = format!("#!/bin/sh\ncase $0 in */environment) exec {node};; esac\nexit 3\n");
-    write("program", by_link);
+    let link_only_script =
+        format!("#!/bin/sh\ncase $0 in */environment) exec {node};; esac\nexit 3\n");
+    write("program", link_only_script);
     symlink("program", eddy.path("environment")).expect("a link is made");
     eddy.run("test -w echo --bin ./environment --node-count 1 --time-limit 1")
         .expect(0, &["Everything looks good!"]);

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value as Json;
 
-use crate::comparing::{can_simulate, eddy, workplace};
+use crate::comparing::{can_simulate, eddy, test_directory};
 
 /// A broadcast node that periodically sends its whole set to all peers. Its arguments are the gossip interval in
 /// seconds, followed by the nodes that refuse every read.
@@ -45,11 +45,11 @@ while True:
 
 /// Runs `eddy test` on a small cluster of gossip nodes, and returns the output with whitespace collapsed.
 fn test(options: &str, arguments: &str, code: i32) -> String {
-    let place = workplace();
-    fs::write(place.path().join("gossip.py"), GOSSIP).unwrap();
-    let small = "--node-count 3 --rate 10 --time-limit 3 --bin /usr/bin/env";
-    let command = format!("test {options} {small} -- python3 -S gossip.py {arguments}");
-    let screen = eddy(&place, &command, code);
+    let dir = test_directory();
+    fs::write(dir.path().join("gossip.py"), GOSSIP).unwrap();
+    let small_cluster = "--node-count 3 --rate 10 --time-limit 3 --bin /usr/bin/env";
+    let command = format!("test {options} {small_cluster} -- python3 -S gossip.py {arguments}");
+    let screen = eddy(&dir, &command, code);
     Vec::from_iter(screen.split_whitespace()).join(" ")
 }
 

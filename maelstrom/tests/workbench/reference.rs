@@ -80,8 +80,8 @@ fn programs() -> Vec<Program> {
         )
     };
     // Leave out the `read-write` step, which is incorrect, and too slow to simulate at this rate.
-    let mut logs = steps(&["5b", "5c"], kafka::Variant::node);
-    logs.retain(|step| step.name != "read-write");
+    let mut kafka_steps = steps(&["5b", "5c"], kafka::Variant::node);
+    kafka_steps.retain(|step| step.name != "read-write");
     let lists = [
         solution(steps(&["2"], unique_ids::Strategy::node)),
         solution(steps(&["3b"], broadcast::Variant::node)),
@@ -92,7 +92,7 @@ fn programs() -> Vec<Program> {
             profile("swift", Windows::swift()),
         ],
         steps(&["4"], g_counter::Variant::node),
-        logs,
+        kafka_steps,
         solution(steps(&["6b"], txn_rw_register::Variant::node)),
         steps(&["6c"], txn_rw_register::Variant::node),
     ];

@@ -72,10 +72,10 @@ fn every_fault_is_shaded_in_every_plot_and_named_once() {
         let partition = rects.filter(|rect| rect.attribute("fill") == Some("#E9DCA0"));
         assert_eq!(partition.count(), partitions + 1, "with the legend: {name}");
         let labels = svg.descendants().filter(|node| node.has_tag_name("text"));
-        let named = labels
+        let label_count = labels
             .filter(|node| node.text() == Some("partition"))
             .count();
-        assert_eq!(named, 1, "{name}");
+        assert_eq!(label_count, 1, "{name}");
     }
     let faults = reports.data("timeline.html")["faults"].clone();
     let faults = faults.as_array().unwrap();
@@ -91,8 +91,11 @@ fn index_gives_the_reason_and_every_link_has_a_target() {
         .history()
         .pairs()
         .find(|(_, end)| end.is_some_and(|op| op.kind == Kind::Fail));
-    let place = failed.unwrap().0.index;
-    assert!(page.contains(&format!("timeline.html#i{place}")), "{page}");
+    let invocation_index = failed.unwrap().0.index;
+    assert!(
+        page.contains(&format!("timeline.html#i{invocation_index}")),
+        "{page}"
+    );
     let (links, operations) = (links::of(&page), links::operations(&reports));
     assert!(links.len() > 10, "{links:?}");
     assert!(!links.contains("messages.svg"));
@@ -132,8 +135,8 @@ fn unwritable_report_is_a_warning_and_does_not_change_the_verdict() {
     let warnings = internal::write(nowhere, &summary, Some(&mut results));
     assert_eq!(warnings.len(), 6, "{warnings:?}");
     for name in ["timeline.html", "latency-raw.svg"] {
-        let names = |warning: &String| warning.contains(name);
-        assert!(warnings.iter().any(names), "{warnings:?}");
+        let mentions_file = |warning: &String| warning.contains(name);
+        assert!(warnings.iter().any(mentions_file), "{warnings:?}");
     }
     assert_eq!(results.verdict(), verdict);
     let perf = results.attached("perf").unwrap();

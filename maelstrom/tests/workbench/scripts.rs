@@ -18,9 +18,9 @@ fn assets() -> PathBuf {
 /// Runs a check in a directory of scripts, and panics with its output if it fails.
 fn check(directory: &Path, program: &Path, arguments: &[&str]) {
     let mut command = Command::new(program);
-    let ended = limited::run(command.args(arguments).current_dir(directory), LIMIT);
-    let output = format!("{}{}", ended.stdout, ended.stderr);
-    assert!(ended.status.success(), "{}: {output}", program.display());
+    let finished = limited::run(command.args(arguments).current_dir(directory), LIMIT);
+    let output = format!("{}{}", finished.stdout, finished.stderr);
+    assert!(finished.status.success(), "{}: {output}", program.display());
 }
 
 #[test]
@@ -87,11 +87,11 @@ fn maelstrom_archive_is_verified_if_only_shasum_is_installed() {
             "MAELSTROM_URL",
             format!("file://{}", path("archive").display()),
         );
-    let ended = limited::run(&mut command, LIMIT);
+    let finished = limited::run(&mut command, LIMIT);
     assert!(
-        ended.stderr.contains("has SHA-256 abc123, expected"),
+        finished.stderr.contains("has SHA-256 abc123, expected"),
         "{}",
-        ended.stderr
+        finished.stderr
     );
 }
 

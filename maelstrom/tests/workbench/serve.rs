@@ -115,10 +115,10 @@ fn browser_finds_a_run_by_its_verdict_and_lists_its_messages() {
 
 #[test]
 fn interrupt_ends_the_first_process_of_a_container() {
-    let isolated = Command::new("unshare")
+    let unshare_probe = Command::new("unshare")
         .args(["--pid", "--fork", "true"])
         .output();
-    if !isolated.is_ok_and(|ended| ended.status.success()) {
+    if !unshare_probe.is_ok_and(|outcome| outcome.status.success()) {
         return skipped("running as PID 1 needs permission to unshare");
     }
     let eddy = Eddy::new();
@@ -128,6 +128,6 @@ fn interrupt_ends_the_first_process_of_a_container() {
     );
     let group = Pid::from_child(&server.child);
     kill_process_group(group, Signal::INT).expect("a signal can be sent");
-    let ended = || server.child.try_wait().expect("a child can be waited for");
-    assert_eq!(wait_for("the end of eddy", ended).code(), Some(130));
+    let outcome = || server.child.try_wait().expect("a child can be waited for");
+    assert_eq!(wait_for("the end of eddy", outcome).code(), Some(130));
 }

@@ -35,19 +35,19 @@ impl Node for Echo {
 /// The job that the tests below split over processes. It fails for the seed in `SHARDS_FAIL_AT`.
 #[test]
 fn small_job() {
-    let failing = std::env::var("SHARDS_FAIL_AT").ok();
+    let failing_seed = std::env::var("SHARDS_FAIL_AT").ok();
     for_seeds(11, |seed| {
         let load = Load::of(workload::Echo).rate(5.0).time_limit(secs(2));
         Simulation::new(seed)
             .nodes(2, |_: &Context| Echo)
             .run(load)
             .assert_valid();
-        assert_ne!(Some(seed.to_string()), failing, "told to fail");
+        assert_ne!(Some(seed.to_string()), failing_seed, "told to fail");
     });
 }
 
 /// Starts the whole job or one shard of it.
-fn start(shard: Option<&str>, results: &Path, failing: Option<&str>) -> Child {
+fn start(shard: Option<&str>, results: &Path, failing_seed: Option<&str>) -> Child {
     let mut job = Command::new(std::env::current_exe().expect("a test has a program"));
     job.args(["--exact", "shards::small_job"])
         .env("EDDY_RESULTS", results)
@@ -57,21 +57,21 @@ fn start(shard: Option<&str>, results: &Path, failing: Option<&str>) -> Child {
         .env_remove("EDDY_SEEDS")
         .stdout(std::process::Stdio::null())
         .stderr(std::process::Stdio::null());
-    if let Some(failing) = failing {
-        job.env("SHARDS_FAIL_AT", failing);
+    if let Some(failing_seed) = failing_seed {
+        job.env("SHARDS_FAIL_AT", failing_seed);
     }
     job.spawn().expect("the test's program can be started")
 }
 
 /// Runs three shards in parallel processes, and returns the paths of their result files.
-fn three_shards(directory: &Path, failing: Option<&str>) -> Vec<PathBuf> {
+fn three_shards(directory: &Path, failing_seed: Option<&str>) -> Vec<PathBuf> {
     let parts = ["1/3", "2/3", "3/3"];
     let files: Vec<PathBuf> = (1..=3)
         .map(|n| directory.join(format!("{n}.jsonl")))
         .collect();
     let jobs = parts.iter().zip(&files);
     let jobs: Vec<Child> = jobs
-        .map(|(shard, file)| start(Some(shard), file, failing))
+        .map(|(shard, file)| start(Some(shard), file, failing_seed))
         .collect();
     for mut job in jobs {
         job.wait().expect("the job ends");
@@ -98,18 +98,21 @@ fn totals(merged: &Output) -> String {
 #[test]
 fn merged_shards_match_a_single_process() {
     let directory = tempfile::tempdir().expect("a temporary directory can be made");
-    let whole = directory.path().join("whole.jsonl");
-    start(None, &whole, None).wait().expect("the job ends");
-    let (whole, merged) = (
-        merge(&[whole]),
+    let unsharded = directory.path().join("whole.jsonl");
+    start(None, &unsharded, None).wait().expect("the job ends");
+    let (unsharded, merged) = (
+        merge(&[unsharded]),
         merge(&three_shards(directory.path(), None)),
     );
     assert!(
-        whole.status.success() && merged.status.success(),
+        unsharded.status.success() && merged.status.success(),
         "{merged:?}"
     );
-    assert!(totals(&whole).starts_with("ok 11 runs"), "{whole:?}");
-    assert_eq!(totals(&whole), totals(&merged));
+    assert!(
+        totals(&unsharded).starts_with("ok 11 runs"),
+        "{unsharded:?}"
+    );
+    assert_eq!(totals(&unsharded), totals(&merged));
 }
 
 #[test]

@@ -154,7 +154,7 @@ fn assert_replays(language: &Language, directory: &Path) {
 
 #[test]
 fn starter_of_each_installed_language_answers_and_forwards_requests() {
-    let place = tempfile::tempdir().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
     for language in &LANGUAGES {
         let name = language.name;
         if let Some(missing) = language.tools.iter().find(|tool| !is_installed(tool)) {
@@ -163,13 +163,13 @@ fn starter_of_each_installed_language_answers_and_forwards_requests() {
         }
         let new = ["new", "--lang", name, name];
         let eddy = env!("CARGO_BIN_EXE_eddy");
-        assert_runs(Command::new(eddy).args(new).current_dir(place.path()));
-        let directory = place.path().join(name);
+        assert_runs(Command::new(eddy).args(new).current_dir(temp_dir.path()));
+        let directory = temp_dir.path().join(name);
         let file = directory.join(language.file);
         let text = fs::read_to_string(&file).unwrap();
-        let [before, handler] = language.forward;
-        assert!(text.contains(before), "{name}: {text}");
-        let text = text.replacen(before, &format!("{handler}{before}"), 1);
+        let [anchor, handler] = language.forward;
+        assert!(text.contains(anchor), "{name}: {text}");
+        let text = text.replacen(anchor, &format!("{handler}{anchor}"), 1);
         fs::write(&file, text).unwrap();
         let build = ["-c", language.build];
         assert_runs(Command::new("sh").args(build).current_dir(&directory));

@@ -23,10 +23,10 @@ const ECHO: &str = "test -w echo --bin ./node.sh --node-count 1 --time-limit 1 -
 #[test]
 fn whole_states_and_changes_are_stored_as_changes_and_exported_whole() {
     let eddy = Eddy::new();
-    let whole = |end: u64| json!({ "has": Vec::from_iter(0..end) });
+    let full_state = |end: u64| json!({ "has": Vec::from_iter(0..end) });
     let lines = [
-        format!("state {}", whole(100)),
-        format!("state {}", whole(101)),
+        format!("state {}", full_state(100)),
+        format!("state {}", full_state(101)),
         r#"state += {"has":[101]}"#.to_owned(),
     ];
     write_node(&eddy, &format!("echo '{}' >&2", lines.join("\n")));
@@ -43,13 +43,13 @@ fn whole_states_and_changes_are_stored_as_changes_and_exported_whole() {
     let rows: Vec<Json> = exported.lines().map(|line| line.parse().unwrap()).collect();
     assert_eq!(rows[0], json!({ "version": 1 }));
     let states: Vec<Json> = rows[1..].iter().map(|row| row[2].clone()).collect();
-    assert_eq!(states, [100, 101, 102].map(whole));
+    assert_eq!(states, [100, 101, 102].map(full_state));
     eddy.run("messages store/latest --states")
-        .expect(0, &[&whole(102).to_string()]);
+        .expect(0, &[&full_state(102).to_string()]);
 }
 
 #[test]
-fn stored_json_history_has_the_exported_keys_except_a_needless_edn() {
+fn stored_json_history_equals_the_export_without_the_edn_key() {
     let eddy = Eddy::new();
     eddy.run("test -w lin-kv --bin NODE --node-count 1 --concurrency 2 --time-limit 1 --rate 50");
     let rows = |text: &str| -> Vec<Json> {
@@ -135,17 +135,20 @@ fn watch_replaces_only_its_own_previous_run() {
     await_tests(1);
     let first = runs();
     eddy.run(ECHO).expect(0, &[]);
-    let foreign = &runs() - &first;
+    let other_commands_runs = &runs() - &first;
 
     write_node(&eddy, "# changed");
     await_tests(2);
-    let left = runs();
-    assert_eq!((first.len(), foreign.len(), left.len()), (1, 1, 2));
-    assert!(left.is_disjoint(&first) && left.is_superset(&foreign));
+    let remaining = runs();
+    assert_eq!(
+        (first.len(), other_commands_runs.len(), remaining.len()),
+        (1, 1, 2)
+    );
+    assert!(remaining.is_disjoint(&first) && remaining.is_superset(&other_commands_runs));
     assert!(eddy.path("store/latest/index.html").is_file());
     watching.signal("-INT");
     watching.wait();
-    assert_eq!(runs(), left);
+    assert_eq!(runs(), remaining);
 }
 
 #[test]

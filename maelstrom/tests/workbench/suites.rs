@@ -8,7 +8,7 @@ use std::process::{Command, Output};
 use tempfile::TempDir;
 
 /// A stand-in for Maelstrom that writes results and a history, and exits with 0.
-const STAND_IN: &str = r#"#!/bin/sh
+const FAKE_MAELSTROM: &str = r#"#!/bin/sh
 set -e
 echo "$@" > arguments
 run=store/echo/run$$
@@ -43,18 +43,18 @@ fn eddy(directory: &Path, arguments: &str) -> (Option<i32>, String) {
     )
 }
 
-fn workplace() -> TempDir {
+fn test_directory() -> TempDir {
     let directory = tempfile::tempdir().expect("a temporary directory can be made");
-    script(directory.path(), "maelstrom", STAND_IN);
+    script(directory.path(), "maelstrom", FAKE_MAELSTROM);
     script(directory.path(), "echo", "#!/bin/sh\n");
     directory
 }
 
 #[test]
 fn maelstrom_runs_the_same_binary_with_the_same_options_and_fills_the_same_table() {
-    let place = workplace();
+    let dir = test_directory();
     let arguments = "suite echo --bench maelstrom --bin-dir . --json out.json -- --rate 7 -- -v";
-    let (code, text) = eddy(place.path(), arguments);
+    let (code, text) = eddy(dir.path(), arguments);
     assert_eq!(code, Some(0), "{text}");
     let row = text.lines().find(|line| line.starts_with("echo "));
     let row = row.unwrap_or_else(|| panic!("the table has a row for echo:\n{text}"));
@@ -64,11 +64,17 @@ fn maelstrom_runs_the_same_binary_with_the_same_options_and_fills_the_same_table
     for note in ["0 of 7 ops/s", "1 of 1 met on Maelstrom"] {
         assert!(text.contains(note), "{note} is missing in {text}");
     }
-    let given = fs::read_to_string(place.path().join("store/upstream/arguments"));
-    let given = given.expect("the stand-in ran");
-    assert!(given.starts_with("test -w echo --node-count 1 --time-limit 10 --rate 7 --bin /"));
-    assert!(given.trim_end().ends_with("/echo -- -v"), "{given}");
-    let json = fs::read_to_string(place.path().join("out.json")).expect("JSON is written");
+    let received_arguments = fs::read_to_string(dir.path().join("store/upstream/arguments"));
+    let received_arguments = received_arguments.expect("the stand-in ran");
+    assert!(
+        received_arguments
+            .starts_with("test -w echo --node-count 1 --time-limit 10 --rate 7 --bin /")
+    );
+    assert!(
+        received_arguments.trim_end().ends_with("/echo -- -v"),
+        "{received_arguments}"
+    );
+    let json = fs::read_to_string(dir.path().join("out.json")).expect("JSON is written");
     let json: serde_json::Value = serde_json::from_str(&json).expect("the output is JSON");
     assert_eq!(json[0]["runs"][0]["figures"]["max ms"], 3.0);
     assert_eq!(json[0]["met"], true);
@@ -93,12 +99,12 @@ fn maelstrom_runs_the_same_binary_with_the_same_options_and_fills_the_same_table
 
 #[test]
 fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
-    let place = workplace();
-    let stand_in = STAND_IN
+    let dir = test_directory();
+    let stand_in = FAKE_MAELSTROM
         .replace("echo/run", "txn-rw-register/run")
         .replace(r#":echo, :value "a""#, ":txn, :value [[:r 1 nil]]")
         .replace(r#":echo, :value {:echo "a"}"#, ":txn, :value [[:r 1 0]]");
-    script(place.path(), "maelstrom", &stand_in);
+    script(dir.path(), "maelstrom", &stand_in);
     let store = "store/upstream/store";
     for (arguments, expected) in [
         ("test 6a --bin echo --bench maelstrom", 1),
@@ -107,7 +113,7 @@ fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
         (&format!("list --store {store} --json"), 0),
         (&format!("compare {store}/latest {store}/latest"), 0),
     ] {
-        let (code, text) = eddy(place.path(), arguments);
+        let (code, text) = eddy(dir.path(), arguments);
         assert_eq!(code, Some(expected), "{arguments}: {text}");
         assert!(
             text.contains("a warning proves a bug"),
@@ -118,51 +124,53 @@ fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
 
 #[test]
 fn maelstrom_that_the_user_names_is_the_default_and_may_be_a_jar() {
-    let place = workplace();
-    let (code, text) = eddy(place.path(), "suite echo --bin-dir .");
+    let dir = test_directory();
+    let (code, text) = eddy(dir.path(), "suite echo --bin-dir .");
     assert_eq!(code, Some(0), "{text}");
     assert!(
         text.starts_with("Running on Maelstrom, because MAELSTROM names it."),
         "{text}"
     );
     let (code, text) = eddy(
-        place.path(),
+        dir.path(),
         "suite echo --bin-dir . --bench maelstrom -- --seed 7",
     );
     assert_eq!(code, Some(254), "{text}");
     assert!(text.contains("Maelstrom has no --seed"), "{text}");
 
-    script(place.path(), "java", STAND_IN);
-    fs::write(place.path().join("maelstrom.jar"), "").unwrap();
+    script(dir.path(), "java", FAKE_MAELSTROM);
+    fs::write(dir.path().join("maelstrom.jar"), "").unwrap();
     let path = format!(
         "{}:{}",
-        place.path().display(),
+        dir.path().display(),
         std::env::var("PATH").unwrap()
     );
     let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args(["suite", "echo", "--bin-dir", "."])
-        .current_dir(place.path())
+        .current_dir(dir.path())
         .env("PATH", path)
         .env("MAELSTROM", "maelstrom.jar")
         .env("MAELSTROM_SKIP_CHECKS", "1")
         .output()
         .unwrap();
     assert!(output.status.success(), "{output:?}");
-    let given = fs::read_to_string(place.path().join("store/upstream/arguments")).unwrap();
+    let received_arguments =
+        fs::read_to_string(dir.path().join("store/upstream/arguments")).unwrap();
     assert!(
-        given.contains(" -jar /") && given.contains("maelstrom.jar test -w echo"),
-        "{given}"
+        received_arguments.contains(" -jar /")
+            && received_arguments.contains("maelstrom.jar test -w echo"),
+        "{received_arguments}"
     );
 }
 
 #[test]
 fn maelstrom_on_the_path_is_found_before_anything_is_compiled() {
-    let place = workplace();
+    let dir = test_directory();
     let path = std::env::var("PATH").unwrap();
-    let path = format!("{}:{path}", place.path().display());
+    let path = format!("{}:{path}", dir.path().display());
     let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args(["suite", "echo", "--bench", "maelstrom", "--bin-dir", "."])
-        .current_dir(place.path())
+        .current_dir(dir.path())
         .env("PATH", &path)
         .env_remove("MAELSTROM")
         .env("MAELSTROM_SKIP_CHECKS", "1")
@@ -172,11 +180,11 @@ fn maelstrom_on_the_path_is_found_before_anything_is_compiled() {
     assert_eq!(output.status.code(), Some(0), "{text}");
 
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/check-bench");
-    let check = |path: &str, named: &str| {
+    let check = |path: &str, maelstrom_variable: &str| {
         let mut check = Command::new(&script);
         check.arg("maelstrom").env("PATH", path);
         check.env("MAELSTROM_SKIP_CHECKS", "1");
-        check.env("MAELSTROM", named).output().unwrap()
+        check.env("MAELSTROM", maelstrom_variable).output().unwrap()
     };
     assert!(check(&path, "").status.success());
     let missing = check(&path, "/nowhere/maelstrom");
@@ -187,45 +195,41 @@ fn maelstrom_on_the_path_is_found_before_anything_is_compiled() {
 
 #[test]
 fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
-    let place = workplace();
+    let dir = test_directory();
     script(
-        place.path(),
+        dir.path(),
         "maelstrom",
-        &STAND_IN.replace(":ok-fraction 1.0", ":ok-fraction 0.5"),
+        &FAKE_MAELSTROM.replace(":ok-fraction 1.0", ":ok-fraction 0.5"),
     );
-    let (code, text) = eddy(place.path(), "suite echo --bench maelstrom --bin-dir .");
+    let (code, text) = eddy(dir.path(), "suite echo --bench maelstrom --bin-dir .");
     assert_eq!(code, Some(0), "{text}");
     assert!(
         text.contains("ok-fraction is 0.5 (1)") && text.contains("counts only in simulation"),
         "{text}"
     );
     let suites = "[[suite]]\nname = 'mine'\nbin = 'echo'\noptions = '-w echo'\nours = { ok = 1.0 }";
-    fs::write(place.path().join("mine.toml"), suites).unwrap();
-    let (code, text) = eddy(place.path(), "suite --file mine.toml --bench maelstrom");
+    fs::write(dir.path().join("mine.toml"), suites).unwrap();
+    let (code, text) = eddy(dir.path(), "suite --file mine.toml --bench maelstrom");
     assert_eq!(code, Some(1), "{text}");
     assert!(
         text.contains("0.5, below our goal of 1") && text.contains("NOT MET"),
         "{text}"
     );
     // Challenge 1 has no limit, and our goal does not apply to other programs.
-    let (code, text) = eddy(place.path(), "suite 1 --bench maelstrom --bin ./echo");
+    let (code, text) = eddy(dir.path(), "suite 1 --bench maelstrom --bin ./echo");
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains("goals do not apply"), "{text}");
 
-    script(
-        place.path(),
-        "maelstrom",
-        "#!/bin/sh\necho no JVM; exit 3\n",
-    );
-    let (code, text) = eddy(place.path(), "suite echo --bench maelstrom --bin-dir .");
+    script(dir.path(), "maelstrom", "#!/bin/sh\necho no JVM; exit 3\n");
+    let (code, text) = eddy(dir.path(), "suite echo --bench maelstrom --bin-dir .");
     assert_eq!(code, Some(255), "{text}");
     assert!(
         text.contains("no JVM") && text.contains("ABORTED"),
         "{text}"
     );
 
-    fs::remove_file(place.path().join("maelstrom")).expect("the stand-in exists");
-    let (code, text) = eddy(place.path(), "suite echo --bench both --bin-dir .");
+    fs::remove_file(dir.path().join("maelstrom")).expect("the stand-in exists");
+    let (code, text) = eddy(dir.path(), "suite echo --bench both --bin-dir .");
     assert_eq!(code, Some(254), "{text}");
     for hint in ["make maelstrom", "MAELSTROM=", "BENCH=eddy"] {
         assert!(text.contains(hint), "{hint} is missing in {text}");
@@ -234,16 +238,16 @@ fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
 
 #[test]
 fn unknown_suite_is_refused_with_the_existing_ones() {
-    let place = workplace();
-    let (code, text) = eddy(place.path(), "suite gossip");
+    let dir = test_directory();
+    let (code, text) = eddy(dir.path(), "suite gossip");
     assert_eq!(code, Some(254), "{text}");
     assert!(text.contains("broadcast-3d"), "{text}");
 }
 
 #[test]
 fn missing_node_is_named_with_the_option_that_finds_it() {
-    let place = workplace();
-    let (code, text) = eddy(place.path(), "suite broadcast-3a --bin-dir .");
+    let dir = test_directory();
+    let (code, text) = eddy(dir.path(), "suite broadcast-3a --bin-dir .");
     assert_eq!(code, Some(254), "{text}");
     assert!(
         text.contains("no node at ./broadcast") && text.contains("--bin-dir"),
@@ -253,14 +257,14 @@ fn missing_node_is_named_with_the_option_that_finds_it() {
 
 #[test]
 fn nodes_are_found_next_to_the_target_of_a_symlink() {
-    let place = workplace();
-    let archive = place.path().join("archive");
+    let dir = test_directory();
+    let archive = dir.path().join("archive");
     fs::create_dir(&archive).unwrap();
     fs::copy(env!("CARGO_BIN_EXE_eddy"), archive.join("eddy")).unwrap();
-    std::os::unix::fs::symlink("archive/eddy", place.path().join("linked")).unwrap();
-    let output = Command::new(place.path().join("linked"))
+    std::os::unix::fs::symlink("archive/eddy", dir.path().join("linked")).unwrap();
+    let output = Command::new(dir.path().join("linked"))
         .args(["suite", "broadcast-3a"])
-        .current_dir(place.path())
+        .current_dir(dir.path())
         .output()
         .expect("eddy can be run");
     let text = String::from_utf8_lossy(&output.stderr);
@@ -269,13 +273,13 @@ fn nodes_are_found_next_to_the_target_of_a_symlink() {
 
 #[test]
 fn installation_refuses_an_archive_that_is_not_the_release() {
-    let place = workplace();
-    let archive = place.path().join("maelstrom.tar.bz2");
+    let dir = test_directory();
+    let archive = dir.path().join("maelstrom.tar.bz2");
     fs::write(&archive, "something else").expect("a file can be written");
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("install-upstream");
     let output = Command::new(script)
         .env("MAELSTROM_URL", format!("file://{}", archive.display()))
-        .env("MAELSTROM_DIR", place.path().join("upstream"))
+        .env("MAELSTROM_DIR", dir.path().join("upstream"))
         .env("MAELSTROM_SKIP_CHECKS", "1")
         .output()
         .expect("the script can be run");
@@ -291,5 +295,5 @@ fn installation_refuses_an_archive_that_is_not_the_release() {
         text.contains(expected) && text.contains("BENCH=eddy"),
         "{text}"
     );
-    assert!(!place.path().join("upstream").exists());
+    assert!(!dir.path().join("upstream").exists());
 }

@@ -39,7 +39,7 @@ pub(super) struct Input {
 
 impl Input {
     /// Resolves the options to a history and its workload.
-    pub fn find(options: &AnalyzeOptions, bench: &Workbench) -> Result<Input, String> {
+    pub fn find(options: &AnalyzeOptions, workbench: &Workbench) -> Result<Input, String> {
         let path = path(options)?;
         let run = path.is_dir().then(|| RunDirectory::open(&path));
         let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -52,9 +52,9 @@ impl Input {
             ));
         }
         // A history file may be in a run directory, next to the run's record.
-        let beside = || RunDirectory::open(directory_of(&path));
-        let beside = name.starts_with("history.").then(beside);
-        let source = run.as_ref().or(beside.as_ref());
+        let parent_run = || RunDirectory::open(directory_of(&path));
+        let parent_run = name.starts_with("history.").then(parent_run);
+        let source = run.as_ref().or(parent_run.as_ref());
         let record = source.map_or(Ok(None), RunDirectory::record);
         let record = record.map_err(|error| format!("{error:#}"))?;
         if let Some(run) = run.as_ref().filter(|run| !run.has_history()) {
@@ -71,7 +71,7 @@ impl Input {
                 path.display()
             ));
         }
-        let workload = workload(options, &path, record.as_ref(), bench)?;
+        let workload = workload(options, &path, record.as_ref(), workbench)?;
         let mut settings = match &record {
             Some(record) => record.settings(&*workload),
             None => Settings::of_history(&*workload),
@@ -107,13 +107,13 @@ impl Input {
 
     /// Returns a one-line description of the input.
     pub fn description(&self) -> String {
-        let shown = self.path.display();
+        let display_path = self.path.display();
         match &self.record {
             Some(record) => format!(
-                "{shown}, started {}: {}",
+                "{display_path}, started {}: {}",
                 record.started, record.description
             ),
-            None => format!("{}: the history {shown}", self.workload.name()),
+            None => format!("{}: the history {display_path}", self.workload.name()),
         }
     }
 }
@@ -129,12 +129,12 @@ fn path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
         (None, Ok(index)) => {
             let runs = find_runs(store);
             let found = match usize::try_from(index) {
-                Ok(place) => runs.iter().rev().nth(place),
+                Ok(position) => runs.iter().rev().nth(position),
                 Err(_) => runs.get(index.unsigned_abs() as usize - 1),
             };
-            let (shown, count) = (store.display(), runs.len());
-            let missing = || format!("there is no run {index}: {shown} has {count}");
-            found.cloned().ok_or_else(missing)?
+            let (display_path, count) = (store.display(), runs.len());
+            let not_found = || format!("there is no run {index}: {display_path} has {count}");
+            found.cloned().ok_or_else(not_found)?
         }
     };
     // A large run has no `history.jsonl`, but scripts may still pass that path.
@@ -162,10 +162,10 @@ fn path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
 }
 
 /// Infers the workload from a path such as `store/WORKLOAD/TIME`.
-fn workload_of_directory(path: &Path, bench: &Workbench) -> Option<AnyWorkload> {
+fn workload_of_directory(path: &Path, workbench: &Workbench) -> Option<AnyWorkload> {
     let path = path.canonicalize().ok()?;
     let mut names = path.ancestors().take(3).filter_map(Path::file_name);
-    names.find_map(|name| bench.workloads.find(name.to_str()?).ok())
+    names.find_map(|name| workbench.workloads.find(name.to_str()?).ok())
 }
 
 /// Returns the workload from the options, the run's record or the directory name, in that order.
@@ -173,27 +173,27 @@ fn workload(
     options: &AnalyzeOptions,
     path: &Path,
     record: Option<&RunRecord>,
-    bench: &Workbench,
+    workbench: &Workbench,
 ) -> Result<AnyWorkload, String> {
-    let shown = path.display();
-    let given = options.workload.as_ref();
-    let recorded = record.map(|record| &record.workload);
-    if let (Some(given), Some(recorded)) = (given, recorded)
-        && given != recorded
+    let display_path = path.display();
+    let requested_name = options.workload.as_ref();
+    let recorded_name = record.map(|record| &record.workload);
+    if let (Some(requested_name), Some(recorded_name)) = (requested_name, recorded_name)
+        && requested_name != recorded_name
     {
         return Err(format!(
-            "{shown} is a run of {recorded}, not of {given}: omit -w {given}"
+            "{display_path} is a run of {recorded_name}, not of {requested_name}: omit -w {requested_name}"
         ));
     }
-    if let Some(name) = given.or(recorded) {
-        return bench.workloads.find(name);
+    if let Some(name) = requested_name.or(recorded_name) {
+        return workbench.workloads.find(name);
     }
     // Maelstrom also names a directory after the workload: store/echo/20261125T183000.000Z.
-    workload_of_directory(path, bench).ok_or_else(|| {
-        let workloads = bench.workloads.iter();
+    workload_of_directory(path, workbench).ok_or_else(|| {
+        let workloads = workbench.workloads.iter();
         let names: Vec<&str> = workloads.map(|workload| workload.name()).collect();
         format!(
-            "{shown} has no test.json, so its workload is unknown: name it with -w, one of {}",
+            "{display_path} has no test.json, so its workload is unknown: name it with -w, one of {}",
             names.join(", ")
         )
     })
@@ -207,8 +207,8 @@ fn warning_of(run: &RunDirectory) -> Option<String> {
             Some("the run is still in progress, so its history is incomplete".to_owned())
         }
         RunState::BrokeOff(reason) => {
-            let first = reason.lines().next().unwrap_or_default();
-            Some(format!("the run was aborted: {first}"))
+            let first_line = reason.lines().next().unwrap_or_default();
+            Some(format!("the run was aborted: {first_line}"))
         }
         RunState::Died => Some(
             "the test harness exited without writing results, so the history may be \

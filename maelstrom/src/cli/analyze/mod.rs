@@ -67,17 +67,19 @@ pub(super) struct AnalyzeOptions {
     pub(super) workload_options: BTreeMap<String, String>,
 }
 
-pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
-    let input = Input::find(options, bench).map_err(usage)?;
+pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8> {
+    let input = Input::find(options, workbench).map_err(usage)?;
     let history = match &input.run {
         Some(run) => run.history()?,
         None => history::read_file(&input.path)?,
     };
     let mut results = check::check(&history, &*input.workload, &input.settings, None);
-    let found = results.stats().overall.total() as u64;
-    let expected = input.operation_count.filter(|&expected| expected > found);
+    let actual_count = results.stats().overall.total() as u64;
+    let expected = input
+        .operation_count
+        .filter(|&expected| expected > actual_count);
     let truncation = expected.map(|expected| {
-        format!("the history is truncated: it has {found} of the run's {expected} operations. Was the disk full?")
+        format!("the history is truncated: it has {actual_count} of the run's {expected} operations. Was the disk full?")
     });
     if input.is_cut_off || truncation.is_some() {
         results.interrupt(history.end());
@@ -115,14 +117,14 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
     }
     let page = reports.as_ref().map(|reports| reports.file("index.html"));
     let json = || {
-        let whole = RunResults {
+        let run_results = RunResults {
             results: &results,
             history: &history,
             record,
             warnings: &warnings,
             page: page.as_deref(),
         };
-        whole.to_json()
+        run_results.to_json()
     };
     if let Some(reports) = &reports {
         problems.extend(reports.write_results(&results, &json()));
@@ -134,7 +136,7 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
         .chain(truncation)
         .chain(stale_link(&input.path))
         .collect();
-    let printed = Summary {
+    let console_summary = Summary {
         run: &summary,
         results: &results,
         warnings: &warnings,
@@ -145,7 +147,7 @@ pub(super) fn run(options: &AnalyzeOptions, bench: &Workbench) -> Result<u8> {
         }),
         directory,
     };
-    printed.print(Output::of(options.json, options.verbose), json);
+    console_summary.print(Output::of(options.json, options.verbose), json);
     Ok(results.verdict().exit_code())
 }
 

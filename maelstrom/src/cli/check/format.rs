@@ -21,8 +21,8 @@ pub(super) struct FormatOptions {
     #[arg(long, value_name = "OPERATION=NAME", value_parser = parse_operation)]
     operation: Vec<Meaning>,
 
-    /// What an answer or a status means, such as fail=nope, 'info=timeout*' or cas:fail=null. The meanings are ok, fail,
-    /// info (indeterminate), empty (nothing was found) and value. May be repeated
+    /// What an answer or a status means, such as fail=nope, 'info=timeout*' or cas:fail=null. The meanings are ok,
+    /// fail, info (indeterminate), empty (nothing was found) and value. May be repeated
     #[arg(long, value_name = "MEANING=ANSWER", value_parser = parse_answer)]
     answer: Vec<Meaning>,
 
@@ -37,11 +37,11 @@ pub(super) struct FormatOptions {
 
     /// Where each operation stores its key [default: inferred]
     #[arg(long, value_name = "WHERE", value_enum)]
-    keys: Option<WhereKeys>,
+    keys: Option<KeyLocation>,
 
     /// What an increment of a counter returns [default: inferred]
     #[arg(long, value_name = "WHAT", value_enum)]
-    increments_return: Option<Increments>,
+    increments_return: Option<IncrementReturns>,
 
     /// What a compare-and-set returns, if that is not a flag [default: inferred]
     #[arg(long, value_name = "WHAT", value_enum)]
@@ -83,7 +83,7 @@ enum EntryOrder {
 
 /// The location of an operation's key in the history.
 #[derive(Clone, Copy, ValueEnum)]
-enum WhereKeys {
+enum KeyLocation {
     /// In a separate field
     Field,
     /// At the beginning of the value
@@ -94,7 +94,7 @@ enum WhereKeys {
 
 /// What an increment returns.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Increments {
+enum IncrementReturns {
     /// The sum
     Sum,
     /// What was added
@@ -163,12 +163,14 @@ impl FormatOptions {
     pub fn options(&self) -> Options<'static> {
         let mut options = Options::default();
         options.keys = self.keys.map(|keys| match keys {
-            WhereKeys::Field => Keys::Field,
-            WhereKeys::Value => Keys::Value,
-            WhereKeys::None => Keys::None,
+            KeyLocation::Field => Keys::Field,
+            KeyLocation::Value => Keys::Value,
+            KeyLocation::None => Keys::None,
         });
-        options.increments_return_sums = self.increments_return.map(|what| what == Increments::Sum);
-        options.cas_returns = self.cas_returns.map(|what| match what {
+        options.increments_return_sums = self
+            .increments_return
+            .map(|choice| choice == IncrementReturns::Sum);
+        options.cas_returns = self.cas_returns.map(|choice| match choice {
             CasAnswer::Found => CasReturns::Found,
             CasAnswer::Left => CasReturns::Left,
             CasAnswer::Version => CasReturns::Version,

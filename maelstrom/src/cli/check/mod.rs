@@ -19,16 +19,18 @@ pub(super) fn run(options: &CheckOptions) -> Result<u8> {
     let worker = Worker::start(options)?;
     let mut outcomes = Vec::new();
     for (number, file) in options.files.iter().enumerate() {
-        let checked = worker.outcome(number);
+        let file_outcome = worker.outcome(number);
         if !options.json {
-            console::print(&output::text(file, options.model, &checked));
+            console::print(&output::text(file, options.model, &file_outcome));
         }
-        outcomes.push((file, checked));
+        outcomes.push((file, file_outcome));
     }
     if options.json {
         console::print(&format!("{:#}", output::to_json(options.model, &outcomes)));
     }
-    let verdicts = outcomes.iter().map(|(_, checked)| checked.verdict);
+    let verdicts = outcomes
+        .iter()
+        .map(|(_, file_outcome)| file_outcome.verdict);
     if verdicts.clone().any(|verdict| verdict.is_none()) {
         return Ok(EXIT_USAGE);
     }

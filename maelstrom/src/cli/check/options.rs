@@ -96,21 +96,21 @@ fn parse_model(name: &str) -> Result<&'static NamedModel, String> {
         [] => {
             let names = MODELS.iter();
             let names = names.flat_map(|model| [&model.name].into_iter().chain(model.aliases));
-            let near = nearest(name, names.copied()).unwrap_or("register");
-            format!("did you mean {near}? `eddy check --help` lists the models")
+            let suggestion = nearest(name, names.copied()).unwrap_or("register");
+            format!("did you mean {suggestion}? `eddy check --help` lists the models")
         }
     })
 }
 
 /// Parses the name of a consistency model, ignoring case and treating `_` and spaces as `-`.
 fn parse_consistency(name: &str) -> Result<String, String> {
-    let wanted = name.trim().trim_start_matches(':').replace(['_', ' '], "-");
+    let normalized = name.trim().trim_start_matches(':').replace(['_', ' '], "-");
     let names = models::consistency_names();
-    if let Some(name) = names.iter().find(|it| it.eq_ignore_ascii_case(&wanted)) {
+    if let Some(name) = names.iter().find(|it| it.eq_ignore_ascii_case(&normalized)) {
         return Ok((*name).to_owned());
     }
-    let near = nearest(&wanted.to_lowercase(), names);
-    Err(format!("did you mean {}?", near.unwrap_or_default()))
+    let suggestion = nearest(&normalized.to_lowercase(), names);
+    Err(format!("did you mean {}?", suggestion.unwrap_or_default()))
 }
 
 /// Returns the end of the help text, with the models, examples and exit codes.

@@ -10,40 +10,40 @@ use serde_json::{Value as Json, json};
 use super::worker::FileOutcome;
 
 /// Formats the outcome for one file. The first line has the file name and verdict, and the explanation follows.
-pub(super) fn text(file: &Path, model: &NamedModel, checked: &FileOutcome) -> String {
-    let verdict = checked.verdict.map_or("not judged", Verdict::name);
+pub(super) fn text(file: &Path, model: &NamedModel, outcome: &FileOutcome) -> String {
+    let verdict = outcome.verdict.map_or("not judged", Verdict::name);
     let mut text = format!("{}: {verdict}", file.display());
-    if checked.operations > 0 {
+    if outcome.operations > 0 {
         text += &format!(
             " ({}, {})",
             model.name,
-            counted(checked.operations, "operation")
+            counted(outcome.operations, "operation")
         );
     }
-    let explanation = checked.explanation.as_deref().unwrap_or_default();
+    let explanation = outcome.explanation.as_deref().unwrap_or_default();
     for line in explanation.trim_end().lines() {
         text += &format!("\n  {line}");
     }
-    for remark in &checked.remarks {
+    for remark in &outcome.remarks {
         text += &format!("\n  note: {remark}");
     }
     text
 }
 
 pub(super) fn to_json(model: &NamedModel, outcomes: &[(&PathBuf, FileOutcome)]) -> Json {
-    let histories = outcomes.iter().map(|(file, checked)| {
+    let histories = outcomes.iter().map(|(file, outcome)| {
         json!({
             "file": file.display().to_string(),
             "model": model.name,
-            "verdict": checked.verdict.map(Verdict::name),
-            "operations": checked.operations,
-            "explanation": checked.explanation,
-            "notes": checked.remarks,
-            "findings": checked.findings,
-            "results": checked.results,
+            "verdict": outcome.verdict.map(Verdict::name),
+            "operations": outcome.operations,
+            "explanation": outcome.explanation,
+            "notes": outcome.remarks,
+            "findings": outcome.findings,
+            "results": outcome.results,
         })
     });
-    let verdicts = outcomes.iter().filter_map(|(_, checked)| checked.verdict);
+    let verdicts = outcomes.iter().filter_map(|(_, outcome)| outcome.verdict);
     json!({
         "verdict": verdicts.max().unwrap_or(Verdict::Unknown).name(),
         "histories": histories.collect::<Vec<Json>>(),

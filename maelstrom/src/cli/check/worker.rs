@@ -117,14 +117,14 @@ impl Worker {
             start,
             limit,
         } = self;
-        let (mut decided, mut invalid, mut is_searching) = (0, None, false);
+        let (mut valid_keys, mut invalid_key, mut is_searching) = (0, None, false);
         loop {
             match reports.recv_timeout(limit.saturating_sub(start.elapsed())) {
                 Ok((earlier, _)) if earlier < number => {}
-                Ok((_, Report::Done(checked))) => return checked,
-                Ok((_, Report::Key(key, Verdict::Invalid))) => invalid = Some(key),
+                Ok((_, Report::Done(file_outcome))) => return file_outcome,
+                Ok((_, Report::Key(key, Verdict::Invalid))) => invalid_key = Some(key),
                 Ok((_, Report::Key(_, verdict))) => {
-                    decided += usize::from(verdict == Verdict::Valid)
+                    valid_keys += usize::from(verdict == Verdict::Valid)
                 }
                 Ok((_, Report::Searching)) => is_searching = true,
                 Err(RecvTimeoutError::Timeout) if is_searching => {
@@ -140,14 +140,14 @@ impl Worker {
                     return FileOutcome::without_results(Some(Verdict::Unknown), text);
                 }
                 Err(RecvTimeoutError::Timeout) => {
-                    let found = match (&invalid, decided) {
+                    let progress = match (&invalid_key, valid_keys) {
                         (Some(key), _) => format!("key {key} is not linearizable"),
                         (None, 0) => "no key was decided by then".to_owned(),
                         (None, 1) => "one key was decided, and is valid".to_owned(),
                         (None, keys) => format!("{keys} keys were decided, and are valid"),
                     };
-                    let verdict = invalid.map_or(Verdict::Unknown, |_| Verdict::Invalid);
-                    let text = format!("stopped after {} s: {found}", limit.as_secs_f64());
+                    let verdict = invalid_key.map_or(Verdict::Unknown, |_| Verdict::Invalid);
+                    let text = format!("stopped after {} s: {progress}", limit.as_secs_f64());
                     return FileOutcome::without_results(Some(verdict), text);
                 }
             }

@@ -61,14 +61,14 @@ pub(super) fn node(name: DemoNode) -> ExitCode {
     nodes::run(name == DemoNode::FixedBroadcast)
 }
 
-pub(super) fn run(bench: &Workbench) -> Result<u8> {
+pub(super) fn run(workbench: &Workbench) -> Result<u8> {
     print(INTRODUCTION);
-    let broken = run_node("broken-broadcast", bench)?;
+    let broken = run_node("broken-broadcast", workbench)?;
     if broken.is_interrupted {
         return Ok(super::EXIT_CRASH);
     }
     print(FIX);
-    let fixed = run_node("fixed-broadcast", bench)?;
+    let fixed = run_node("fixed-broadcast", workbench)?;
     let [a, b] = [&broken, &fixed].map(|run| run.directory.display());
     print(&format!("{NEXT}\n  eddy compare {a} {b}\n"));
     let is_as_expected =
@@ -77,21 +77,21 @@ pub(super) fn run(bench: &Workbench) -> Result<u8> {
 }
 
 /// Tests one of the demo nodes and prints the results.
-fn run_node(name: &str, bench: &Workbench) -> Result<Finished> {
-    let spec = spec(name, bench)?;
+fn run_node(name: &str, workbench: &Workbench) -> Result<Finished> {
+    let spec = spec(name, workbench)?;
     say(format_args!("Running {name}; this takes about 15 s …"));
     let finished = perform(&spec, SEED, Verbosity::Progress)?;
     finished.print(Output::Summary);
     Ok(finished)
 }
 
-fn spec(name: &str, bench: &Workbench) -> Result<TestSpec> {
+fn spec(name: &str, workbench: &Workbench) -> Result<TestSpec> {
     let eddy = std::env::current_exe().context("the path of eddy itself")?;
     let words = ["--bin".into(), eddy.into_os_string()]
         .into_iter()
         .chain(OPTIONS.split(' ').map(Into::into))
         .chain(["--", "node", name].map(Into::into));
-    TestSpec::parse(words, bench)
+    TestSpec::parse(words, workbench)
 }
 
 #[cfg(test)]

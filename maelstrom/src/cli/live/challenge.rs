@@ -11,7 +11,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value as Json, json};
 
 use crate::Workbench;
-use crate::live::{Setting, show};
+use crate::live::{PageData, show};
 use crate::spec::TestConfig;
 
 const PROGRAM: &str = "glomers-book";
@@ -28,18 +28,18 @@ const ALGORITHMS: [(&str, &str); 1] = [("raft", "lin-kv")];
 /// # Errors
 ///
 /// Returns an error if there is no such challenge, or if `glomers-book` is not installed next to Eddy.
-pub(super) fn run(options: &TestConfig, port: u16, bench: &Workbench) -> Result<u8> {
+pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Result<u8> {
     let requested = options.node_args.first().map_or("", String::as_str);
-    let known = ALGORITHMS
+    let entry = ALGORITHMS
         .iter()
         .find(|(algorithm, _)| *algorithm == requested);
-    let name = known.map_or(requested, |(_, challenge)| challenge);
+    let name = entry.map_or(requested, |(_, challenge)| challenge);
     let program = program()?;
     let catalog = Command::new(&program).arg("--catalog").output();
     let catalog = catalog.with_context(|| format!("{}", program.display()))?;
     let catalog: Vec<Json> = serde_json::from_slice(&catalog.stdout).context("the catalog")?;
     let Some(challenge) = catalog.iter().find(|challenge| challenge["name"] == name) else {
-        let names = catalog.iter().filter_map(|known| known["name"].as_str());
+        let names = catalog.iter().filter_map(|entry| entry["name"].as_str());
         let names: Vec<&str> = names.collect();
         bail!(
             "there is no challenge {name:?}: there are raft, {}. To run your own program, use --bin",
@@ -54,16 +54,16 @@ pub(super) fn run(options: &TestConfig, port: u16, bench: &Workbench) -> Result<
         "seed": options.seed,
         "nodes": options.node_count,
     });
-    let mut workloads = bench.workloads.iter();
+    let mut workloads = workbench.workloads.iter();
     let workload = workloads.find(|workload| challenge["workload"] == workload.name());
-    let setting = Setting {
+    let page_data = PageData {
         title: format!("{requested}, simulated"),
         question,
         requests: workload.map_or_else(Vec::new, |workload| workload.requests()),
         steps: challenge["steps"].clone(),
     };
     let mut book = Book::start(&program)?;
-    show(&setting, port, |question| {
+    show(&page_data, port, |question| {
         let answer = book.answer(question);
         answer.unwrap_or_else(|problem| json!({ "error": format!("{problem:#}") }).to_string())
     })?;
@@ -72,8 +72,8 @@ pub(super) fn run(options: &TestConfig, port: u16, bench: &Workbench) -> Result<
 
 /// Returns the path of `glomers-book`, which must be in the same directory as Eddy.
 fn program() -> Result<PathBuf> {
-    let this = std::env::current_exe()?;
-    let program = this.with_file_name(PROGRAM);
+    let eddy = std::env::current_exe()?;
+    let program = eddy.with_file_name(PROGRAM);
     match program.is_file() {
         true => Ok(program),
         false => bail!(
@@ -105,19 +105,19 @@ impl Book {
         Ok(Book { child, responses })
     }
 
-    fn answer(&mut self, question: &str) -> Result<String> {
+    fn answer(&mut self, request: &str) -> Result<String> {
         // Serialize the request again, so that it fits on one line.
-        let question: Json = serde_json::from_str(question)?;
-        let questions = self
+        let request: Json = serde_json::from_str(request)?;
+        let child_stdin = self
             .child
             .stdin
             .as_mut()
             .context("the simulation has no stdin pipe")?;
-        writeln!(questions, "{question}").context("the simulation has ended")?;
-        let mut answer = String::new();
-        let length = self.responses.read_line(&mut answer)?;
+        writeln!(child_stdin, "{request}").context("the simulation has ended")?;
+        let mut response = String::new();
+        let length = self.responses.read_line(&mut response)?;
         anyhow::ensure!(length > 0, "the simulation has ended");
-        Ok(answer)
+        Ok(response)
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use crate::live::{Question, Variant, play_with};
+use crate::live::{RunParameters, RunRequest, play_with};
 use crate::run::perform;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
@@ -18,7 +18,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
     let options = &spec.config;
     let seed = options.first_seed();
     let commands = Reduction::default().kept_commands(spec.commands.clone().unwrap_or_default());
-    let first = Question {
+    let first_request = RunRequest {
         commands: commands
             .iter()
             .map(|command| command.to_line() + "\n")
@@ -29,22 +29,30 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
             .time_limit
             .filter(|limit| *limit != ENDLESS_TIME_LIMIT.as_secs()),
     };
-    let seed_of = |variant: &Variant| variant.seed.map_or(seed, Seed);
-    let (last, _) = play_with(&spec.workload, &spec.settings, port, first, |variant| {
-        test_of(spec, variant).simulate(seed_of(variant))
-    })?;
+    let seed_of = |parameters: &RunParameters| parameters.seed.map_or(seed, Seed);
+    let (last_parameters, _) = play_with(
+        &spec.workload,
+        &spec.settings,
+        port,
+        first_request,
+        |parameters| test_of(spec, parameters).simulate(seed_of(parameters)),
+    )?;
     // The Ctrl-C that closed the page must not also interrupt the final run.
     interrupts.meet();
-    let finished = perform(&test_of(spec, &last), seed_of(&last), reporting.verbosity())?;
+    let finished = perform(
+        &test_of(spec, &last_parameters),
+        seed_of(&last_parameters),
+        reporting.verbosity(),
+    )?;
     finished.print(reporting.output());
     Ok(finished.results.verdict().exit_code())
 }
 
 /// Returns the test with the commands and the time limit that the page requested.
-fn test_of(spec: &TestSpec, variant: &Variant) -> TestSpec {
+fn test_of(spec: &TestSpec, parameters: &RunParameters) -> TestSpec {
     let mut test = spec.clone();
-    test.commands = Some(variant.commands.clone());
+    test.commands = Some(parameters.commands.clone());
     test.config.schedule = None;
-    test.settings.time_limit = Duration::from_secs(variant.seconds);
+    test.settings.time_limit = Duration::from_secs(parameters.seconds);
     test
 }

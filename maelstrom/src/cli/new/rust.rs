@@ -14,8 +14,8 @@ pub(super) enum Source {
 
 impl Source {
     /// Returns the source given with `--glomers`, or by default the repository that Eddy was built from.
-    pub fn find(given: Option<&str>) -> Result<Source, String> {
-        match given {
+    pub fn find(argument: Option<&str>) -> Result<Source, String> {
+        match argument {
             Some(address) if address.contains("://") => Ok(Source::Git(address.to_owned())),
             Some(directory) => Source::clone_at(Path::new(directory)).ok_or_else(|| {
                 format!("{directory} is neither a repository URL nor a clone of glomers")
@@ -38,19 +38,19 @@ impl Source {
     }
 
     fn clone_at(directory: &Path) -> Option<Source> {
-        let has_bench = directory.join("maelstrom/bench/Cargo.toml").exists();
-        let directory = directory.canonicalize().ok().filter(|_| has_bench)?;
+        let has_eddy_bench = directory.join("maelstrom/bench/Cargo.toml").exists();
+        let directory = directory.canonicalize().ok().filter(|_| has_eddy_bench)?;
         Some(Source::Clone(directory))
     }
 
     /// Returns the `git` or `path` key of a Cargo dependency. `path` is the crate's directory within a clone.
     fn dependency(&self, path: &str) -> String {
-        let (key, place) = match self {
+        let (key, location) = match self {
             Source::Git(address) => ("git", address.clone()),
             Source::Clone(root) if path.is_empty() => ("path", root.display().to_string()),
             Source::Clone(root) => ("path", root.join(path).display().to_string()),
         };
-        format!("{key} = {}", toml::Value::String(place))
+        format!("{key} = {}", toml::Value::String(location))
     }
 
     /// Returns instructions for opening the documentation of `eddy-bench`. A plain `cargo doc` does not build it,
@@ -69,7 +69,7 @@ impl Source {
 /// Returns the starter for a crate that is named after its directory.
 pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
     let name = crate_name(directory);
-    let fill = |text: &str| {
+    let fill_template = |text: &str| {
         text.replace("@NAME@", &name)
             .replace("@GLOMERS@", &source.dependency(""))
             .replace("@EDDY@", &source.dependency("maelstrom/bench"))
@@ -80,14 +80,14 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
     };
     let file = |(path, text)| match path {
         // The template is not named `Cargo.toml`, so that Cargo ignores it in this repository.
-        "manifest.toml" => ("Cargo.toml", fill(text)),
-        path => (path, fill(text)),
+        "manifest.toml" => ("Cargo.toml", fill_template(text)),
+        path => (path, fill_template(text)),
     };
     Starter {
         files: files.map(file).to_vec(),
         build: Some("cargo build"),
         run: format!("target/debug/{name}"),
-        later: &[
+        suggestions: &[
             (
                 "cargo doc --open -p glomers --no-deps",
                 "open the documentation of the node API",

@@ -101,18 +101,20 @@ pub(super) fn run(
     if reporting.shrink && harness.jobs[0].bench != Bench::Simulated {
         return Err(usage(SHRINK_NEEDS_SIMULATION));
     }
-    let first = &harness.jobs[0];
+    let first_job = &harness.jobs[0];
     if !reporting.quiet {
         say(&harness.announcement);
         if config.swarm {
-            let extent = match first.time_limit() {
+            let search_limit = match first_job.time_limit() {
                 Some(limit) => format!("for {} s", limit.as_secs()),
-                None => first.seeds.to_string(),
+                None => first_job.seeds.to_string(),
             };
-            say(format_args!("Searching {extent}, up to the first bug."));
+            say(format_args!(
+                "Searching {search_limit}, up to the first bug."
+            ));
         }
     }
-    let (began, clock) = (ZonedDateTime::now(), Instant::now());
+    let (start_time, stopwatch) = (ZonedDateTime::now(), Instant::now());
     let results = harness.run()?;
     // With several challenges, focus on the first unsolved one.
     let focus = results
@@ -124,9 +126,9 @@ pub(super) fn run(
             .iter()
             .for_each(|result| print(&seeds::line_per_seed(&result.runs)));
     }
-    let wall_time = clock.elapsed();
+    let wall_time = stopwatch.elapsed();
     let show = |is_brief: bool| {
-        let Purpose::Search(strategies) = &first.purpose else {
+        let Purpose::Search(strategies) = &first_job.purpose else {
             let focus = (!is_brief).then_some(focus);
             return print_results(challenge, &harness, &results, focus, reporting);
         };
@@ -145,13 +147,13 @@ pub(super) fn run(
         }
     };
     let failed = results[focus].runs.iter().find(|run| run.flaw().is_some());
-    let to_shrink = failed.and_then(|run| run.seed).filter(|_| reporting.shrink);
+    let seed_to_shrink = failed.and_then(|run| run.seed).filter(|_| reporting.shrink);
     // The shrunk run reports the same finding, so omit the details of the full run.
-    show(to_shrink.is_some());
+    show(seed_to_shrink.is_some());
     let cases = junit::cases(&results);
-    junit::write(reporting.junit.as_deref(), "test", &began, &cases)?;
-    if let Some(seed) = to_shrink.map(Seed) {
-        if !shrink::exactly(&harness.jobs[focus].test_of(seed), seed, reporting)? {
+    junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;
+    if let Some(seed) = seed_to_shrink.map(Seed) {
+        if !shrink::by_replay(&harness.jobs[focus].test_of(seed), seed, reporting)? {
             print("");
             show(false);
         }

@@ -112,13 +112,13 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
         shrink_budget().map_err(usage)?;
     }
     let bench = command.bench;
-    let once = || match &challenge {
+    let run_once = || match &challenge {
         Some(challenge) => challenge::run(challenge, &config, bench, &reporting, workbench),
         None => workload::run(config.clone(), bench, &reporting, workbench),
     };
     if command.watch {
-        watch::repeat(&config, once)
+        watch::repeat(&config, run_once)
     } else {
-        once()
+        run_once()
     }
 }

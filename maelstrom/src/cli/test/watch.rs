@@ -24,7 +24,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Result<u8> {
     let interrupts = Interrupts::watch()?;
     let program = config.program();
-    let mut tested = stamps(config);
+    let mut tested_stamps = stamps(config);
     let mut code = test()?;
     let mut own_runs = OwnRuns::default();
     // Assume that the node itself writes any file that changes during the first test, or during two tests in a row. A
@@ -33,32 +33,35 @@ pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Resu
     while !interrupts.arrived() {
         own_runs.replace();
         mention_large_store();
-        for (index, now) in stamps(config).into_iter().skip(1).enumerate() {
-            let has_changed = now != tested[index + 1];
+        for (index, stamp) in stamps(config).into_iter().skip(1).enumerate() {
+            let has_changed = stamp != tested_stamps[index + 1];
             if std::mem::replace(&mut changed_before[index], has_changed) && has_changed {
                 let file = &config.node_args[index];
                 say(format_args!(
                     "\nThe node seems to write {file}, so the change is ignored."
                 ));
-                tested[index + 1] = now;
+                tested_stamps[index + 1] = stamp;
             }
         }
         say(format_args!(
             "\nWatching {} for changes. Press Ctrl-C to stop.",
             program.display()
         ));
-        let mut seen = tested.clone();
+        let mut latest_stamps = tested_stamps.clone();
         loop {
             sleep(POLL_INTERVAL);
             if interrupts.arrived() {
                 return Ok(code);
             }
-            let earlier = std::mem::replace(&mut seen, stamps(config));
-            if seen == earlier && seen != tested && program.is_file() {
+            let previous_stamps = std::mem::replace(&mut latest_stamps, stamps(config));
+            if latest_stamps == previous_stamps
+                && latest_stamps != tested_stamps
+                && program.is_file()
+            {
                 break;
             }
         }
-        tested = seen;
+        tested_stamps = latest_stamps;
         say("\nThe program has changed.");
         code = test().unwrap_or_else(|error| {
             say(format_args!("eddy: {error:#}"));

@@ -81,7 +81,7 @@ pub(super) fn run(
     }
     // Handle signals from the first run until the last report is written.
     let _interrupts = Interrupts::watch()?;
-    let (job, began, clock) = (&harness.jobs[0], ZonedDateTime::now(), Instant::now());
+    let (job, start_time, stopwatch) = (&harness.jobs[0], ZonedDateTime::now(), Instant::now());
     // The report includes an error case for the missing runs, so that CI fails if Eddy is killed.
     let write_junit = |runs: &[RunResult], is_incomplete: bool| {
         let missing = Case::aborted(
@@ -90,7 +90,12 @@ pub(super) fn run(
         );
         let mut cases: Vec<Case> = runs.iter().map(Case::of_seed).collect();
         cases.extend(is_incomplete.then_some(missing));
-        junit::write(reporting.junit.as_deref(), &job.suite.name, &began, &cases)
+        junit::write(
+            reporting.junit.as_deref(),
+            &job.suite.name,
+            &start_time,
+            &cases,
+        )
     };
     write_junit(&[], true)?;
     let result = harness.run()?.remove(0);
@@ -111,7 +116,7 @@ pub(super) fn run(
         seeds: &job.seeds,
         results: runs,
         is_interrupted: result.is_interrupted,
-        wall_time: clock.elapsed(),
+        wall_time: stopwatch.elapsed(),
     };
     match reporting.output() {
         Output::Json => print(&format!("{:#}", report.to_json())),
@@ -122,7 +127,7 @@ pub(super) fn run(
         .iter()
         .filter(|run| reporting.shrink && run.directory.is_some())
     {
-        shrink::exactly(&job.spec, Seed(run.seed.unwrap_or_default()), reporting)?;
+        shrink::by_replay(&job.spec, Seed(run.seed.unwrap_or_default()), reporting)?;
     }
     Ok(maelstrom_exit_code(&result))
 }

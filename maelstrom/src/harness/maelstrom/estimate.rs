@@ -12,31 +12,31 @@ const OVERHEAD: Duration = Duration::from_secs(20);
 #[derive(Default)]
 pub struct Estimate {
     /// When the first run started.
-    began: Option<Instant>,
+    start_time: Option<Instant>,
     /// The total expected duration of the runs that have started, in seconds.
     started_s: f64,
 }
 
 impl Estimate {
     /// Records the start of a run, and returns the remaining time as text. `jobs` lists the unfinished jobs. The run
-    /// belongs to the first job, and `round` is its zero-based index within that job.
-    pub fn start(&mut self, jobs: &[&Job], round: usize, now: Instant) -> String {
-        let usual_s = |job: &Job| (job.spec.settings.time_limit + OVERHEAD).as_secs_f64();
+    /// belongs to the first job, and `run_index` is its zero-based index within that job.
+    pub fn start(&mut self, jobs: &[&Job], run_index: usize, now: Instant) -> String {
+        let expected_s = |job: &Job| (job.spec.settings.time_limit + OVERHEAD).as_secs_f64();
         let total_s: f64 = jobs
             .iter()
             .filter(|job| job.skipped.is_none())
-            .map(|job| usual_s(job) * job.seeds.count() as f64)
+            .map(|job| expected_s(job) * job.seeds.count() as f64)
             .sum();
-        let run_s = jobs.first().map_or(0.0, |job| usual_s(job));
-        self.advance(run_s, total_s - run_s * round as f64, now)
+        let run_s = jobs.first().map_or(0.0, |job| expected_s(job));
+        self.advance(run_s, total_s - run_s * run_index as f64, now)
     }
 
     /// Scales the expected duration of the remaining runs by the speed of the finished ones.
     fn advance(&mut self, run_s: f64, remaining_s: f64, now: Instant) -> String {
-        let slowdown = self
-            .began
-            .map_or(1.0, |began| (now - began).as_secs_f64() / self.started_s);
-        self.began.get_or_insert(now);
+        let slowdown = self.start_time.map_or(1.0, |start_time| {
+            (now - start_time).as_secs_f64() / self.started_s
+        });
+        self.start_time.get_or_insert(now);
         self.started_s += run_s;
         let left_s = remaining_s * slowdown;
         if left_s < 55.0 {
@@ -54,13 +54,13 @@ mod tests {
     #[test]
     #[expect(clippy::disallowed_methods, reason = "only differences matter")]
     fn estimate_follows_the_speed_of_the_finished_runs() {
-        let (mut estimate, began) = (Estimate::default(), Instant::now());
+        let (mut estimate, start_time) = (Estimate::default(), Instant::now());
         for (elapsed_s, remaining_s, expected) in [
             (0, 320.0, "about 5 min left"),
             (80, 280.0, "about 9 min left"),
             (84, 40.0, "about 40 s left"),
         ] {
-            let now = began + Duration::from_secs(elapsed_s);
+            let now = start_time + Duration::from_secs(elapsed_s);
             assert_eq!(estimate.advance(40.0, remaining_s, now), expected);
         }
     }

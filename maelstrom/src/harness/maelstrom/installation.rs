@@ -129,20 +129,23 @@ impl Maelstrom {
                 origin,
             })
         };
-        let named = std::env::var_os("MAELSTROM").filter(|name| !name.is_empty());
-        let Some(named) = named.map(PathBuf::from) else {
+        let configured_path = std::env::var_os("MAELSTROM").filter(|name| !name.is_empty());
+        let Some(configured_path) = configured_path.map(PathBuf::from) else {
             let installed = Path::new(INSTALLED).canonicalize().ok();
             return Ok(
                 found(installed, Origin::Installed).or_else(|| found(on_path(), Origin::Path))
             );
         };
-        let places = [
-            named.join("maelstrom"),
-            named.join("maelstrom.jar"),
-            named.clone(),
+        let candidates = [
+            configured_path.join("maelstrom"),
+            configured_path.join("maelstrom.jar"),
+            configured_path.clone(),
         ];
-        let Some(launcher) = places.iter().find(|place| place.is_file()) else {
-            bail!("there is no Maelstrom at {}. {ADVICE}", named.display());
+        let Some(launcher) = candidates.iter().find(|candidate| candidate.is_file()) else {
+            bail!(
+                "there is no Maelstrom at {}. {ADVICE}",
+                configured_path.display()
+            );
         };
         Ok(found(Some(launcher.canonicalize()?), Origin::Named))
     }

@@ -23,17 +23,21 @@ struct Worker {
     capacity: Capacity,
     /// The number of jobs that clients submitted to this node and that have not completed.
     waiting: u64,
-    ran: u64,
+    completed: u64,
 }
 
 impl WorkerLoad {
     pub fn new(settings: &Settings) -> WorkerLoad {
-        let workers = settings.nodes.iter().enumerate().map(|(at, name)| Worker {
-            name: name.clone(),
-            capacity: Capacity::of_node(at, settings),
-            waiting: 0,
-            ran: 0,
-        });
+        let workers = settings
+            .nodes
+            .iter()
+            .enumerate()
+            .map(|(index, name)| Worker {
+                name: name.clone(),
+                capacity: Capacity::of_node(index, settings),
+                waiting: 0,
+                completed: 0,
+            });
         WorkerLoad {
             workers: workers.collect(),
             recent: VecDeque::new(),
@@ -41,30 +45,32 @@ impl WorkerLoad {
     }
 
     /// Returns the index of a worker.
-    fn index_of(&self, name: &str) -> Option<usize> {
-        self.workers.iter().position(|worker| worker.name == name)
+    fn index_of(&self, worker_name: &str) -> Option<usize> {
+        self.workers
+            .iter()
+            .position(|worker| worker.name == worker_name)
     }
 
     fn drop_old_jobs(&mut self, now: Duration) {
-        let begin = now.saturating_sub(WINDOW);
-        drop_old(&mut self.recent, |(at, ..)| *at < begin);
+        let window_start = now.saturating_sub(WINDOW);
+        drop_old(&mut self.recent, |(at, ..)| *at < window_start);
     }
 
     /// Returns the fraction of a worker's slots that were in use during the window.
-    fn load(&self, at: usize) -> f64 {
-        let busy = self.recent.iter().filter(|(_, worker, _)| *worker == at);
+    fn load(&self, index: usize) -> f64 {
+        let busy = self.recent.iter().filter(|(_, worker, _)| *worker == index);
         let busy: Duration = busy.map(|(.., time)| *time).sum();
-        let all = WINDOW.as_secs_f64() * self.workers[at].capacity.slots as f64;
-        busy.as_secs_f64() / all
+        let available_time = WINDOW.as_secs_f64() * self.workers[index].capacity.slots as f64;
+        busy.as_secs_f64() / available_time
     }
 }
 
 impl Tracker for WorkerLoad {
     fn begin(&mut self, node: &str, f: &str) {
         if f == "job"
-            && let Some(at) = self.index_of(node)
+            && let Some(index) = self.index_of(node)
         {
-            self.workers[at].waiting += 1;
+            self.workers[index].waiting += 1;
         }
     }
 
@@ -72,15 +78,15 @@ impl Tracker for WorkerLoad {
         if completion.f != "job" {
             return;
         }
-        if let Some(at) = self.index_of(node) {
-            self.workers[at].waiting = self.workers[at].waiting.saturating_sub(1);
+        if let Some(index) = self.index_of(node) {
+            self.workers[index].waiting = self.workers[index].waiting.saturating_sub(1);
         }
-        let ran_on = completion.value.get("worker").and_then(Value::as_str);
-        let ran_on = ran_on.filter(|_| completion.kind == Kind::Ok);
-        if let Some(worker) = ran_on.and_then(|name| self.index_of(name)) {
+        let worker_name = completion.value.get("worker").and_then(Value::as_str);
+        let worker_name = worker_name.filter(|_| completion.kind == Kind::Ok);
+        if let Some(worker) = worker_name.and_then(|name| self.index_of(name)) {
             let units = invocation.value.get("units").and_then(Value::as_int);
             let units = u64::try_from(units.unwrap_or_default()).unwrap_or_default();
-            self.workers[worker].ran += 1;
+            self.workers[worker].completed += 1;
             let time = self.workers[worker].capacity.service_time(units);
             self.recent.push_back((completion.time, worker, time));
         }
@@ -88,21 +94,21 @@ impl Tracker for WorkerLoad {
     }
 
     fn of_node(&self, node: &str) -> Option<NodeSummary> {
-        let at = self.index_of(node)?;
-        let waiting = format!("{} waiting", self.workers[at].waiting);
-        Some(NodeSummary::of(self.load(at).min(1.0), waiting))
+        let index = self.index_of(node)?;
+        let waiting = format!("{} waiting", self.workers[index].waiting);
+        Some(NodeSummary::of(self.load(index).min(1.0), waiting))
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
         self.drop_old_jobs(now);
-        let rows = self.workers.iter().enumerate().map(|(at, worker)| {
+        let rows = self.workers.iter().enumerate().map(|(index, worker)| {
             Row::new([
                 worker.name.clone(),
                 worker.waiting.to_string(),
-                worker.ran.to_string(),
+                worker.completed.to_string(),
                 format!(
                     "{:.0} % of {}",
-                    100.0 * self.load(at),
+                    100.0 * self.load(index),
                     worker.capacity.slots
                 ),
             ])

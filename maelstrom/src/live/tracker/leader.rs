@@ -18,7 +18,7 @@ pub(super) struct Leader {
 struct Answer {
     at: Duration,
     /// The reported leader and its term, or `None` if the node reported no leader.
-    named: Option<(String, i64)>,
+    reported_leader: Option<(String, i64)>,
 }
 
 impl Leader {
@@ -33,30 +33,30 @@ impl Tracker for Leader {
         let field = |name| completion.value.get(name);
         let leader = field("leader").and_then(Value::as_str);
         let term = field("term").and_then(Value::as_int);
-        let named = leader.zip(term);
-        let named = named.filter(|_| completion.kind == Kind::Ok);
+        let reported_leader = leader.zip(term);
+        let reported_leader = reported_leader.filter(|_| completion.kind == Kind::Ok);
         let answer = Answer {
             at: completion.time,
-            named: named.map(|(leader, term)| (leader.to_owned(), term)),
+            reported_leader: reported_leader.map(|(leader, term)| (leader.to_owned(), term)),
         };
         self.answers.insert(node.to_owned(), answer);
     }
 
     fn of_node(&self, node: &str) -> Option<NodeSummary> {
         let answer = self.answers.get(node)?;
-        let (has, text) = match &answer.named {
+        let (fill_fraction, text) = match &answer.reported_leader {
             Some((leader, term)) if leader == node => (1.0, format!("leads, {term}")),
             Some((leader, term)) => (0.0, format!("→ {leader}, {term}")),
             None => (0.0, "no leader".to_owned()),
         };
-        Some(NodeSummary::of(has, text))
+        Some(NodeSummary::of(fill_fraction, text))
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
         let current = self.answers.iter();
         let current = current.filter(|(_, answer)| answer.at + REPLY_AGE_MAX >= now);
         let claims = current.filter_map(|(node, answer)| {
-            let (leader, term) = answer.named.as_ref()?;
+            let (leader, term) = answer.reported_leader.as_ref()?;
             (leader == node).then_some((node, term))
         });
         let mut claims: Vec<(&String, &i64)> = claims.collect();
@@ -73,7 +73,7 @@ impl Tracker for Leader {
         };
         let rows = self.nodes.iter().map(|node| {
             let answer = self.answers.get(node);
-            let reported = match answer.map(|answer| &answer.named) {
+            let reported = match answer.map(|answer| &answer.reported_leader) {
                 None => "nothing yet".to_owned(),
                 Some(None) => "no leader, or no answer".to_owned(),
                 Some(Some((leader, term))) => format!("{leader}, term {term}"),

@@ -32,8 +32,8 @@ impl Tracker for Values {
             self.acknowledged.push((completion.time, value));
             return;
         }
-        let seen = self.nodes.get(node);
-        if seen.is_some_and(|(at, _)| completion.time < *at + SAMPLE_INTERVAL) {
+        let last_read = self.nodes.get(node);
+        if last_read.is_some_and(|(at, _)| completion.time < *at + SAMPLE_INTERVAL) {
             return;
         }
         let read = completion.value.as_seq().unwrap_or_default();
@@ -43,17 +43,17 @@ impl Tracker for Values {
         let missing: Vec<Duration> = missing.map(|(at, _)| *at).collect();
         let is_late = |at: &&Duration| **at + LATE_AFTER < invocation.time;
         let late = missing.iter().filter(is_late).count();
-        let all = (read.len() + missing.len()).max(1) as f64;
+        let total = (read.len() + missing.len()).max(1) as f64;
         let node_summary = NodeSummary {
-            has: read.len() as f64 / all,
-            lacks: late as f64 / all,
+            fill_fraction: read.len() as f64 / total,
+            missing_fraction: late as f64 / total,
             text: match late {
                 0 => format!("{} values", read.len()),
                 late => format!("lacks {late}"),
             },
         };
-        let seen = (completion.time, node_summary);
-        self.nodes.insert(node.to_owned(), seen);
+        let last_read = (completion.time, node_summary);
+        self.nodes.insert(node.to_owned(), last_read);
     }
 
     fn of_node(&self, node: &str) -> Option<NodeSummary> {
@@ -66,7 +66,7 @@ impl Tracker for Values {
 /// The sum of the acknowledged additions to a counter, and each node's last read.
 #[derive(Default)]
 pub(super) struct Sum {
-    all: i64,
+    total: i64,
     nodes: BTreeMap<String, i64>,
 }
 
@@ -74,7 +74,7 @@ impl Tracker for Sum {
     fn end(&mut self, node: &str, invocation: &Operation, completion: &Operation) {
         let number = |value: &Value| value.as_int();
         match (completion.kind, &*completion.f) {
-            (Kind::Ok, "add") => self.all += number(&invocation.value).unwrap_or_default(),
+            (Kind::Ok, "add") => self.total += number(&invocation.value).unwrap_or_default(),
             (Kind::Ok, "read") => {
                 let read = number(&completion.value).unwrap_or_default();
                 self.nodes.insert(node.to_owned(), read);
@@ -85,10 +85,13 @@ impl Tracker for Sum {
 
     fn of_node(&self, node: &str) -> Option<NodeSummary> {
         let read = *self.nodes.get(node)?;
-        let has = match self.all {
+        let fill_fraction = match self.total {
             0 => 1.0,
-            all => (read as f64 / all as f64).clamp(0.0, 1.0),
+            total => (read as f64 / total as f64).clamp(0.0, 1.0),
         };
-        Some(NodeSummary::of(has, format!("{read} of {}", self.all)))
+        Some(NodeSummary::of(
+            fill_fraction,
+            format!("{read} of {}", self.total),
+        ))
     }
 }

@@ -17,9 +17,9 @@ pub(super) fn regenerated(page: &Path, stored: &[u8]) -> Option<Result<String>> 
     let name = page.file_name()?.to_str()?;
     let run = RunDirectory::open(page.parent()?);
     let can_regenerate = matches!(name, "messages.html" | "timeline.html");
-    let is_earlier = !String::from_utf8_lossy(stored).contains(modules::MARK);
+    let is_outdated = !String::from_utf8_lossy(stored).contains(modules::MARK);
     let has_records = run.file(MESSAGES_FILE).is_file() && run.file("test.json").is_file();
-    (can_regenerate && is_earlier && has_records).then(|| draw(&run, name))
+    (can_regenerate && is_outdated && has_records).then(|| draw(&run, name))
 }
 
 fn draw(run: &RunDirectory, name: &str) -> Result<String> {
@@ -29,9 +29,11 @@ fn draw(run: &RunDirectory, name: &str) -> Result<String> {
     let links = Links::new(&history, Some(&table));
     let faults = fault_intervals(&history);
     let results = run.results_json().unwrap_or_default();
-    let wrong = contradictions::stored(&results);
+    let stored_contradictions = contradictions::stored(&results);
     if name == "timeline.html" {
-        let cited = wrong.iter().flat_map(|found| found.operations.clone());
+        let cited = stored_contradictions
+            .iter()
+            .flat_map(|found| found.operations.clone());
         let cited: Vec<usize> = cited.collect();
         return Ok(timeline::page(
             &record.workload,
@@ -41,13 +43,13 @@ fn draw(run: &RunDirectory, name: &str) -> Result<String> {
             &links,
         ));
     }
-    let shown = Sources {
+    let sources = Sources {
         workload: &record.workload,
         history: &history,
         table: &table,
         faults: &faults,
-        contradictions: &wrong,
+        contradictions: &stored_contradictions,
         logs: &node_logs(run.path()),
     };
-    Ok(messages::page(&shown, &run.states()?, &run.node_log()?))
+    Ok(messages::page(&sources, &run.states()?, &run.node_log()?))
 }

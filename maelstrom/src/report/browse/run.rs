@@ -25,15 +25,15 @@ pub(super) struct ListedRun {
 
 impl ListedRun {
     /// Reads the run in a directory of the store. Returns `None` if the directory is not a run.
-    pub fn read(root: &Path, place: &Path) -> Option<ListedRun> {
-        let path = place.strip_prefix(root).ok()?;
+    pub fn read(root: &Path, directory: &Path) -> Option<ListedRun> {
+        let path = directory.strip_prefix(root).ok()?;
         let in_its_store = path.strip_prefix(MAELSTROM_STORE).unwrap_or(path);
-        if in_its_store.iter().count() != 2 || !is_run(place) {
+        if in_its_store.iter().count() != 2 || !is_run(directory) {
             return None;
         }
         Some(ListedRun {
             path: path.to_str()?.to_owned(),
-            stored: StoredRun::read(&RunDirectory::open(place)),
+            stored: StoredRun::read(&RunDirectory::open(directory)),
         })
     }
 
@@ -71,22 +71,24 @@ fn modified(path: &Path) -> Option<SystemTime> {
 /// Reads the runs of a store. A finished run is read only once.
 #[derive(Default)]
 pub(super) struct Runs {
-    known: Mutex<BTreeMap<PathBuf, (SystemTime, ListedRun)>>,
+    cache: Mutex<BTreeMap<PathBuf, (SystemTime, ListedRun)>>,
 }
 
 impl Runs {
     /// Returns all runs, the newest first.
     pub fn read(&self, root: &Path) -> Vec<ListedRun> {
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        let runs = find_runs(root).into_iter().filter_map(|place| {
-            let written = modified(&place.join("results.edn"));
-            let cached = known.get(&place).filter(|(at, _)| Some(*at) == written);
+        let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
+        let runs = find_runs(root).into_iter().filter_map(|directory| {
+            let modified_at = modified(&directory.join("results.edn"));
+            let cached = cache
+                .get(&directory)
+                .filter(|(at, _)| Some(*at) == modified_at);
             if let Some((_, run)) = cached {
                 return Some(run.clone());
             }
-            let run = ListedRun::read(root, &place)?;
-            if let Some(written) = written {
-                known.insert(place, (written, run.clone()));
+            let run = ListedRun::read(root, &directory)?;
+            if let Some(modified_at) = modified_at {
+                cache.insert(directory, (modified_at, run.clone()));
             }
             Some(run)
         });

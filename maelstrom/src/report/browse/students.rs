@@ -51,7 +51,7 @@ impl Test<'_> {
 }
 
 /// The outcome of a student's attempt at one test.
-struct Best<'a> {
+struct BestAttempt<'a> {
     /// The run that demonstrates the outcome.
     run: &'a ListedRun,
     status: &'static str,
@@ -60,10 +60,10 @@ struct Best<'a> {
     count: usize,
 }
 
-impl<'a> Best<'a> {
-    fn of_run(run: &'a ListedRun) -> Best<'a> {
+impl<'a> BestAttempt<'a> {
+    fn of_run(run: &'a ListedRun) -> BestAttempt<'a> {
         let has_bug = run.stored.status() == "valid" && run.stored.cause().is_some();
-        Best {
+        BestAttempt {
             run,
             status: if has_bug {
                 "not solved"
@@ -76,21 +76,21 @@ impl<'a> Best<'a> {
     }
 
     /// Assesses the runs of one build. `runs` must be sorted newest first.
-    fn of_attempt(runs: &[&'a ListedRun], suite: &Suite) -> Best<'a> {
+    fn of_attempt(runs: &[&'a ListedRun], suite: &Suite) -> BestAttempt<'a> {
         let (finished, results): (Vec<&ListedRun>, Vec<_>) = runs
             .iter()
             .filter_map(|run| Some((*run, run.stored.result.clone()?)))
             .unzip();
         let result = SuiteResult::new(suite.clone(), Bench::Eddy, results);
-        let shown = finished
+        let representative = finished
             .get(result.witness().unwrap_or(0))
             .unwrap_or(&runs[0]);
-        let mut best = Best::of_run(shown);
+        let mut best = BestAttempt::of_run(representative);
         best.count = runs.len();
         let assessment = result.assessment();
         if let Some(reason) = assessment
             .reason()
-            .filter(|_| shown.stored.status() == "valid")
+            .filter(|_| representative.stored.status() == "valid")
         {
             (best.status, best.cause) = (assessment.name(), Some(reason.to_owned()));
         }
@@ -98,8 +98,8 @@ impl<'a> Best<'a> {
     }
 
     fn rank(&self) -> usize {
-        let end = OUTCOMES.iter().position(|end| *end == self.status);
-        end.unwrap_or(OUTCOMES.len())
+        let outcome = OUTCOMES.iter().position(|outcome| *outcome == self.status);
+        outcome.unwrap_or(OUTCOMES.len())
     }
 
     fn to_markup(&self) -> Markup {
@@ -112,7 +112,7 @@ impl<'a> Best<'a> {
 }
 
 /// The best attempt of each student at each test.
-type Attempts<'a> = BTreeMap<(&'a str, Test<'a>), Best<'a>>;
+type Attempts<'a> = BTreeMap<(&'a str, Test<'a>), BestAttempt<'a>>;
 
 /// Finds the best attempts among `runs`, which must be sorted newest first. The newest attempt wins a tie.
 fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attempts<'a> {
@@ -120,10 +120,10 @@ fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attemp
     for run in runs {
         let student = run.label().unwrap_or(&run.stored.program);
         for test in tests_of(run, tests) {
-            let same = builds
+            let same_build = builds
                 .iter_mut()
                 .find(|(key, runs)| *key == (student, test) && is_same_build(run, runs[0]));
-            match (same, test) {
+            match (same_build, test) {
                 (Some((_, runs)), Test::Official(..)) => runs.push(run),
                 _ => builds.push(((student, test), vec![run])),
             }
@@ -132,15 +132,17 @@ fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attemp
     let mut attempts = Attempts::new();
     for (key, runs) in builds {
         let attempt = match key.1 {
-            Test::Official(place, _) => Best::of_attempt(&runs, &tests[place].suite),
-            Test::Other(_) => Best::of_run(runs[0]),
+            Test::Official(test_index, _) => {
+                BestAttempt::of_attempt(&runs, &tests[test_index].suite)
+            }
+            Test::Other(_) => BestAttempt::of_run(runs[0]),
         };
         let newer = attempts.remove(&key);
         let count = attempt.count + newer.as_ref().map_or(0, |best| best.count);
         let best = newer
             .filter(|best| best.rank() <= attempt.rank())
             .unwrap_or(attempt);
-        attempts.insert(key, Best { count, ..best });
+        attempts.insert(key, BestAttempt { count, ..best });
     }
     attempts
 }
@@ -152,7 +154,7 @@ fn tests_of<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Test<'a>> 
         .iter()
         .enumerate()
         .filter(|(_, test)| Some(&test.conditions) == conditions.as_ref())
-        .map(|(place, test)| Test::Official(place, &test.suite.name))
+        .map(|(test_index, test)| Test::Official(test_index, &test.suite.name))
         .collect();
     if !official.is_empty() {
         return official;
@@ -183,15 +185,15 @@ pub(super) fn content(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
     let students: BTreeSet<&str> = official.keys().map(|(student, _)| *student).collect();
     let columns: BTreeSet<Test<'_>> = official.keys().map(|(_, test)| *test).collect();
     let names = columns.iter().map(|test| test.name());
-    let mut solved = Table::new(["who".to_owned()].into_iter().chain(names));
+    let mut official_table = Table::new(["who".to_owned()].into_iter().chain(names));
     for student in students {
         let cell = |test: &Test<'_>| {
             official
                 .get(&(student, *test))
-                .map(Best::to_markup)
+                .map(BestAttempt::to_markup)
                 .unwrap_or_default()
         };
-        solved.push(
+        official_table.push(
             [html! { (student) }]
                 .into_iter()
                 .chain(columns.iter().map(cell)),
@@ -213,7 +215,7 @@ pub(super) fn content(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
         @if official.is_empty() {
             p.quiet { "No run has the options of an official test yet. " code { "eddy test 3c" } " uses them." }
         } @else {
-            (solved.to_html())
+            (official_table.to_html())
         }
         @if !others.is_empty() {
             h2 { "Other runs" }

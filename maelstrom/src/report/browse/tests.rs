@@ -53,11 +53,11 @@ fn runs_are_listed_newest_first_with_their_verdicts() {
     assert_eq!(status, 200);
     let names = ["died", "aborted", "unknown", "valid"];
     let names = names.map(|name| format!("{name}</span>"));
-    let places: Vec<_> = names
+    let positions: Vec<_> = names
         .iter()
         .map(|name| page.find(name.as_str()).unwrap())
         .collect();
-    assert!(places.is_sorted(), "{page}");
+    assert!(positions.is_sorted(), "{page}");
     assert!(page.contains("2025-01-04 00:00:00"), "{page}");
     assert!(!page.contains("latest"), "{page}");
 }

@@ -5,13 +5,13 @@ use crate::workload::{GSet, Settings};
 use eddy_judge::notation::history;
 
 /// Creates the directory of a g-set run with the given history, with or without results.
-fn run(place: &std::path::Path, text: &str, rate: f64, has_results: bool) -> RunDirectory {
+fn run(temp_dir: &std::path::Path, text: &str, rate: f64, has_results: bool) -> RunDirectory {
     let nodes = vec!["n0".to_owned()];
     let settings = Settings {
         rate,
         ..Settings::new(&GSet, nodes)
     };
-    let mut directory = RunDirectory::at(place).unwrap();
+    let mut directory = RunDirectory::at(temp_dir).unwrap();
     let record = RunRecord::new("g-set", &settings, Seed(7));
     directory.begin(&record).unwrap();
     let history = history(text);
@@ -26,11 +26,11 @@ fn run(place: &std::path::Path, text: &str, rate: f64, has_results: bool) -> Run
 
 #[test]
 fn different_options_metrics_latencies_and_verdicts_are_compared() {
-    let place = tempfile::tempdir().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
     let good = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
     let bad = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n1 invoke add 2\n1 fail add 2\n0 ok read [1]";
-    let a = run(&place.path().join("a"), good, 5.0, true);
-    let b = run(&place.path().join("b"), bad, 10.0, true);
+    let a = run(&temp_dir.path().join("a"), good, 5.0, true);
+    let b = run(&temp_dir.path().join("b"), bad, 10.0, true);
     let comparison = Comparison::of(&[&a, &b]).unwrap();
     let rows: Vec<&ComparedRow> = comparison.sections.iter().flat_map(|s| &s.rows).collect();
     let find = |name: &str| *rows.iter().find(|row| row.name == name).unwrap();
@@ -58,10 +58,10 @@ fn different_options_metrics_latencies_and_verdicts_are_compared() {
 
 #[test]
 fn run_without_results_is_compared_as_far_as_possible() {
-    let place = tempfile::tempdir().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
     let text = "0 invoke add 1\n0 ok add 1";
-    let a = run(&place.path().join("a"), text, 5.0, false);
-    let b = run(&place.path().join("b"), text, 5.0, false);
+    let a = run(&temp_dir.path().join("a"), text, 5.0, false);
+    let b = run(&temp_dir.path().join("b"), text, 5.0, false);
     b.write_failure("Node n0 exited").unwrap();
     let comparison = Comparison::of(&[&a, &b]).unwrap();
     let mut rows = comparison.sections[0].rows.iter();
@@ -73,14 +73,14 @@ fn run_without_results_is_compared_as_far_as_possible() {
 
 #[test]
 fn maelstrom_run_without_a_history_is_compared_as_aborted() {
-    let place = tempfile::tempdir().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
     let a = run(
-        &place.path().join("a"),
+        &temp_dir.path().join("a"),
         "0 invoke add 1\n0 ok add 1",
         5.0,
         true,
     );
-    let b = RunDirectory::at(&place.path().join("b")).unwrap();
+    let b = RunDirectory::at(&temp_dir.path().join("b")).unwrap();
     let log = "WARN\t[jepsen test runner] jepsen.core: Test crashed!\nNode n1 crashed\n";
     std::fs::write(b.file("jepsen.log"), log).unwrap();
     let text = Comparison::of(&[&a, &b]).unwrap().to_text();
@@ -88,19 +88,19 @@ fn maelstrom_run_without_a_history_is_compared_as_aborted() {
         text.contains("ABORTED") && text.contains("Node n1 crashed"),
         "{text}"
     );
-    let not_a_run = RunDirectory::open(place.path());
+    let not_a_run = RunDirectory::open(temp_dir.path());
     assert!(Comparison::of(&[&a, &not_a_run]).is_err());
 }
 
 #[test]
 fn each_run_is_compared_with_the_first() {
-    let place = tempfile::tempdir().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
     let add = "0 invoke add 1\n0 ok add 1\n";
     let runs = [(1, 5.0), (1, 5.0), (3, 9.0)].into_iter().enumerate();
     let runs: Vec<RunDirectory> = runs
         .map(|(i, (adds, rate))| {
             run(
-                &place.path().join(i.to_string()),
+                &temp_dir.path().join(i.to_string()),
                 &add.repeat(adds),
                 rate,
                 false,
@@ -120,10 +120,10 @@ fn each_run_is_compared_with_the_first() {
 
 #[test]
 fn options_of_other_workloads_in_a_maelstrom_run_are_not_differences() {
-    let place = tempfile::tempdir().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
     let text = "0 invoke add 1\n0 ok add 1";
-    let eddy = run(&place.path().join("eddy"), text, 5.0, false);
-    let maelstrom = run(&place.path().join("maelstrom"), text, 5.0, false);
+    let eddy = run(&temp_dir.path().join("eddy"), text, 5.0, false);
+    let maelstrom = run(&temp_dir.path().join("maelstrom"), text, 5.0, false);
     let mut record = maelstrom.record().unwrap().unwrap();
     record
         .options
@@ -140,8 +140,13 @@ fn options_of_other_workloads_in_a_maelstrom_run_are_not_differences() {
 #[test]
 fn long_cells_keep_the_end_of_a_path_and_the_beginning_of_a_sentence() {
     let path = "x".repeat(100) + "/latest";
-    assert!(short(&path, 60).ends_with("/latest") && short(&path, 60).starts_with('…'));
+    assert!(
+        truncate_cell(&path, 60).ends_with("/latest") && truncate_cell(&path, 60).starts_with('…')
+    );
     let sentence = "21 values are missing ".repeat(9);
-    assert!(short(&sentence, 60).starts_with("21 values") && short(&sentence, 60).ends_with('…'));
-    assert_eq!(short("a\nb", 60), "a");
+    assert!(
+        truncate_cell(&sentence, 60).starts_with("21 values")
+            && truncate_cell(&sentence, 60).ends_with('…')
+    );
+    assert_eq!(truncate_cell("a\nb", 60), "a");
 }

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use crate::history::History;
 
 /// The number of moves that are visible by default. They cover about five rounds.
-const SHOWN: usize = 20;
+const VISIBLE_MOVES: usize = 20;
 
 /// Renders the moves that led up to the anomaly, followed by a collapsed list of all moves. Renders nothing if the run
 /// had no adversary.
@@ -16,8 +16,8 @@ pub(super) fn moves(history: &History, explanation: Option<&Explanation>) -> Mar
     let all = adversary_moves(history);
     let events = explanation.into_iter().flat_map(|it| &it.events);
     let end = events.map(|event| event.at).max();
-    let until_end = &all[..all.partition_point(|it| Some(it.at) <= end)];
-    let last = &until_end[until_end.len().saturating_sub(SHOWN)..];
+    let before_anomaly = &all[..all.partition_point(|it| Some(it.at) <= end)];
+    let last = &before_anomaly[before_anomaly.len().saturating_sub(VISIBLE_MOVES)..];
     html! {
         @if !all.is_empty() { h2 { "The adversary's moves" } }
         @if !last.is_empty() {

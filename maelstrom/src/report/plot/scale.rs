@@ -56,10 +56,10 @@ impl Scale {
     }
 
     /// Returns the value at a position from 0 to 1.
-    pub fn value(self, place: f64) -> f64 {
+    pub fn value(self, position: f64) -> f64 {
         match self {
-            Scale::Linear(from, to) => from + place * (to - from),
-            Scale::Log(from, to) => 10f64.powf(f64::from(from) + place * f64::from(to - from)),
+            Scale::Linear(from, to) => from + position * (to - from),
+            Scale::Log(from, to) => 10f64.powf(f64::from(from) + position * f64::from(to - from)),
         }
     }
 
@@ -118,12 +118,12 @@ fn labelled(value: f64, step: f64) -> Tick {
 /// minor ticks.
 fn decade(power: i32, last: i32) -> impl Iterator<Item = Tick> {
     let value = 10f64.powi(power);
-    let between = if power < last { 2..10 } else { 2..2 };
-    let between = between.map(move |digit| Tick {
+    let minor_ticks = if power < last { 2..10 } else { 2..2 };
+    let minor_ticks = minor_ticks.map(move |digit| Tick {
         value: value * f64::from(digit),
         label: None,
     });
-    [labelled(value, value)].into_iter().chain(between)
+    [labelled(value, value)].into_iter().chain(minor_ticks)
 }
 
 /// Rounds `step` up to 1, 2 or 5 times a power of ten.

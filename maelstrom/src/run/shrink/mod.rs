@@ -12,8 +12,8 @@ mod confidence;
 mod real_time;
 mod simulated;
 
-pub use real_time::statistically;
-pub use simulated::exactly;
+pub use real_time::by_trials;
+pub use simulated::by_replay;
 
 fn say(text: &str) {
     eddy_bench::stderr::say(format_args!("shrinking: {text}"));

@@ -1,10 +1,10 @@
 //! Shrinks a test that runs in real time.
 //!
 //! Runs on real processes do not replay exactly, so a smaller test counts as failing if it fails in the same way in
-//! [`NEEDED`] of [`TRIALS`] runs. The search is greedy. It changes one option of the smallest test so far: fewer
-//! faults, nodes or clients, a shorter time, a lower rate or no latency. It restarts from each candidate that fails.
-//! Finally, the smallest test runs with fresh seeds to bound its failure rate ([`lower_bound`]). If it passes all of
-//! these runs, the previous candidate replaces it. The search does not start a run that would probably exceed
+//! [`REQUIRED_FAILURES`] of [`TRIALS`] runs. The search is greedy. It changes one option of the smallest test so far:
+//! fewer faults, nodes or clients, a shorter time, a lower rate or no latency. It restarts from each candidate that
+//! fails. Finally, the smallest test runs with fresh seeds to bound its failure rate ([`lower_bound`]). If it passes
+//! all of these runs, the previous candidate replaces it. The search does not start a run that would probably exceed
 //! `--shrink-for`, judging by the duration of the smallest test so far.
 
 use std::collections::BTreeSet;
@@ -24,7 +24,7 @@ use eddy_bench::text::counted;
 
 /// The number of runs per candidate, and how many of them must fail.
 const TRIALS: u64 = 3;
-const NEEDED: u64 = 2;
+const REQUIRED_FAILURES: u64 = 2;
 
 /// The number of runs of the smallest test that are used to compute the confidence bound.
 const FINAL_TRIALS: u64 = 5;
@@ -37,7 +37,7 @@ const DEFAULT_SECONDS: u64 = 300;
 
 /// Searches for the smallest test that fails in the same way as `finished`, the run of `seed`. Prints the outcome.
 /// Returns the last failed run of the smaller test, if one was found.
-pub fn statistically(
+pub fn by_trials(
     spec: &TestSpec,
     seed: Seed,
     finished: &Finished,
@@ -48,34 +48,34 @@ pub fn statistically(
     // Cap the limit, so that adding it to the current time cannot overflow.
     let deadline = Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()));
     let mut search = Search {
-        wanted: finished.results.failures(),
+        target_failures: finished.results.failures(),
         faults: faults_of(finished),
         seed,
         deadline,
-        length: finished.history.end(),
+        run_duration: finished.history.end(),
         is_interrupted: false,
         runs: 0,
     };
     say(&format!(
         "looking for the smallest test that fails with {}, for {seconds} s (--shrink-for): a smaller test must fail \
-         in {NEEDED} of {TRIALS} runs",
-        Vec::from_iter(search.wanted.iter().cloned()).join(", "),
+         in {REQUIRED_FAILURES} of {TRIALS} runs",
+        Vec::from_iter(search.target_failures.iter().cloned()).join(", "),
     ));
     // The tests that failed often enough, each smaller than the one before.
     let mut kept: Vec<Candidate> = Vec::new();
     'search: loop {
-        for (change, options) in smaller(kept.last().map_or(spec, |last| &last.spec)) {
+        for (change, options) in smaller_tests(kept.last().map_or(spec, |last| &last.spec)) {
             let Ok(candidate) = options.resolve(workbench) else {
                 continue;
             };
             // Reserve time for at least one confirmation run.
-            if !search.has_time_for(NEEDED + 1) {
+            if !search.has_time_for(REQUIRED_FAILURES + 1) {
                 break 'search;
             }
             let trials = search.run_trials(&candidate);
             say(&format!("{change}: {}", trials.text()));
-            if trials.are_enough() {
-                search.length = trials.longest;
+            if trials.has_enough_failures() {
+                search.run_duration = trials.longest;
                 kept.push(Candidate {
                     spec: candidate,
                     trials,
@@ -86,7 +86,7 @@ pub fn statistically(
         break;
     }
     let confirmed = confirm(kept, |candidate| {
-        search.length = candidate.trials.longest;
+        search.run_duration = candidate.trials.longest;
         search.measure(&candidate.spec)
     });
     match confirmed {
@@ -95,7 +95,7 @@ pub fn statistically(
             trials.last.or(candidate.trials.last)
         }
         None => {
-            search.length = finished.history.end();
+            search.run_duration = finished.history.end();
             let trials = search.measure(spec);
             print(&format!("\n{}", search.outcome(&trials, false)));
             None
@@ -133,13 +133,13 @@ fn faults_of(finished: &Finished) -> BTreeSet<String> {
 /// The search for the smallest test.
 struct Search {
     /// The failures of the first run.
-    wanted: BTreeSet<String>,
+    target_failures: BTreeSet<String>,
     /// The kinds of fault in the explanation of the first run. A failure caused by another kind is a different failure.
     faults: BTreeSet<String>,
     seed: Seed,
     deadline: Instant,
     /// The approximate duration of a run of the smallest test.
-    length: Duration,
+    run_duration: Duration,
     is_interrupted: bool,
     runs: u64,
 }
@@ -156,12 +156,12 @@ struct Trials {
 }
 
 impl Trials {
-    fn are_enough(&self) -> bool {
-        self.failed >= NEEDED
+    fn has_enough_failures(&self) -> bool {
+        self.failed >= REQUIRED_FAILURES
     }
 
     fn text(&self) -> String {
-        let kept = match self.are_enough() {
+        let kept = match self.has_enough_failures() {
             true => "kept",
             false => "not kept",
         };
@@ -172,15 +172,15 @@ impl Trials {
 impl Search {
     fn has_time_for(&self, runs: u64) -> bool {
         let runs = u32::try_from(runs).unwrap_or(u32::MAX);
-        !self.is_interrupted && Instant::now() + self.length * runs <= self.deadline
+        !self.is_interrupted && Instant::now() + self.run_duration * runs <= self.deadline
     }
 
     /// Runs a candidate until it has failed often enough, or until too few trials remain for that.
     fn run_trials(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         while !self.is_interrupted
-            && !trials.are_enough()
-            && trials.failed + (TRIALS - trials.count) >= NEEDED
+            && !trials.has_enough_failures()
+            && trials.failed + (TRIALS - trials.count) >= REQUIRED_FAILURES
         {
             let offset = trials.count;
             self.run(spec, offset, &mut trials);
@@ -211,7 +211,7 @@ impl Search {
             (false, 0) => format!(
                 "NOT SHRUNK: there was no time to try smaller tests, since a run takes {:.0} s; allow more \
                  with --shrink-for.",
-                self.length.as_secs_f64()
+                self.run_duration.as_secs_f64()
             ),
             (false, _) => format!("NOT SHRUNK: no smaller test failed often enough, in {runs}."),
         };
@@ -242,7 +242,7 @@ impl Search {
         self.runs += 1;
         trials.count += 1;
         let seed = Seed(self.seed.0.wrapping_add(offset));
-        let begin = Instant::now();
+        let start_time = Instant::now();
         let finished = match perform(spec, seed, Verbosity::Quiet) {
             Ok(finished) => finished,
             // An aborted run is a different failure from the original one, so it does not count.
@@ -251,10 +251,10 @@ impl Search {
                 return;
             }
         };
-        trials.longest = trials.longest.max(begin.elapsed());
+        trials.longest = trials.longest.max(start_time.elapsed());
         self.is_interrupted |= finished.is_interrupted;
         let (failures, faults) = (finished.results.failures(), faults_of(&finished));
-        if is_same_failure([&failures, &self.wanted], [&faults, &self.faults]) {
+        if is_same_failure([&failures, &self.target_failures], [&faults, &self.faults]) {
             trials.failed += 1;
             trials.last = Some(finished);
         }
@@ -262,7 +262,7 @@ impl Search {
 }
 
 /// Returns tests that are smaller in one option, largest steps first, each with a description of the change.
-fn smaller(spec: &TestSpec) -> Vec<(String, TestConfig)> {
+fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     let (options, settings) = (&spec.config, &spec.settings);
     let mut candidates = Vec::new();
     let mut add = |change: String, edit: &dyn Fn(&mut TestConfig)| {
@@ -277,10 +277,10 @@ fn smaller(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     }
     let faults = options.faults();
     for fault in &faults {
-        let mut left = faults.clone();
-        left.retain(|name| name != fault);
+        let mut remaining_faults = faults.clone();
+        remaining_faults.retain(|name| name != fault);
         add(format!("without the fault {fault}"), &|options| {
-            options.nemesis = Some(left.clone());
+            options.nemesis = Some(remaining_faults.clone());
         });
     }
     for count in steps(settings.nodes.len() as u64) {
@@ -329,7 +329,7 @@ mod tests {
         let words = "--bin node -w broadcast --node-count 5 --nemesis partition,kill --latency 10 \
                      --rate 100 --time-limit 20";
         let spec = TestSpec::parse(words.split_whitespace().map(Into::into), &workbench).unwrap();
-        let changes: Vec<String> = smaller(&spec)
+        let changes: Vec<String> = smaller_tests(&spec)
             .into_iter()
             .map(|(change, _)| change)
             .collect();
@@ -348,7 +348,7 @@ mod tests {
                 "50 operations per second",
             ]
         );
-        let (_, without) = smaller(&spec).swap_remove(4);
+        let (_, without) = smaller_tests(&spec).swap_remove(4);
         let spec = without.resolve(&workbench).unwrap();
         assert_eq!(spec.settings.nodes, ["n0", "n1"]);
     }

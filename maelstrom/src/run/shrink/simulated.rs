@@ -22,7 +22,7 @@ use eddy_bench::trace::fault_intervals;
 /// # Errors
 ///
 /// Returns an error if the program cannot be simulated, or if `EDDY_SHRINK` is not a number.
-pub fn exactly(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
+pub fn by_replay(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
     let interrupts = Interrupts::watch()?;
     if interrupts.arrived() {
         return Ok(false);
@@ -32,31 +32,33 @@ pub fn exactly(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<boo
         print("\nNOT SHRUNK: EDDY_SHRINK is 0.");
         return Ok(false);
     }
-    let began = Instant::now();
+    let start_time = Instant::now();
     let limit = reporting.shrink_for.map(Duration::from_secs);
-    let is_late = Cell::new(false);
-    let whole = Cell::new(None);
+    let is_timed_out = Cell::new(false);
+    let original_size = Cell::new(None);
     if !reporting.quiet {
         say(&format!("replaying seed {seed} with parts left out"));
     }
     let spinner = progress::counter("runs", reporting.quiet);
     let start = start(spec);
     let shrunk = shrink_replays(budget, start.clone(), &|reduction| {
-        if whole.get().is_some() && limit.is_some_and(|limit| began.elapsed() > limit) {
-            is_late.set(true);
+        if original_size.get().is_some() && limit.is_some_and(|limit| start_time.elapsed() > limit)
+        {
+            is_timed_out.set(true);
             return Err(Interrupted.into());
         }
         let run = spec.reduced(reduction).simulate(seed)?;
         let size = Size::of(&run);
-        whole.set(whole.get().or(Some(size)));
+        original_size.set(original_size.get().or(Some(size)));
         spinner.set_message(format!("the last with {size}"));
         spinner.inc(1);
         Ok(run)
     });
     drop(spinner);
 
-    let (Some(Shrunk { reduction, trials }), Some(whole)) = (shrunk, whole.get()) else {
-        print(&format!("\nNOT SHRUNK: {}", why_not(&interrupts)));
+    let (Some(Shrunk { reduction, trials }), Some(original_size)) = (shrunk, original_size.get())
+    else {
+        print(&format!("\nNOT SHRUNK: {}", reason_not_shrunk(&interrupts)));
         return Ok(false);
     };
     let runs = counted(trials as usize, "run");
@@ -68,7 +70,7 @@ pub fn exactly(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<boo
         ));
         return Ok(false);
     }
-    let ending = if is_late.get() {
+    let ending = if is_timed_out.get() {
         " --shrink-for ended the search early, so another search may find a smaller run."
     } else {
         ""
@@ -81,7 +83,7 @@ pub fn exactly(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<boo
     }
     let size = Size::of(&smallest.simulate(seed)?);
     print(&format!(
-        "\nSHRUNK in {runs}, from {whole} to {size}.{ending}"
+        "\nSHRUNK in {runs}, from {original_size} to {size}.{ending}"
     ));
     match perform(&smallest, seed, Verbosity::Quiet) {
         Ok(finished) => finished.print(reporting.output()),
@@ -91,7 +93,8 @@ pub fn exactly(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<boo
     Ok(true)
 }
 
-/// Returns the reduction from which the search starts. It lists the commands of the schedule, so that they can be left out.
+/// Returns the reduction from which the search starts. It lists the commands of the schedule, so that they can be left
+/// out.
 fn start(spec: &TestSpec) -> Reduction {
     let mut start = spec.config.shrunk.clone().unwrap_or_default();
     if let (Kept::All, Some(commands)) = (&start.commands, &spec.commands) {
@@ -100,7 +103,7 @@ fn start(spec: &TestSpec) -> Reduction {
     start
 }
 
-fn why_not(interrupts: &Interrupts) -> &'static str {
+fn reason_not_shrunk(interrupts: &Interrupts) -> &'static str {
     if interrupts.arrived() {
         "the search was interrupted."
     } else {

@@ -128,7 +128,7 @@ proptest! {
         let command = command_line(&spec, Seed(7));
         // The harness is not part of the configuration.
         let options = command.split_once(" test ").unwrap().1.trim_start_matches("--bench eddy ");
-        let again = parse(options).resolve(&workbench).unwrap();
+        let reparsed = parse(options).resolve(&workbench).unwrap();
         let facts = |spec: &TestSpec| {
             let TestConfig { bin, node_args, label, init_timeout, swarm, preempt, shrunk, .. } = &spec.config;
             let run = crate::spec::RunPlan::new(spec, Seed(7)).unwrap();
@@ -141,8 +141,8 @@ proptest! {
                 )
             )
         };
-        prop_assert_eq!(again.config.seed, Some(7));
-        prop_assert_eq!(facts(&again), facts(&spec), "{}", command);
+        prop_assert_eq!(reparsed.config.seed, Some(7));
+        prop_assert_eq!(facts(&reparsed), facts(&spec), "{}", command);
     }
 }
 

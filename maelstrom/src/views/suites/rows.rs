@@ -15,29 +15,29 @@ pub struct Rows {
     /// Every suite, without its runs.
     planned: Vec<SuiteResult>,
     /// The results that arrived out of order, by position.
-    early: BTreeMap<usize, SuiteResult>,
+    out_of_order: BTreeMap<usize, SuiteResult>,
     /// The number of rows printed so far.
-    shown: usize,
+    printed_rows: usize,
 }
 
 impl Rows {
     pub fn new(planned: Vec<SuiteResult>) -> Rows {
         Rows {
             planned,
-            early: BTreeMap::new(),
-            shown: 0,
+            out_of_order: BTreeMap::new(),
+            printed_rows: 0,
         }
     }
 
     /// Takes the result at a position, and returns the lines that can now be printed. A repeated result is ignored.
     pub fn add(&mut self, position: usize, result: &SuiteResult) -> String {
-        if position >= self.shown {
-            self.early.insert(position, result.clone());
+        if position >= self.printed_rows {
+            self.out_of_order.insert(position, result.clone());
         }
         let mut text = String::new();
-        while let Some(result) = self.early.remove(&self.shown) {
+        while let Some(result) = self.out_of_order.remove(&self.printed_rows) {
             text += &self.next_row(&result);
-            self.shown += 1;
+            self.printed_rows += 1;
         }
         text
     }
@@ -56,7 +56,7 @@ impl Rows {
             table.note(&format!("{name} is {value}"));
         }
         let text = table.to_text();
-        match self.planned[..self.shown].last() {
+        match self.planned[..self.printed_rows].last() {
             None => text,
             Some(previous) if !is_same_program(&previous) => format!("\n{text}"),
             Some(_) => text.split_inclusive('\n').skip(1).collect(),

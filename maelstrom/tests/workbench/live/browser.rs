@@ -18,8 +18,8 @@ const SIZE: &str = "--window-size=1400,1000";
 /// A browser with one page.
 pub struct Browser {
     child: Child,
-    to: File,
-    answers: Receiver<Json>,
+    to_browser: File,
+    responses: Receiver<Json>,
     session: String,
     next_id: u64,
     errors: Vec<String>,
@@ -31,7 +31,7 @@ impl Browser {
     pub fn open() -> Option<Browser> {
         let program = browser()?;
         let profile = tempfile::tempdir().expect("a temporary directory can be made");
-        let [to, from] = ["to", "from"].map(|name| {
+        let [to_browser, from_browser] = ["to", "from"].map(|name| {
             let path = profile.path().join(name);
             let made = Command::new("mkfifo").arg(&path).status();
             assert!(
@@ -40,24 +40,27 @@ impl Browser {
             );
             path
         });
-        let child = start(&program, &profile, &to, &from);
+        let child = start(&program, &profile, &to_browser, &from_browser);
         let open = |path: &PathBuf| OpenOptions::new().read(true).write(true).open(path);
-        let (to, from) = (open(&to), open(&from));
-        let (to, from) = (to.expect("a pipe opens"), from.expect("a pipe opens"));
-        let (answer, answers) = channel();
+        let (to_browser, from_browser) = (open(&to_browser), open(&from_browser));
+        let (to_browser, from_browser) = (
+            to_browser.expect("a pipe opens"),
+            from_browser.expect("a pipe opens"),
+        );
+        let (sender, responses) = channel();
         thread::spawn(move || {
-            let messages = BufReader::new(from).split(0).map_while(Result::ok);
+            let messages = BufReader::new(from_browser).split(0).map_while(Result::ok);
             for message in messages {
                 let message = serde_json::from_slice(&message).expect("the browser speaks JSON");
-                if answer.send(message).is_err() {
+                if sender.send(message).is_err() {
                     return;
                 }
             }
         });
         let mut browser = Browser {
             child,
-            to,
-            answers,
+            to_browser,
+            responses,
             session: String::new(),
             next_id: 1,
             errors: Vec::new(),
@@ -79,16 +82,16 @@ impl Browser {
         if !self.session.is_empty() {
             message["sessionId"] = self.session.as_str().into();
         }
-        write!(self.to, "{message}\0").expect("the browser listens");
+        write!(self.to_browser, "{message}\0").expect("the browser listens");
         loop {
-            let answer = self.answers.recv_timeout(LIMIT);
-            let answer = answer.unwrap_or_else(|_| panic!("no answer to {method}"));
-            if answer["method"] == "Runtime.exceptionThrown" {
-                self.errors.push(answer["params"].to_string());
+            let response = self.responses.recv_timeout(LIMIT);
+            let response = response.unwrap_or_else(|_| panic!("no answer to {method}"));
+            if response["method"] == "Runtime.exceptionThrown" {
+                self.errors.push(response["params"].to_string());
             }
-            if answer["id"] == id {
-                assert!(answer["error"].is_null(), "{method}: {answer}");
-                return answer["result"].clone();
+            if response["id"] == id {
+                assert!(response["error"].is_null(), "{method}: {response}");
+                return response["result"].clone();
             }
         }
     }
@@ -117,8 +120,8 @@ impl Browser {
     }
 
     /// Runs a script repeatedly until it returns true.
-    pub fn until(&mut self, what: &str, script: &str) {
-        repeat(what, || match self.run(script) {
+    pub fn until(&mut self, description: &str, script: &str) {
+        repeat(description, || match self.run(script) {
             Json::Bool(true) => Ok(()),
             other => Err(format!(
                 "{other}: {}",
@@ -144,7 +147,12 @@ impl Browser {
 }
 
 /// Starts the browser with the two pipes as file descriptors 3 and 4.
-fn start(program: &PathBuf, profile: &TempDir, to: &PathBuf, from: &PathBuf) -> Child {
+fn start(
+    program: &PathBuf,
+    profile: &TempDir,
+    to_browser: &PathBuf,
+    from_browser: &PathBuf,
+) -> Child {
     let mut command = Command::new("/bin/sh");
     command
         .args(["-c", r#"exec "$@" 3<"$TO" 4>"$FROM""#, "browser"])
@@ -170,7 +178,7 @@ fn start(program: &PathBuf, profile: &TempDir, to: &PathBuf, from: &PathBuf) -> 
             "--user-data-dir={}",
             profile.path().join("profile").display()
         ))
-        .envs([("TO", to), ("FROM", from)])
+        .envs([("TO", to_browser), ("FROM", from_browser)])
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(Stdio::null());

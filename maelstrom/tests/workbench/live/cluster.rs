@@ -36,8 +36,8 @@ impl Cluster {
         for output in outputs {
             let line = line.clone();
             thread::spawn(move || {
-                let all = BufReader::new(output).lines().map_while(Result::ok);
-                all.for_each(|text| drop(line.send(text)));
+                let output_lines = BufReader::new(output).lines().map_while(Result::ok);
+                output_lines.for_each(|text| drop(line.send(text)));
             });
         }
         let mut cluster = Cluster {
@@ -66,8 +66,8 @@ impl Cluster {
     }
 
     /// Polls the cluster's state until it satisfies the predicate, and returns that state.
-    pub fn until(&self, what: &str, condition: impl Fn(&Json) -> bool) -> Json {
-        repeat(what, || {
+    pub fn until(&self, description: &str, condition: impl Fn(&Json) -> bool) -> Json {
+        repeat(description, || {
             let (_, text) = http_request(&self.base, "GET", "state", "", "");
             let state: Json = serde_json::from_str(&text).map_err(|_| text)?;
             match condition(&state) {
@@ -113,14 +113,14 @@ impl Drop for Cluster {
 }
 
 /// Retries `attempt` until it succeeds. Panics after [`LIMIT`].
-pub fn repeat<T>(what: &str, mut attempt: impl FnMut() -> Result<T, String>) -> T {
+pub fn repeat<T>(description: &str, mut attempt: impl FnMut() -> Result<T, String>) -> T {
     let now = Instant::now;
     let end = now() + LIMIT;
     loop {
         match attempt() {
             Ok(found) => return found,
             Err(last) if now() > end => {
-                panic!("timed out waiting until {what}; last result: {last}")
+                panic!("timed out waiting until {description}; last result: {last}")
             }
             Err(_) => thread::sleep(Duration::from_millis(100)),
         }

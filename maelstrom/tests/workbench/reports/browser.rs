@@ -18,8 +18,8 @@ const LIMIT: Duration = Duration::from_secs(120);
 const STORED: &str = "tests/stored/broadcast";
 
 pub(crate) fn browser() -> Option<PathBuf> {
-    let named = std::env::var_os("EDDY_BROWSER").map(PathBuf::from);
-    let found = named.or_else(|| find(&BROWSERS));
+    let configured = std::env::var_os("EDDY_BROWSER").map(PathBuf::from);
+    let found = configured.or_else(|| find(&BROWSERS));
     if found.is_none() {
         skipped("pages need chromium on the path, or its path in EDDY_BROWSER");
     }
@@ -52,13 +52,13 @@ fn open(browser: &Path, address: &str) -> String {
         // Chromium's sandbox does not work for root.
         command.arg("--no-sandbox");
     }
-    let ended = limited::run(command.arg(address), LIMIT);
-    let console = ended
+    let output = limited::run(command.arg(address), LIMIT);
+    let console = output
         .stderr
         .lines()
         .filter(|line| line.contains(":CONSOLE"));
     assert_eq!(console.collect::<Vec<_>>().join("\n"), "", "{address}");
-    ended.stdout
+    output.stdout
 }
 
 fn address(directory: &Path, page: &str) -> String {
@@ -73,7 +73,7 @@ fn pages_show_the_text_of_nodes_without_errors() {
     let reports = Reports::of(&run);
     let (operation, _) = run.history().pairs().nth(3).unwrap();
     let index = operation.index;
-    for (page, shown) in [
+    for (page, expected_text) in [
         ("index.html".to_owned(), "data-range=".to_owned()),
         (
             format!("messages.html#op={index}"),
@@ -85,7 +85,10 @@ fn pages_show_the_text_of_nodes_without_errors() {
         ),
     ] {
         let document = open(&browser, &address(reports.directory(), &page));
-        assert!(document.contains(&shown), "{page} does not show {shown}");
+        assert!(
+            document.contains(&expected_text),
+            "{page} does not show {expected_text}"
+        );
     }
 }
 
@@ -102,8 +105,8 @@ fn run_of_an_earlier_version_opens_at_its_anomaly() {
         .arg(stored.path())
         .arg("--report")
         .arg(directory.path());
-    let ended = limited::run(&mut command, LIMIT);
-    assert_eq!(ended.status.code(), Some(1), "{}", ended.stderr);
+    let output = limited::run(&mut command, LIMIT);
+    assert_eq!(output.status.code(), Some(1), "{}", output.stderr);
 
     let player = open(&browser, &address(directory.path(), "messages.html"));
     assert!(player.contains("data-ready=\"true\""), "{player}");
@@ -126,9 +129,9 @@ fn run_of_an_earlier_version_opens_at_its_anomaly() {
         let document = open(&browser, &address(directory.path(), page));
         for link in links::of(&document) {
             let file = link.split('#').next().unwrap_or_default();
-            let is_there =
+            let target_exists =
                 matches!(file, "" | "data:," | "../../") || directory.path().join(file).exists();
-            assert!(is_there, "{page} links to {link}");
+            assert!(target_exists, "{page} links to {link}");
         }
     }
 }

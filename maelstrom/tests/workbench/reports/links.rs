@@ -26,7 +26,7 @@ pub fn operations(reports: &Reports) -> BTreeSet<u64> {
 
 /// Panics if the target of a link does not exist.
 pub fn check(reports: &Reports, operations: &BTreeSet<u64>, address: &str) {
-    let (file, place) = address.split_once('#').unwrap_or((address, ""));
+    let (file, fragment) = address.split_once('#').unwrap_or((address, ""));
     // Skip the targets that cannot exist yet. The list of runs is outside the run's directory, and results are written
     // after the reports.
     if matches!(file, "data:," | "../../" | "results.edn" | "results.json") {
@@ -34,13 +34,13 @@ pub fn check(reports: &Reports, operations: &BTreeSet<u64>, address: &str) {
     }
     assert!(reports.directory().join(file).exists(), "{address}");
     match file {
-        "timeline.html" if !place.is_empty() => {
-            let index = place.trim_start_matches('i').parse();
+        "timeline.html" if !fragment.is_empty() => {
+            let index = fragment.trim_start_matches('i').parse();
             assert!(operations.contains(&index.expect("an index")), "{address}");
         }
-        "anomalies.html" if !place.is_empty() => {
+        "anomalies.html" if !fragment.is_empty() => {
             let page = reports.read(file);
-            assert!(page.contains(&format!("id=\"{place}\"")), "{address}");
+            assert!(page.contains(&format!("id=\"{fragment}\"")), "{address}");
         }
         _ => {}
     }
