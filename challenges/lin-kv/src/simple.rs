@@ -58,7 +58,7 @@ pub struct Server {
     next_index: BTreeMap<NodeId, Index>,
     /// On a leader: the highest index that each follower has acknowledged. This is a fact.
     match_index: BTreeMap<NodeId, Index>,
-    /// On a leader: the clients that wait for a result, by the index of their entry.
+    /// The clients that wait for a result, by the index of their entry. They outlast a term.
     clients: BTreeMap<Index, oneshot::Sender<Result<Reply>>>,
 }
 
@@ -195,6 +195,7 @@ impl Server {
         for (index, entry) in (prev_log_index + 1..).zip(entries) {
             if self.log.get(index).map(|own| own.term) != Some(entry.term) {
                 self.log.truncate(index);
+                self.clients.split_off(&index);
                 self.log.push(entry);
             }
         }
@@ -209,7 +210,6 @@ impl Server {
         }
         if self.role == Role::Leader {
             self.timer = election_timeout(cx);
-            self.clients.clear();
         }
         self.current_term = term;
         self.voted_for = None;
@@ -482,9 +482,9 @@ impl Raft {
             return Err(Error::temporarily_unavailable("no leader is available"));
         }
         let result = self.server.borrow_mut().propose(operation, cx);
-        // A deposed leader drops its clients. The next leader may still commit their entries.
-        let deposed = |_| Error::crash("the leader changed, and the outcome is unknown");
-        result.await.map_err(deposed)?.map(Some)
+        // Truncation drops the client, but another server may still have its entry and commit it.
+        let truncated = |_| Error::crash("the leader changed, and the outcome is unknown");
+        result.await.map_err(truncated)?.map(Some)
     }
 }
 
