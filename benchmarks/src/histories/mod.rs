@@ -43,7 +43,7 @@ pub struct Shape {
 pub const SHAPES: [Shape; 10] = [
     Shape {
         name: "broadcast",
-        description: "values, and six reads that list all of them",
+        description: "broadcasts, and six reads that return every value",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::Broadcast),
         service: |operations| Box::new(sets::Complete::new("broadcast", operations)),

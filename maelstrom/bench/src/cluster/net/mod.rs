@@ -63,7 +63,7 @@ pub enum SendError {
 
 #[expect(
     clippy::disallowed_types,
-    reason = "it is never iterated, and among thousands of nodes a lookup visits fewer names than one in an ordered map"
+    reason = "never iterated, and faster than a BTreeMap with thousands of nodes"
 )]
 type ByName = std::collections::HashMap<Rc<str>, EndpointId>;
 
