@@ -138,12 +138,13 @@ fn compare_echoes(run: &Recording, expected: &Value, actual: &Value, found: &mut
     compare_exactly(run, &sorted(expected), &sorted(actual), found);
 }
 
-/// Compares exactly, except for the text of a failed checker's error, and whether a bound of the range is written as 1
-/// or 1.0.
+/// Compares exactly, except for the text of a failed checker's error, the key that Eddy adds to such a failure, and
+/// whether a bound of the range is written as 1 or 1.0.
 fn compare_unique_ids(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
     let comparable = |results: &Value| {
         let entries = results.as_map().expect("results are a map").iter();
-        let entries = entries.map(|(key, value)| {
+        let shared = entries.filter(|(key, _)| key.as_keyword() != Some(check::VALID_IN_EDDY));
+        let entries = shared.map(|(key, value)| {
             let value = match (key.as_keyword(), value) {
                 (Some("error"), _) => Value::Nil,
                 (Some("range"), Value::Vector(ends)) => Value::vector(ends.iter().map(as_float)),
