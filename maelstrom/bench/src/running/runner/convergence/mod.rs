@@ -33,7 +33,7 @@ use super::phases::RECOVERY;
 use super::warnings::Warnings;
 use super::{NoopObserver, Outcome, Run, Warning, WarningKind};
 use crate::history::{History, Kind, Operation, Process};
-use crate::host::{Interrupted, TooManyMessages};
+use crate::host::Interrupted;
 use crate::trace::fault_intervals;
 use crate::workload::Settings;
 use ledger::Ledger;
@@ -120,9 +120,7 @@ impl Run<'_> {
         };
         let result = check.perform(outcome).await;
         if let Err(error) = &result
-            && !(error.is::<NothingToAdd>()
-                || error.is::<Interrupted>()
-                || error.is::<TooManyMessages>())
+            && !is_expected_stop(error)
         {
             let text = format!("after the run, {error:#}");
             check.report(WarningKind::AbortedCheck, 1, &text);
@@ -504,4 +502,14 @@ fn node_of(settings: &Settings, operation: &Operation) -> Option<usize> {
 
 fn has_warning(outcome: &Outcome, kind: WarningKind) -> bool {
     outcome.warnings.iter().any(|warning| warning.kind == kind)
+}
+
+/// Returns whether the check stopped for a reason that needs no note: it had nothing to add, the user interrupted it, or
+/// the run reached its message limit.
+fn is_expected_stop(error: &anyhow::Error) -> bool {
+    #[cfg(unix)]
+    if error.is::<crate::host::TooManyMessages>() {
+        return true;
+    }
+    error.is::<NothingToAdd>() || error.is::<Interrupted>()
 }
