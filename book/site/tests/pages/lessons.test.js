@@ -119,7 +119,7 @@ test('a button that is pressed before the simulator has loaded runs when it has'
         page.addInitScript(() =>
           addEventListener('DOMContentLoaded', () => {
             document.documentElement.dataset.pressedEarly = `${!document.querySelector('#steps button')}`;
-            document.querySelector('h2 [data-step=node-count]').click();
+            document.querySelector('h2 [data-step=simple]').click();
           }),
         ),
     },
