@@ -215,6 +215,8 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         .mut_arg("words", |words| {
             words.value_name("SOLUTION").help("A built-in solution, and optionally a step of its lesson")
         })
+        // `mut_arg` moves an argument to the end of the list, and clap needs the arguments after `--` to come last.
+        .mut_arg("node_args", |node_args| node_args)
         .mut_arg("workload", |workload| workload.help("The workload"))
 }
 

@@ -314,6 +314,19 @@ mod tests {
     }
 
     #[test]
+    fn live_takes_a_solution_and_a_step() {
+        for line in ["raft", "broadcast flood", "--port 1 broadcast flood"] {
+            let words = ["eddy", "live"].into_iter().chain(line.split(' '));
+            let cli = parse(words.map(OsString::from), &Workbench::new()).unwrap();
+            let Command::Live(options) = cli.command else {
+                panic!("{line}: expected eddy live");
+            };
+            assert!(line.ends_with(&options.args.words.join(" ")), "{line}");
+            assert!(!options.args.words.is_empty(), "{line}");
+        }
+    }
+
+    #[test]
     fn help_lists_every_command_once() {
         let mut grouped: Vec<&str> = GROUPS
             .iter()
