@@ -45,7 +45,8 @@ struct SuspendedRun {
     mailbox: Rc<RefCell<Mailbox>>,
 }
 
-/// The response for the reader's own nodes. It includes the warnings, because some of them fail a challenge.
+/// The response for the reader's own nodes. It includes the warnings, because some warnings cause the solution to fail
+/// the challenge.
 #[derive(Serialize)]
 struct AnswerWithWarnings {
     #[serde(flatten)]

@@ -141,7 +141,7 @@ impl Scene {
     }
 }
 
-/// Finds the value to trace. Returns when it arrived at its first node, its kind and its text.
+/// Finds the value to trace. Returns the time at which the value reached its first node, its kind, and its text.
 fn find_traced_value(
     run: &Run,
     table: &MessageTable,

@@ -41,14 +41,14 @@ pub(crate) struct Outgoing {
     pub(crate) acked: u64,
     /// The version that the peer holds in full once all messages to it have arrived.
     pub(crate) sent: u64,
-    /// A version beyond `sent` up to which the peer needs nothing from this node, because it sent the items itself or
-    /// receives them by another route. Those items need not be scanned again.
+    /// The peer needs nothing from this node up to this version, which is beyond `sent`. The peer either sent those
+    /// items or receives them by another route. They need not be scanned again.
     pub(crate) held: u64,
     /// Items beyond `acked` that the peer has sent or has reported holding.
     pub(crate) reported: Vector,
     /// Items beyond `sent` that are in flight to the peer.
     pub(crate) in_transit: Vector,
-    /// Whether items that their origins sent directly to the peer may have been lost.
+    /// Whether a direct send from an origin to the peer may have been lost.
     pub(crate) direct_may_be_lost: bool,
 }
 
@@ -136,7 +136,7 @@ impl Incoming {
         self.close_gaps(logs);
     }
 
-    /// Records items that arrived without a head and that follow a missing run.
+    /// Records out-of-order items from a message that has no version interval.
     pub(crate) fn record_early(&mut self, items: Vec<(Origin, u64)>) {
         let versions = Interval::default();
         self.gaps.push(Gap { versions, items });

@@ -34,8 +34,9 @@ const HEADER_BYTES: usize = 12;
 /// bytes written.
 const GROWTH_MAX: u64 = 4;
 
-/// Factor by which a long log may grow while its rewrite is postponed. A lagging follower can catch up as long as
-/// the leader's write rate is at most `GROWTH_MAX * POSTPONEMENT_MAX` times the rate of the snapshot transfer.
+/// Factor by which the log may outgrow its compaction threshold while the rewrite is postponed. A lagging follower can
+/// catch up as long as the leader's write rate is at most `GROWTH_MAX * POSTPONEMENT_MAX` times the rate of the
+/// snapshot transfer.
 const POSTPONEMENT_MAX: u64 = 16;
 
 /// The admission states of the servers that share a log, by group number.
@@ -49,7 +50,7 @@ struct Frame<R> {
     /// The [settings](Wal::store_settings), in the first frame of a boot or a rewrite.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     settings: Option<Value>,
-    /// The [standings](Wal::store_standing) that have changed, or all of them in a rewrite.
+    /// The [admission states](Wal::store_standing) that have changed, or all of them in a rewrite.
     #[serde(default, skip_serializing_if = "Standings::is_empty")]
     standings: Standings,
     records: Vec<R>,
@@ -61,7 +62,7 @@ pub struct Wal {
     boot: u64,
     settings: Option<Value>,
     standings: Standings,
-    /// The standings that the next write has to store.
+    /// The admission states that the next write has to store.
     unwritten_standings: Standings,
     /// True once a frame of this boot is on the disk.
     boot_written: bool,
@@ -105,8 +106,8 @@ impl Scanned {
         self.settings.as_ref()
     }
 
-    /// Cuts off a torn frame at the end. Returns the log, and a note if there was such a frame. Below
-    /// `bytes_min` bytes the log is never [long](Wal::is_long).
+    /// Cuts off a torn frame at the end. Returns the log, and a note if there was such a frame. A log smaller than
+    /// `bytes_min` bytes is never [due for compaction](Wal::is_long).
     ///
     /// # Errors
     ///
@@ -140,8 +141,8 @@ impl Scanned {
 }
 
 impl Wal {
-    /// Reads a disk and cuts off a torn frame at its end. Below `bytes_min` bytes the log is never
-    /// [long](Self::is_long).
+    /// Reads a disk and cuts off a torn frame at its end. A log smaller than `bytes_min` bytes is never [due for
+    /// compaction](Self::is_long).
     ///
     /// # Errors
     ///
@@ -248,12 +249,12 @@ impl Wal {
         self.settings = Some(settings);
     }
 
-    /// Returns the stored standing of this node's server in a group. A node with one server uses group 0.
+    /// Returns the stored admission state of this node's server in a group. A node with one server uses group 0.
     pub fn standing(&self, group: u32) -> Option<&Standing> {
         self.standings.get(&group)
     }
 
-    /// Stores the standing of this node's server in a group with the next write, if it has changed.
+    /// Stores the admission state of this node's server in a group with the next write, if it has changed.
     pub fn store_standing(&mut self, group: u32, standing: &Standing) {
         if self.standing(group) != Some(standing) {
             self.standings.insert(group, standing.clone());
@@ -281,12 +282,12 @@ impl Wal {
         Ok(())
     }
 
-    /// Returns whether the log should be rewritten from a snapshot.
+    /// Returns whether the log should be compacted, that is, rewritten from a snapshot.
     pub fn is_long(&self) -> bool {
         self.bytes > self.rewrite_threshold()
     }
 
-    /// Returns whether the log must be rewritten even if a follower still needs its entries.
+    /// Returns whether the log must be compacted even if a follower still needs its entries.
     pub(crate) fn is_overlong(&self) -> bool {
         self.bytes > self.rewrite_threshold().saturating_mul(POSTPONEMENT_MAX)
     }

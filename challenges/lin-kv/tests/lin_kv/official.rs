@@ -53,8 +53,8 @@ fn partitions() -> Schedule {
     Partition::of(kinds).every(secs(3))
 }
 
-/// `--nemesis partition --nemesis-interval 3`. Partitions last half of the time and make up to half
-/// of the nodes unavailable. The other nodes continue once they have a leader.
+/// `--nemesis partition --nemesis-interval 3`. A partition is active half of the time and cuts off at most half of the
+/// nodes. The other nodes continue once they have a leader.
 #[test]
 fn majority_stays_available_under_partitions() {
     for count in [3, 5] {

@@ -109,7 +109,7 @@ pub struct Admission<S: Participant> {
 impl<S: Participant> Admission<S> {
     /// Creates the filter of a server that has just started.
     ///
-    /// `stored` is the standing on the server's disk, if any. Otherwise a new disk ID is derived from `seed`,
+    /// `stored` is the admission state on the server's disk, if any. Otherwise a new disk ID is derived from `seed`,
     /// which must differ on every start. `interval` should exceed a typical round trip.
     pub fn new(
         server: &S,
@@ -120,7 +120,8 @@ impl<S: Participant> Admission<S> {
         interval: Duration,
     ) -> Self {
         let standing = stored.unwrap_or_else(|| {
-            // Earlier releases stored no standing, so a nonzero term is the only evidence that the server was a member.
+            // Earlier releases stored no admission state, so a nonzero term is the only evidence that the server was a
+            // member.
             let status = if server.report().term > 0 || first_voters == [id.clone()] {
                 Status::founder(Founders::new())
             } else if first_voters.contains(&id) {

@@ -44,7 +44,7 @@ enum Replication {
     Gossip(Duration),
     /// A node sends its whole set once after each write.
     OnWrite,
-    /// A node resends each value until an acknowledgement arrives within a second, and never sends it after that.
+    /// A node retries each value with a 1 s timeout. Once acknowledged, the value is never resent.
     ImpatientRetries,
     /// Like `Gossip`, but round n sends n copies of the message.
     Storm,
@@ -276,7 +276,7 @@ fn growing_traffic_is_noted_and_steady_gossip_is_not() {
     assert!(!grows(Replication::Gossip(ms(20))));
 }
 
-/// Which requests the nodes of a register serve. They share their memory, so they are always linearizable.
+/// Decides which requests a node serves. All nodes share their memory, so the register is always linearizable.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ServingPolicy {
     /// n0 serves, and the others redirect.

@@ -12,7 +12,7 @@ use crate::table::ALL;
 /// The number of points at which each history is truncated.
 const CUTS: usize = 6;
 
-/// The number of worlds in which the correct nodes of each workload run.
+/// The number of fault profiles under which the correct nodes of each workload run.
 const WORLDS: usize = 2;
 
 /// Asserts that evenly spaced prefixes of a run all get an unknown verdict.

@@ -24,7 +24,7 @@ const SEEDS: u64 = 20;
 /// The budget for shrinking a mutant's run, in multiples of the original run's cost.
 const SHRINK_BUDGET: u64 = 20;
 
-/// A function that runs nodes under the faults of a world.
+/// A function that runs nodes under a fault profile.
 pub type Scenario = fn(World, Seed) -> Run;
 
 /// Nodes with one flaw.

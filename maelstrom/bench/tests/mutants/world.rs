@@ -29,7 +29,7 @@ pub enum World {
 }
 
 impl World {
-    /// Adds the latency and the faults of this world to a simulation.
+    /// Adds the latency and the faults of this profile to a simulation.
     pub fn apply_to(self, simulation: Simulation) -> Simulation {
         let simulation = simulation.latency(self.latency());
         self.faults()

@@ -28,7 +28,7 @@ impl Example {
     }
 }
 
-/// The maximum number of examples per anomaly that are kept as contradictions.
+/// The maximum number of counterexamples per anomaly that are kept in structured form, as a `Contradiction`.
 const CONTRADICTIONS_MAX: usize = 20;
 
 /// The findings of a checker, most important first.
@@ -86,7 +86,7 @@ impl Findings {
         &self.findings
     }
 
-    /// Returns the first examples of each finding as contradictions.
+    /// Returns the first counterexamples of each finding in structured form.
     pub fn contradictions(&self) -> &[Contradiction] {
         &self.contradictions
     }

@@ -28,7 +28,7 @@ pub struct Process {
     pub group: Id,
     /// Set from the end of the process until its parent has waited for it.
     pub status: Option<ExitStatus>,
-    /// The addresses of the system calls that were checked for a shortcut.
+    /// The addresses of the system calls that were checked for a fast path.
     pub examined_calls: BTreeSet<u64>,
     pub breakpoints: Breakpoints,
     /// Whether a signal was sent to the process since the scheduler last chose a thread.

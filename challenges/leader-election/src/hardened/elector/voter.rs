@@ -25,7 +25,7 @@ impl Elector {
         if self.must_not_vote(now) {
             return;
         }
-        // Enter the term before the candidate's, so that a candidate is never more than one term ahead of a quorum.
+        // Advance to the candidate's term minus one, so that a candidate is never more than one term ahead of a quorum.
         // A node that has lost its disk relies on this to bound the terms in which it may have voted.
         if term - 1 > self.term {
             self.enter_term(now, term - 1);

@@ -294,7 +294,7 @@ impl Groups {
         }
     }
 
-    /// Takes the messages of all groups out of their work, and adds their standings to the next write.
+    /// Takes the messages of all groups out of their work, and adds their admission states to the next write.
     fn take_messages(
         &self,
         work: &mut [(ShardId, Work<Command>)],

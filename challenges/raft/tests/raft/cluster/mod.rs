@@ -47,9 +47,9 @@ pub struct Server {
     pub writing: Option<Output<Op>>,
     /// `None` in a cluster without admission.
     pub admission: Option<Admission<Raft<Op>>>,
-    /// The standing on its disk.
+    /// The admission state on its disk.
     standing: Option<Standing>,
-    /// The standing that is being written, and the messages that wait for the write.
+    /// The admission state that is being written, and the messages that wait for the write.
     pending_write: (Option<Standing>, Vec<Outbound<Packet<Op>>>),
     /// Time on its own clock.
     pub now: Duration,
@@ -72,7 +72,7 @@ pub struct Cluster {
 }
 
 impl Server {
-    /// Returns whether the server's stored standing marks it as admitted.
+    /// Returns whether the server's stored admission state marks it as admitted.
     pub fn is_admitted(&self) -> bool {
         let status = self.standing.as_ref().map(|standing| &standing.status);
         matches!(status, Some(Status::Member { .. }))

@@ -180,7 +180,7 @@ impl<'a> Draft<'a> {
         event
     }
 
-    /// Adds a fault. `between` names a sender and a receiver whose messages a partition or a kill blocked.
+    /// Adds a fault. For a partition or a kill, `between` is the sender and receiver of the blocked messages.
     pub fn fault(&mut self, fault: &FaultInterval, between: Option<[&str; 2]>) {
         let (text, nodes) = match (&*fault.name, between) {
             ("partition", Some([a, b])) => {

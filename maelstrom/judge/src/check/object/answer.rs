@@ -5,10 +5,10 @@ use super::layout::Equal;
 use super::search::{Found, search};
 use super::{Call, Model};
 
-/// The maximum number of calls in a contradiction that is minimized.
+/// Counterexamples with more calls than this are not minimized.
 const MAX_MINIMIZED: usize = 300;
 
-/// The total number of configurations that the minimization of a contradiction may visit.
+/// The total number of configurations that the minimization of a counterexample may visit.
 const MINIMIZATION_BUDGET: usize = 200_000;
 
 /// Whether calls can be ordered so that each has its recorded result and takes effect between its

@@ -14,7 +14,7 @@ use crate::history::{History, Kind, Operation, quantile};
 /// The maximum number of lost elements that an explanation describes.
 const MAX_EXPLAINED: usize = 3;
 
-/// The maximum number of lost elements that are kept as contradictions.
+/// The maximum number of lost elements that are kept as structured counterexamples.
 const MAX_CONTRADICTIONS: usize = 20;
 
 /// Summarizes the outcomes of `elements`, which must be in ascending order.

@@ -19,7 +19,7 @@ const EXAMPLES_MAX: usize = 1_000;
 /// The maximum number of anomalies that an explanation describes.
 const EXPLAINED_MAX: usize = 3;
 
-/// The maximum number of examples per anomaly that are returned as contradictions.
+/// The maximum number of counterexamples per anomaly that are returned in structured form.
 const CONTRADICTIONS_MAX: usize = 5;
 
 /// The occurrences of one anomaly.

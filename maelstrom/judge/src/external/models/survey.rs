@@ -1,4 +1,4 @@
-//! Infers from all operations of a file where the keys are, and what increments return.
+//! Scans a history file to infer the location of keys and the return value of increment operations.
 //!
 //! A single operation is often ambiguous: `[1 2]` can be a key and a value, or just a value. The
 //! whole file rarely is. If reads are invoked with `nil`, there is one object, and if they are
@@ -17,7 +17,7 @@ pub(super) struct Survey {
     pub keys: Keys,
     /// The field that holds the keys, if they are in a field.
     pub key_field: Field,
-    /// Which sum increments return, or `None` if they return their argument.
+    /// Whether an increment returns the old or the new total, or `None` if it returns its argument.
     pub returns_sums: Option<Sum>,
     /// Statistics about the operations of each function.
     pub stats: Vec<FunctionStats>,
@@ -148,7 +148,7 @@ impl Survey {
         }
     }
 
-    /// Returns the options that correspond to the findings. `is_unusual` is true if the keys differ
+    /// Returns the command-line flags that reproduce the inferred conventions. `is_unusual` is true if the keys differ
     /// from Jepsen's format.
     pub fn choices(
         &self,
@@ -168,8 +168,8 @@ impl Survey {
         } else {
             Choice::standard(keys)
         }];
-        // Omit `--keys none` if it is only the default, because the option would also rule out an
-        // unknown field as the key.
+        // Omit `--keys none` if it is only the default, because passing it would stop an unrecognized field from being
+        // considered as the key.
         choices.retain(|_| self.keys != Keys::None || is_unusual || options.keys.is_some());
         let first = pairing.pairs(transcript).next();
         let label = first.and_then(|first| transcript.name_of(first.invocation, Field::Label));
@@ -198,7 +198,7 @@ impl Survey {
         choices
     }
 
-    /// Returns the value of the key field that the user declared, if the values contain keys too.
+    /// If operations have both a user-declared key field and a key inside their value, returns the field's contents.
     pub fn outer_key(&self, pair: &Pair<'_>, transcript: &Transcript) -> Option<Cell> {
         if (self.keys, self.key_field) != (Keys::Value, Field::Key) {
             return None;
@@ -269,7 +269,7 @@ fn keys_in_values(
         {
             return Keys::None;
         }
-        // An entry that describes a whole operation has no separate argument that would settle this.
+        // An entry that holds both an invocation and its completion has no separate argument that would settle this.
         let is_whole =
             stats.iter().map(|stats| stats.whole).sum::<usize>() == queries_without_argument;
         let (assumption, alternative) = if is_whole {

@@ -50,7 +50,7 @@ unsafe extern "C" {
 }
 
 /// Returns the machine code that is mapped at [`SHARED_ADDRESS`]: the replacements for the [`VDSO_FUNCTIONS`], and the
-/// shortcuts.
+/// fast paths.
 pub fn shared_code() -> &'static [u8] {
     &eddy_supervisor_code
 }

@@ -56,7 +56,7 @@ pub const VDSO_FUNCTIONS: [&str; 5] = [
 ];
 
 /// The ends of Go's `runtime.futex` and `runtime.usleep`: the last argument, `mov eax, number` and
-/// `syscall`. Their shortcuts follow the vDSO functions in the code below.
+/// `syscall`. Their fast paths follow the vDSO functions in the code below.
 #[rustfmt::skip]
 const GO_CALL_SITES: [&[u8]; 2] = [
     &[0x44, 0x8b, 0x4c, 0x24, 0x28, 0xb8, 202, 0, 0, 0, 0x0f, 0x05],
@@ -110,8 +110,8 @@ std::arch::global_asm!(
     // getrandom fails with ENOSYS, so that its callers use the system call.
     "mov rax, -38; ret",
     ".org eddy_supervisor_code + 5 * {size}",
-    // The shortcuts are called in place of `mov eax, number`. They return to the `syscall`, or past it.
-    // The first shortcut records a private FUTEX_WAKE of one thread.
+    // The fast paths are called in place of `mov eax, number`. They return to the `syscall`, or past it.
+    // The first fast path records a private FUTEX_WAKE of one thread.
     "cmp esi, 129; jne 2f",
     "cmp edx, 1; jne 2f",
     "mov rax, qword ptr [{wake_count}]; cmp rax, {max_wakes}; jae 2f",
@@ -119,7 +119,7 @@ std::arch::global_asm!(
     "xor eax, eax; add qword ptr [rsp], 2; ret",
     "2: mov eax, 202; ret",
     ".org eddy_supervisor_code + 6 * {size}",
-    // The second shortcut skips a short nanosleep, unless the thread has woken another thread.
+    // The second fast path skips a short nanosleep, unless the thread has woken another thread.
     "cmp qword ptr [{wake_count}], 0; jne 2f",
     "cmp qword ptr [rdi], 0; jne 2f",
     "mov rax, [rdi + 8]; cmp rax, {short_sleep}; ja 2f",
@@ -149,7 +149,7 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
     vec![0xb8, a, b, c, d, 0xff, 0xe0]
 }
 
-/// Returns the address and the bytes of a patch that calls a shortcut, if `code` is a known call site.
+/// Returns the address and the bytes of a patch that calls a fast path, if `code` is a known call site.
 /// `code` ends at the address `end`. Returns `None` for position-independent programs, which are loaded
 /// too far away for a relative call.
 pub fn shortcut(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {

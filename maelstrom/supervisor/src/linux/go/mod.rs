@@ -3,8 +3,8 @@
 //! Go's runtime replaces a thread that blocks in a read: its monitor thread notices the read, and wakes
 //! another thread to run the goroutines. That takes eight stops for each message. `poller` avoids the
 //! blocking read in most programs, and `monitor` then leaves the monitor thread asleep, so that one stop
-//! remains. For other programs, such as one behind a wrapper script, `shortcuts` saves more than half of
-//! the stops on x86-64.
+//! remains. For other programs, such as one behind a wrapper script, the fast paths in `shortcuts` save more than half
+//! of the stops on x86-64.
 //!
 //! `functions` serves another purpose: it finds the synchronization points that preemption uses.
 

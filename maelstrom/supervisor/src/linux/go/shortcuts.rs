@@ -1,7 +1,7 @@
-//! Lets Go's runtime wake a thread and take a very short sleep without a stop.
+//! Fast paths that let Go's runtime wake a thread or sleep very briefly without a ptrace stop.
 //!
 //! For each message, Go's monitor thread is woken, sleeps twice for 20 µs, and then wakes another
-//! thread to run the handler. Those four calls are half of a Go node's stops. The first time that
+//! thread to run the handler. Those four calls cause half of a Go node's ptrace stops. The first time that
 //! the runtime makes one of them, the supervisor redirects it to code in the shared memory.
 
 use std::io;
@@ -48,8 +48,8 @@ impl Guest {
         Ok(())
     }
 
-    /// Resets the shortcuts at the start of a thread's turn. The thread may skip sleeps only if no other thread could
-    /// run during them. It may not skip them while the poller is in use, because the monitor must then stay asleep.
+    /// Resets the fast paths at the start of a thread's turn. A sleep can be skipped only if no other thread could run
+    /// during it, and never while the poller is in use, because the monitor must then stay asleep.
     pub(in crate::platform) fn allow_shortcuts(&self, is_alone: bool) {
         let may_skip = is_alone && self.poller.is_none();
         let sleeps = if may_skip { FREE_SLEEPS } else { 0 };

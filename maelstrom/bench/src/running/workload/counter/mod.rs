@@ -128,7 +128,8 @@ fn probe(access: Access) -> Invocation {
     }
 }
 
-/// Returns a main phase of reads and additions of `delta_min` to 4, followed by a final read on every thread.
+/// Returns a main phase of reads and additions with deltas in `delta_min..=4`, followed by a final read on every
+/// thread.
 fn phases(settings: &Settings, delta_min: i32) -> Phases {
     let stream = move |rng: &mut ChaCha8Rng| {
         loop {

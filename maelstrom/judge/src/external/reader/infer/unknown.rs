@@ -73,7 +73,7 @@ impl Transcript {
         Stamp::of(self.named_field(entry, name), None, &self.cells).map(Stamp::as_float)
     }
 
-    /// Returns a message if the entries seem to describe whole operations, but the start or end
+    /// Returns a message if each entry seems to hold both an invocation and its completion, but the start or end
     /// field is unknown. Without both times, all operations would overlap, and nearly every history
     /// would be valid.
     pub(in crate::external) fn unknown_spans(&self) -> Option<String> {

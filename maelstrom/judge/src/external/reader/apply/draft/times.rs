@@ -5,7 +5,7 @@ use crate::external::reader::time::Stamp;
 use crate::history::Kind;
 
 impl Draft {
-    /// Returns whether the entry describes a whole operation, with its start and end times. In a
+    /// Returns whether the entry holds both an invocation and its completion, with their times. In a
     /// file with invocations, a start or an end is ignored if the entry also has a `time`.
     pub(super) fn is_whole_operation(&self, kind: Option<Kind>, has_invocations: bool) -> bool {
         let has = |field| !self.at(field).is_absent();
