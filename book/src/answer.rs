@@ -16,7 +16,7 @@ use glomers::Context;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
-use crate::Question;
+use crate::RunRequest;
 use crate::catalog::Setting;
 use crate::network::Network;
 use crate::question::Resolved;
@@ -24,9 +24,9 @@ use crate::question::Resolved;
 /// The mean duration of a fault, and the mean gap between faults. This is the default of `eddy test`.
 const FAULT_INTERVAL: Duration = secs(10);
 
-/// The response to a [`Question`]: the outcome of one simulated run.
+/// The response to a [`RunRequest`]: the outcome of one simulated run.
 #[derive(Debug, Serialize)]
-pub struct Answer {
+pub struct RunResponse {
     /// The name of the challenge.
     pub challenge: String,
     /// The name of the step.
@@ -40,7 +40,7 @@ pub struct Answer {
     /// The checker's explanation of why the run is not valid.
     pub explanation: Option<String>,
     /// The first anomaly, if the recorded data is enough to explain it.
-    pub story: Option<Story>,
+    pub story: Option<AnomalyExplanation>,
     /// The run's metrics.
     pub figures: Vec<Figure>,
     /// The recording in the player's format, without message bodies.
@@ -51,7 +51,7 @@ pub struct Answer {
 
 /// The explanation of an anomaly.
 #[derive(Debug, Serialize)]
-pub struct Story {
+pub struct AnomalyExplanation {
     /// The name of the anomaly, such as `lost`.
     pub anomaly: String,
     /// A summary of the anomaly and its cause.
@@ -89,25 +89,25 @@ pub struct Figure {
 ///
 /// Returns an error if the request names something that does not exist, or if its options are invalid for the workload.
 /// The message describes what was expected.
-pub fn answer(question: &Question) -> Result<Answer, String> {
-    if question.own {
+pub fn respond(request: &RunRequest) -> Result<RunResponse, String> {
+    if request.own {
         return Err("a request with `own` set must go through a `Conversation`".to_owned());
     }
-    answer_resolved(question.resolve(Network::Independent)?)
+    respond_resolved(request.resolve(Network::Independent)?)
 }
 
 /// Simulates a request whose defaults have been resolved.
-pub(crate) fn answer_resolved(resolved: Resolved) -> Result<Answer, String> {
+pub(crate) fn respond_resolved(resolved: Resolved) -> Result<RunResponse, String> {
     let run = run_simulation(&resolved)?;
-    Ok(Answer::of(&run, resolved))
+    Ok(RunResponse::of(&run, resolved))
 }
 
-impl Answer {
+impl RunResponse {
     /// Builds the response for a finished run.
-    pub(crate) fn of(run: &Run, question: Resolved) -> Answer {
+    pub(crate) fn of(run: &Run, request: Resolved) -> RunResponse {
         let table = run.message_table();
         let anomaly_explanation = Explanation::of(run.results(), run.history(), Some(&table));
-        let recording = (!question.brief).then(|| {
+        let recording = (!request.brief).then(|| {
             let Recording { columns, bodies } =
                 Recording::of(run, &table, anomaly_explanation.as_ref());
             let bodies = bodies.into_iter().map(Cow::into_owned);
@@ -117,14 +117,14 @@ impl Answer {
         let failure = run
             .failure()
             .map(|failure| format!("the run was aborted: {failure:#}"));
-        Answer {
-            challenge: question.challenge.name.to_owned(),
-            step: question.step.name,
-            seed: question.seed,
-            setting: question.setting,
+        RunResponse {
+            challenge: request.challenge.name.to_owned(),
+            step: request.step.name,
+            seed: request.seed,
+            setting: request.setting,
             verdict: run.verdict().name(),
             explanation: failure.or_else(|| run.results().explanation()),
-            story: anomaly_explanation.map(Story::from),
+            story: anomaly_explanation.map(AnomalyExplanation::from),
             figures: metrics(run, &table),
             run: columns,
             bodies,
@@ -133,12 +133,11 @@ impl Answer {
 }
 
 /// Runs the simulation for a resolved request.
-pub(crate) fn run_simulation(question: &Resolved) -> Result<Run, String> {
-    let make_node = question.step.nodes();
-    let (simulation, mut load) = prepare(question);
-    let mut simulation =
-        simulation.nodes(question.setting.nodes, move |cx: &Context| make_node(cx));
-    if let Some(reduction) = &question.shrunk {
+pub(crate) fn run_simulation(request: &Resolved) -> Result<Run, String> {
+    let make_node = request.step.nodes();
+    let (simulation, mut load) = prepare(request);
+    let mut simulation = simulation.nodes(request.setting.nodes, move |cx: &Context| make_node(cx));
+    if let Some(reduction) = &request.shrunk {
         simulation.reduce(reduction.clone(), &mut load);
     }
     validate(&simulation, &load)?;
@@ -146,30 +145,30 @@ pub(crate) fn run_simulation(question: &Resolved) -> Result<Run, String> {
 }
 
 /// Returns the simulation for a request, without its nodes, and the client load.
-pub(crate) fn prepare(question: &Resolved) -> (Simulation, Load) {
-    let Resolved { setting, .. } = question;
-    let load = Load::of_any(question.challenge.workload.clone());
-    let options = question.options.iter();
+pub(crate) fn prepare(request: &Resolved) -> (Simulation, Load) {
+    let Resolved { setting, .. } = request;
+    let load = Load::of_any(request.challenge.workload.clone());
+    let options = request.options.iter();
     let mut load = options.fold(load, |load, (name, value)| load.option(name, value));
     load = load.rate(setting.rate).time_limit(secs(setting.seconds));
-    if let Some(concurrency) = question.concurrency {
+    if let Some(concurrency) = request.concurrency {
         load = load.concurrency(concurrency);
     }
-    if let Some(availability) = question.availability {
+    if let Some(availability) = request.availability {
         load = load.availability(availability);
     }
-    let mut simulation = Simulation::new(question.seed)
+    let mut simulation = Simulation::new(request.seed)
         .latency(Latency::constant(ms(setting.latency_ms)))
         .record_all_messages()
         .watch_states();
     // Attach no schedule if the adversary is the only source of requests. The adversary then numbers its keys and
     // values from 0, which keeps them short enough for pictures.
-    let commands = &question.commands;
+    let commands = &request.commands;
     if setting.rate > 0.0 || !commands.is_empty() || commands.controls_messages() {
         simulation = simulation.commands(commands.clone());
     }
     let fault_registry = Faults::default();
-    let faults = question.faults.iter().map(|name| fault_registry.find(name));
+    let faults = request.faults.iter().map(|name| fault_registry.find(name));
     let faults = faults.filter_map(|fault| Some(fault.ok()?.schedule(FAULT_INTERVAL)));
     (faults.fold(simulation, Simulation::nemesis), load)
 }
@@ -221,13 +220,13 @@ fn metrics(run: &Run, table: &MessageTable) -> Vec<Figure> {
         .collect()
 }
 
-impl From<Explanation> for Story {
-    fn from(anomaly_explanation: Explanation) -> Story {
+impl From<Explanation> for AnomalyExplanation {
+    fn from(anomaly_explanation: Explanation) -> AnomalyExplanation {
         let events = anomaly_explanation.events.iter().map(|event| Event {
             time: event.at.as_micros() as u64,
             text: event.text.clone(),
         });
-        Story {
+        AnomalyExplanation {
             headline: anomaly_explanation.headline(),
             events: events.collect(),
             wide: drawing::draw(&anomaly_explanation, drawing::Layout::Wide),

@@ -1,22 +1,22 @@
-//! The simulator behind the book. It takes a request ([`Question`]), runs a challenge's cluster in virtual time, and
-//! returns a response ([`Answer`]).
+//! The simulator behind the book. It takes a request ([`RunRequest`]), runs a challenge's cluster in virtual time, and
+//! returns a response ([`RunResponse`]).
 //!
 //! A simulated run is a function of its seed and its commands, so a page does not need to keep a cluster running. To
 //! inject a command, the page adds a line to the request and repeats the simulation. Everything before the command's
 //! time stays the same.
 //!
 //! ```
-//! let question = book::Question {
+//! let request = book::RunRequest {
 //!     step: Some("flood".to_owned()),
 //!     commands: r#"
 //!         {"at": 3, "do": "cut", "groups": [["n0", "n1", "n2"], ["n3", "n4"]]}
 //!         {"at": 6, "do": "heal"}
 //!     "#
 //!     .to_owned(),
-//!     ..book::Question::about("broadcast")
+//!     ..book::RunRequest::about("broadcast")
 //! };
-//! let answer = book::answer(&question).expect("the request is valid");
-//! assert_eq!(answer.verdict, "invalid", "flooding loses values in a partition");
+//! let response = book::respond(&request).expect("the request is valid");
+//! assert_eq!(response.verdict, "invalid", "flooding loses values in a partition");
 //! ```
 //!
 //! The `glomers-book` program handles one request per input line. It runs natively, and in the browser as a WebAssembly
@@ -35,6 +35,6 @@ mod own;
 pub mod pictures;
 mod question;
 
-pub use answer::{Answer, Event, Figure, Story, answer};
+pub use answer::{AnomalyExplanation, Event, Figure, RunResponse, respond};
 pub use own::{Conversation, EventBatch, NodeEvent, NodeOutput};
-pub use question::Question;
+pub use question::RunRequest;

@@ -46,12 +46,12 @@ pub extern "C" fn turn() {
         static CONVERSATION: std::cell::RefCell<Conversation> = std::cell::RefCell::default();
     }
     let mut line = String::new();
-    let answer = match io::stdin().read_line(&mut line) {
-        Ok(_) => CONVERSATION.with_borrow_mut(|conversation| conversation.turn(&line)),
+    let response = match io::stdin().read_line(&mut line) {
+        Ok(_) => CONVERSATION.with_borrow_mut(|conversation| conversation.handle_line(&line)),
         Err(error) => json!({ "error": error.to_string() }).to_string(),
     };
     // If the write fails, the page sees an empty response.
-    let _ = io::stdout().write_all(answer.as_bytes());
+    let _ = io::stdout().write_all(response.as_bytes());
 }
 
 fn handle_requests() -> io::Result<()> {
@@ -63,12 +63,12 @@ fn handle_requests() -> io::Result<()> {
             continue;
         }
         // A node may panic, which must not affect later requests.
-        let answer = catch_unwind(AssertUnwindSafe(|| conversation.turn(&line)));
-        let answer = answer.unwrap_or_else(|_| {
+        let response = catch_unwind(AssertUnwindSafe(|| conversation.handle_line(&line)));
+        let response = response.unwrap_or_else(|_| {
             json!({ "error": "the simulation panicked; its message is on standard error" })
                 .to_string()
         });
-        writeln!(output, "{answer}")?;
+        writeln!(output, "{response}")?;
         output.flush()?;
     }
     Ok(())

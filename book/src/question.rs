@@ -29,7 +29,7 @@ const MAX_CLIENTS: usize = 1000;
 /// A request for a simulated run. Omitted fields take their defaults from the catalog.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Question {
+pub struct RunRequest {
     /// The name of the challenge, such as `broadcast`.
     pub challenge: String,
     /// The name of the step; by default the last one.
@@ -74,7 +74,7 @@ pub struct Question {
     pub brief: bool,
 }
 
-/// A validated [`Question`] with all defaults filled in.
+/// A validated [`RunRequest`] with all defaults filled in.
 pub(crate) struct Resolved {
     pub challenge: Challenge,
     pub step: Step,
@@ -102,12 +102,12 @@ impl Resolved {
     }
 }
 
-impl Question {
+impl RunRequest {
     /// Creates a request for the last step of a challenge, with default settings.
-    pub fn about(challenge: &str) -> Question {
-        Question {
+    pub fn about(challenge: &str) -> RunRequest {
+        RunRequest {
             challenge: challenge.to_owned(),
-            ..Question::default()
+            ..RunRequest::default()
         }
     }
 

@@ -1,6 +1,6 @@
 //! Tests the simulator's requests and responses natively, without a browser.
 
-use book::{Answer, Conversation, Question, answer, catalog};
+use book::{Conversation, RunRequest, RunResponse, catalog, respond};
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Simulation, ms, secs};
 use eddy_bench::workload::Broadcast;
@@ -12,13 +12,13 @@ const SPLIT: &str = r#"
 {"at":6,"do":"heal"}
 "#;
 
-fn simulate(challenge: &str, step: &str, commands: &str) -> Answer {
-    let question = Question {
+fn simulate(challenge: &str, step: &str, commands: &str) -> RunResponse {
+    let request = RunRequest {
         step: Some(step.to_owned()),
         commands: commands.to_owned(),
-        ..Question::about(challenge)
+        ..RunRequest::about(challenge)
     };
-    answer(&question).expect("the request is valid")
+    respond(&request).expect("the request is valid")
 }
 
 #[test]
@@ -26,17 +26,17 @@ fn every_correct_step_is_valid_and_every_solution_reports_its_state() {
     for challenge in catalog::all() {
         let is_correct = |step: &&catalog::Step| !step.summary.contains("Wrong");
         for step in challenge.steps.iter().filter(is_correct) {
-            let answer = simulate(challenge.name, &step.name, "");
-            let explanation = answer.explanation.unwrap_or_default();
+            let response = simulate(challenge.name, &step.name, "");
+            let explanation = response.explanation.unwrap_or_default();
             assert_eq!(
-                answer.verdict, "valid",
+                response.verdict, "valid",
                 "{} {}: {explanation}",
                 challenge.name, step.name
             );
             // Each final solution must report its state. The exception is echo, which has no state.
             let is_solution = Some(&step.name) == challenge.steps.last().map(|last| &last.name);
             if is_solution && challenge.name != "echo" {
-                let states = answer.run["states"].as_array();
+                let states = response.run["states"].as_array();
                 assert!(
                     states.is_some_and(|states| !states.is_empty()),
                     "{}",
@@ -64,9 +64,9 @@ fn run_on_maelstroms_network_has_the_latency_of_a_run_without_a_schedule() {
             "challenge": "broadcast", "step": "flood", "network": network, "brief": true,
             "nodes": 5, "rate": 20, "latency_ms": 100, "seconds": 2,
         });
-        let answer = Conversation::default().turn(&request.to_string());
-        let answer: Json = serde_json::from_str(&answer).unwrap();
-        let mut metrics = answer["figures"].as_array().unwrap().iter();
+        let response = Conversation::default().handle_line(&request.to_string());
+        let response: Json = serde_json::from_str(&response).unwrap();
+        let mut metrics = response["figures"].as_array().unwrap().iter();
         let longest = metrics.find(|metric| metric["name"] == "latency-max-ms");
         longest.unwrap()["value"].as_f64().unwrap()
     };
@@ -100,43 +100,43 @@ fn command_changes_nothing_before_its_time() {
 
 #[test]
 fn invalid_request_returns_an_error_with_the_valid_choices() {
-    let broadcast = Question::about("broadcast");
+    let broadcast = RunRequest::about("broadcast");
     let cases = [
         (
-            Question::about("chess"),
+            RunRequest::about("chess"),
             "there are echo, unique-ids, broadcast",
         ),
         (
-            Question {
+            RunRequest {
                 step: Some("shout".to_owned()),
                 ..broadcast.clone()
             },
             "it has flood, retry",
         ),
         (
-            Question {
+            RunRequest {
                 nodes: Some(0),
                 ..broadcast.clone()
             },
             "nodes must be from 1 to 50, not 0",
         ),
         (
-            Question {
+            RunRequest {
                 commands: r#"{"at":1,"do":"traffic","rate":1e300}"#.to_owned(),
                 ..broadcast.clone()
             },
             "rate must be from 0 to 1000, not 1e300",
         ),
         (
-            Question {
+            RunRequest {
                 commands: "\n{\"at\":1,\"do\":\"kill\",\"node\":\"n7\"}".to_owned(),
                 ..broadcast
             },
             "line 2: there is no node \"n7\"",
         ),
     ];
-    for (question, expected) in cases {
-        let problem = answer(&question).expect_err("the request is invalid");
+    for (request, expected) in cases {
+        let problem = respond(&request).expect_err("the request is invalid");
         assert!(problem.contains(expected), "{problem}");
     }
 }

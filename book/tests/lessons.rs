@@ -184,7 +184,7 @@ fn page_replays_the_shrunk_attack_against_any_step() {
             "nodes": run["nodes"], "rate": run["rate"], "latency_ms": run["latency-ms"], "seconds": run["seconds"],
             "faults": run["faults"], "seed": run["seed"], "shrunk": shrunk,
         });
-        serde_json::from_str(&Conversation::default().turn(&request.to_string())).unwrap()
+        serde_json::from_str(&Conversation::default().handle_line(&request.to_string())).unwrap()
     };
     let token = run["shrunk"].as_str().unwrap();
     let flawed = simulate("no-term-check", token);

@@ -7,7 +7,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use book::{Question, answer};
+use book::{RunRequest, respond};
 use module::skipped;
 use serde_json::Value as Json;
 
@@ -83,8 +83,8 @@ fn module_gives_the_same_run_as_the_native_program_message_for_message() {
         .collect();
     assert_eq!(answers.len(), QUESTIONS.len());
     for (text, wasm) in QUESTIONS.iter().zip(answers) {
-        let question: Question = serde_json::from_str(text).unwrap();
-        let native = serde_json::to_value(answer(&question).unwrap()).unwrap();
+        let request: RunRequest = serde_json::from_str(text).unwrap();
+        let native = serde_json::to_value(respond(&request).unwrap()).unwrap();
         assert_eq!(difference(&native, &wasm, text), None);
     }
 }

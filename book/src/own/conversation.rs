@@ -11,10 +11,10 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};
 
 use super::remote_host::{Mailbox, RemoteHost};
-use crate::answer::{Answer, answer_resolved, prepare, validate};
+use crate::answer::{RunResponse, prepare, respond_resolved, validate};
 use crate::catalog;
 use crate::network::Network;
-use crate::question::{Question, Resolved};
+use crate::question::{Resolved, RunRequest};
 
 /// The request for the list of challenges.
 const CATALOG: &str = r#""catalog""#;
@@ -24,33 +24,33 @@ const CATALOG: &str = r#""catalog""#;
 /// With `"network":"maelstrom"`, the run uses the network model of the official tests. The default is `independent`.
 /// With `"shrunk":TOKEN`, the run is reduced as the shrinker's token specifies.
 ///
-/// A request for [the reader's own nodes](Question::own) first returns an [`EventBatch`](super::EventBatch). The caller
-/// replies with the nodes' output, a [`NodeOutput`](super::NodeOutput). This repeats until the simulator returns the
-/// [`Answer`], which has an additional list of `warnings`. Sending a new request instead abandons the run.
+/// A request for [the reader's own nodes](RunRequest::own) first returns an [`EventBatch`](super::EventBatch). The
+/// caller replies with the nodes' output, a [`NodeOutput`](super::NodeOutput). This repeats until the simulator returns
+/// the [`RunResponse`], which has an additional list of `warnings`. Sending a new request instead abandons the run.
 #[derive(Default)]
 pub struct Conversation {
     suspended: Option<SuspendedRun>,
 }
 
-/// A [`Question`] plus the fields that only a [`Conversation`] accepts.
+/// A [`RunRequest`] plus the fields that only a [`Conversation`] accepts.
 struct Request {
-    question: Question,
+    options: RunRequest,
     network: Network,
     shrunk: Option<String>,
 }
 
 /// A run that is waiting for the caller to execute its nodes.
 struct SuspendedRun {
-    run: Pin<Box<dyn Future<Output = AnswerWithWarnings>>>,
+    run: Pin<Box<dyn Future<Output = ResponseWithWarnings>>>,
     mailbox: Rc<RefCell<Mailbox>>,
 }
 
 /// The response for the reader's own nodes. It includes the warnings, because some warnings cause the solution to fail
 /// the challenge.
 #[derive(Serialize)]
-struct AnswerWithWarnings {
+struct ResponseWithWarnings {
     #[serde(flatten)]
-    answer: Answer,
+    response: RunResponse,
     warnings: Vec<PageWarning>,
 }
 
@@ -66,12 +66,12 @@ struct PageWarning {
 impl Conversation {
     /// Handles one line and returns a one-line response. If the input is invalid, the response is an object whose
     /// `error` field describes what was expected.
-    pub fn turn(&mut self, line: &str) -> String {
-        self.try_turn(line)
+    pub fn handle_line(&mut self, line: &str) -> String {
+        self.try_handle_line(line)
             .unwrap_or_else(|error| json!({ "error": error }).to_string())
     }
 
-    fn try_turn(&mut self, line: &str) -> Result<String, String> {
+    fn try_handle_line(&mut self, line: &str) -> Result<String, String> {
         if let Some(suspended) = self.suspended.take() {
             match parse(line) {
                 Ok(output) => {
@@ -86,18 +86,18 @@ impl Conversation {
             return to_json(&catalog::all());
         }
         let request = Request::parse(line)?;
-        if request.question.own {
+        if request.options.own {
             self.resume(SuspendedRun::begin(request.resolve()?)?)
         } else {
-            to_json(&answer_resolved(request.resolve()?)?)
+            to_json(&respond_resolved(request.resolve()?)?)
         }
     }
 
     /// Resumes the run until the caller must execute the nodes, or until the run ends.
     fn resume(&mut self, mut suspended: SuspendedRun) -> Result<String, String> {
         let mut cx = Context::from_waker(Waker::noop());
-        if let Poll::Ready(answer) = suspended.run.as_mut().poll(&mut cx) {
-            return to_json(&answer);
+        if let Poll::Ready(response) = suspended.run.as_mut().poll(&mut cx) {
+            return to_json(&response);
         }
         let batch = suspended.mailbox.borrow_mut().batch.take();
         let batch = batch.expect("a suspended run has events for its nodes");
@@ -107,22 +107,22 @@ impl Conversation {
 }
 
 impl SuspendedRun {
-    fn begin(question: Resolved) -> Result<SuspendedRun, String> {
-        let (simulation, load) = prepare(&question);
+    fn begin(request: Resolved) -> Result<SuspendedRun, String> {
+        let (simulation, load) = prepare(&request);
         validate(&simulation, &load)?;
         let mailbox = Rc::new(RefCell::new(Mailbox::default()));
-        let mut host = RemoteHost::new(Rc::clone(&mailbox), Seed(question.seed));
+        let mut host = RemoteHost::new(Rc::clone(&mailbox), Seed(request.seed));
         let run = async move {
-            let nodes = question.setting.nodes;
+            let nodes = request.setting.nodes;
             let run = simulation.run_elsewhere(nodes, &mut host, load).await;
             let warnings = run.warnings().iter().map(|warning| PageWarning {
                 kind: warning.kind.name(),
                 text: warning.first.clone(),
                 disproves_solution: warning.kind.disproves_solution(),
             });
-            AnswerWithWarnings {
+            ResponseWithWarnings {
                 warnings: warnings.collect(),
-                answer: Answer::of(&run, question),
+                response: RunResponse::of(&run, request),
             }
         };
         Ok(SuspendedRun {
@@ -138,15 +138,15 @@ impl Request {
         Ok(Request {
             network: take(&mut fields, "network")?.unwrap_or(Network::Independent),
             shrunk: take(&mut fields, "shrunk")?,
-            question: serde_json::from_value(fields.into()).map_err(|error| error.to_string())?,
+            options: serde_json::from_value(fields.into()).map_err(|error| error.to_string())?,
         })
     }
 
     fn resolve(&self) -> Result<Resolved, String> {
-        if self.question.own && self.shrunk.is_some() {
+        if self.options.own && self.shrunk.is_some() {
             return Err("shrunk cannot be used with own nodes".to_owned());
         }
-        self.question
+        self.options
             .resolve(self.network)?
             .shrunk_to(self.shrunk.as_deref())
     }

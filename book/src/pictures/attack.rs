@@ -61,7 +61,7 @@ fn attack_of(challenge: &str, run: &LessonRun, seed: u64) -> Result<Option<Attac
         run_simulation(&Resolved {
             seed,
             shrunk: Some(shrunk.clone()),
-            ..run.question(challenge, step)?
+            ..run.resolved_request(challenge, step)?
         })
     };
     let unreduced = Reduction::default();

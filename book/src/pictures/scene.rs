@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use eddy_bench::edn::Value;
-use eddy_bench::explanation::{Facts, Spread, ValueFields, element, entry};
+use eddy_bench::explanation::{Spread, ValueFields, ValueKind, element, entry};
 use eddy_bench::simulation::Run;
 use eddy_bench::trace::{EndpointRole, MessageRow, MessageTable, role};
 use serde::Deserialize;
@@ -60,9 +60,9 @@ pub(super) enum Role {
 impl Scene {
     pub fn of(run: &Run, picture: &Picture) -> Result<Scene, String> {
         let table = run.message_table();
-        let (start, facts, value) = find_traced_value(run, &table, &picture.follow)?;
+        let (start, value_kind, value) = find_traced_value(run, &table, &picture.follow)?;
         let values = std::slice::from_ref(&value);
-        let fields = ValueFields::learn(run.history(), &table, facts, values);
+        let fields = ValueFields::learn(run.history(), &table, value_kind, values);
         let fields = fields.ok_or("a message is too long to be searched for the value")?;
         let spread = fields.spread(&value);
         let spread = spread.ok_or("no client sent the value")?;
@@ -146,7 +146,7 @@ fn find_traced_value(
     run: &Run,
     table: &MessageTable,
     follow: &Follow,
-) -> Result<(i64, Facts, String), String> {
+) -> Result<(i64, ValueKind, String), String> {
     let from = (follow.from * 1e6) as i64;
     let requests = table.rows.iter().filter(|row| {
         row.sent_us >= from
@@ -155,8 +155,8 @@ fn find_traced_value(
     });
     let mut requests = requests.filter_map(|row| {
         let operation = run.history().get(row.operation?)?;
-        let (facts, value) = value_of(&operation.value)?;
-        Some((row.received_us?, facts, value))
+        let (value_kind, value) = value_of(&operation.value)?;
+        Some((row.received_us?, value_kind, value))
     });
     requests
         .next()
@@ -164,10 +164,10 @@ fn find_traced_value(
 }
 
 /// Interprets an operation's value as a key-value pair or as a set element.
-fn value_of(value: &Value) -> Option<(Facts, String)> {
+fn value_of(value: &Value) -> Option<(ValueKind, String)> {
     match value.as_seq() {
-        Some([key, value]) => Some((Facts::Entries, entry(key, value)?)),
-        _ => Some((Facts::Elements, element(value)?)),
+        Some([key, value]) => Some((ValueKind::Entries, entry(key, value)?)),
+        _ => Some((ValueKind::Elements, element(value)?)),
     }
 }
 

@@ -13,7 +13,7 @@ use super::lines::Lines;
 use super::logs::Logs;
 use super::overwrite::OverwritePicture;
 use super::slots::Slots;
-use crate::Question;
+use crate::RunRequest;
 use crate::answer::run_simulation;
 use crate::network::Network;
 use crate::question::Resolved;
@@ -177,13 +177,13 @@ impl LessonRun {
 
     /// Simulates this scenario with the nodes of `step`.
     pub fn simulate(&self, challenge: &str, step: &str) -> Result<Run, String> {
-        let question = self.question(challenge, step)?;
-        run_simulation(&question.shrunk_to(self.shrunk.as_deref())?)
+        let request = self.resolved_request(challenge, step)?;
+        run_simulation(&request.shrunk_to(self.shrunk.as_deref())?)
     }
 
     /// Returns the resolved request for this scenario with the nodes of `step`, without shrinking applied.
-    pub fn question(&self, challenge: &str, step: &str) -> Result<Resolved, String> {
-        let question = Question {
+    pub fn resolved_request(&self, challenge: &str, step: &str) -> Result<Resolved, String> {
+        let request = RunRequest {
             challenge: challenge.to_owned(),
             step: Some(step.to_owned()),
             seed: self.seed,
@@ -196,8 +196,8 @@ impl LessonRun {
             concurrency: self.clients,
             availability: self.availability.clone(),
             options: self.options.clone(),
-            ..Question::default()
+            ..RunRequest::default()
         };
-        question.resolve(self.network())
+        request.resolve(self.network())
     }
 }

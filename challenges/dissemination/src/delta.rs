@@ -42,7 +42,7 @@ pub(crate) struct Outgoing {
     /// The version that the peer holds in full once all messages to it have arrived.
     pub(crate) sent: u64,
     /// The peer needs nothing from this node up to this version, which is beyond `sent`. The peer either sent those
-    /// items or receives them by another route. They need not be scanned again.
+    /// items or receives them by another route. Those items need not be scanned again.
     pub(crate) held: u64,
     /// Items beyond `acked` that the peer has sent or has reported holding.
     pub(crate) reported: Vector,
@@ -125,7 +125,7 @@ const MAX_GAPS: usize = 64;
 
 impl Incoming {
     /// Records a message that covers `versions` and carries or lists `items`.
-    pub(crate) fn take<T: Item>(
+    pub(crate) fn record_message<T: Item>(
         &mut self,
         versions: Interval,
         items: Vec<(Origin, u64)>,
@@ -203,10 +203,10 @@ mod tests {
     #[test]
     fn base_advances_once_the_intervals_before_have_arrived() {
         let mut incoming = Incoming::default();
-        incoming.take(versions(10, 20), vec![], &logs(0));
+        incoming.record_message(versions(10, 20), vec![], &logs(0));
         assert!(incoming.has_gaps());
         assert_eq!(incoming.base, 0, "versions 1 to 10 are missing");
-        incoming.take(versions(0, 12), vec![], &logs(0));
+        incoming.record_message(versions(0, 12), vec![], &logs(0));
         assert!(!incoming.has_gaps());
         assert_eq!(incoming.base, 20);
     }
@@ -214,7 +214,7 @@ mod tests {
     #[test]
     fn base_advances_once_the_items_of_the_interval_are_held() {
         let mut incoming = Incoming::default();
-        incoming.take(versions(0, 5), vec![(ORIGIN, 2)], &logs(1));
+        incoming.record_message(versions(0, 5), vec![(ORIGIN, 2)], &logs(1));
         assert_eq!(incoming.base, 0);
         assert_eq!(incoming.origins_with_gaps().count(), 1);
         incoming.close_gaps(&logs(2));
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn acknowledged_version_replaces_the_items_that_it_includes() {
+    fn ack_prunes_reported_items_that_it_covers() {
         let mut outgoing = Outgoing::default();
         outgoing.reported.raise(ORIGIN, 3);
         outgoing.acknowledge(2, &logs(3));

@@ -151,7 +151,7 @@ impl<T: Item> Star<T> {
             link.incoming.set_mismatched(!is_addressed_to_us);
         }
         if let Some(versions) = head.versions.filter(|_| is_addressed_to_us) {
-            link.incoming.take(versions, items, &self.logs);
+            link.incoming.record_message(versions, items, &self.logs);
         }
     }
 

@@ -290,7 +290,7 @@ impl Node for Orders {
                     Ok(Some(Reply::JoinedOk {}))
                 }
                 Request::Order { order, lines } if matches!(self.0, Shop::InParts(..)) => {
-                    let form = node.form(order, lines)?;
+                    let form = node.split_order(order, lines)?;
                     let accepted = node.sell_parts(cx, &form).await?;
                     Ok(Some(Reply::order(accepted)))
                 }
@@ -329,7 +329,7 @@ async fn handle<R: Replicas>(
 
 async fn run<R: Replicas>(node: &ShopNode<R>, cx: &Context) {
     let (batching, recovering, reporting) = (node.clone(), node.clone(), node.clone());
-    cx.spawn_with(async move |cx| batching.run_asks(&cx).await);
+    cx.spawn_with(async move |cx| batching.send_batches(&cx).await);
     cx.spawn_with(async move |cx| recovering.run_recovery(&cx).await);
     cx.spawn_with(async move |cx| reporting.run_statistics(&cx).await);
     node.replicas().run(cx).await;

@@ -99,8 +99,8 @@ mod session;
 mod wal;
 
 pub use self::admission::{
-    Admission, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant, Purpose, Report,
-    Standing, Status,
+    Admission, AdmissionState, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant,
+    Purpose, Report, Status,
 };
 pub use self::disk::{Disk, Disks, FileDisk, MemoryDisk, REPLACEMENT, Written, data_dir};
 pub use self::envelope::Envelope;

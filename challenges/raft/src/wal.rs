@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::admission::Standing;
+use crate::admission::AdmissionState;
 use crate::disk::{Disk, REPLACEMENT};
 use crate::message::Command;
 use crate::persistent::{Persistent, Record};
@@ -40,7 +40,7 @@ const GROWTH_MAX: u64 = 4;
 const POSTPONEMENT_MAX: u64 = 16;
 
 /// The admission states of the servers that share a log, by group number.
-type Standings = BTreeMap<u32, Standing>;
+type AdmissionStates = BTreeMap<u32, AdmissionState>;
 
 /// The contents of a frame: the records of one write.
 #[derive(Debug, Serialize, Deserialize)]
@@ -50,9 +50,10 @@ struct Frame<R> {
     /// The [settings](Wal::store_settings), in the first frame of a boot or a rewrite.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     settings: Option<Value>,
-    /// The [admission states](Wal::store_standing) that have changed, or all of them in a rewrite.
-    #[serde(default, skip_serializing_if = "Standings::is_empty")]
-    standings: Standings,
+    /// The [admission states](Wal::store_admission_state) that have changed, or all of them in a rewrite.
+    #[serde(default, skip_serializing_if = "AdmissionStates::is_empty")]
+    #[serde(rename = "standings")]
+    admission_states: AdmissionStates,
     records: Vec<R>,
 }
 
@@ -61,9 +62,9 @@ pub struct Wal {
     disk: Box<dyn Disk>,
     boot: u64,
     settings: Option<Value>,
-    standings: Standings,
+    admission_states: AdmissionStates,
     /// The admission states that the next write has to store.
-    unwritten_standings: Standings,
+    unwritten_admission_states: AdmissionStates,
     /// True once a frame of this boot is on the disk.
     boot_written: bool,
     bytes: u64,
@@ -88,7 +89,7 @@ pub struct Scanned {
     /// The boot number in the last frame.
     boot: u64,
     settings: Option<Value>,
-    standings: Standings,
+    admission_states: AdmissionStates,
     /// Number of bytes in intact frames.
     intact_bytes: u64,
     /// Number of bytes after the last intact frame.
@@ -129,8 +130,8 @@ impl Scanned {
             disk: self.disk,
             boot: self.boot + 1,
             settings: self.settings,
-            standings: self.standings,
-            unwritten_standings: Standings::new(),
+            admission_states: self.admission_states,
+            unwritten_admission_states: AdmissionStates::new(),
             boot_written: false,
             bytes: self.intact_bytes,
             bytes_after_rewrite: 0,
@@ -193,7 +194,7 @@ impl Wal {
         let synced_bytes = disk.synced_length().map_err(to_error)?;
         let mut boot = 0;
         let mut settings = None;
-        let mut standings = Standings::new();
+        let mut admission_states = AdmissionStates::new();
         let mut rest = &bytes[..];
         while let Some((contents, after)) = next_frame(rest) {
             let frame: Frame<R> = serde_json::from_slice(contents).map_err(|e| {
@@ -206,7 +207,7 @@ impl Wal {
             })?;
             boot = frame.boot;
             settings = frame.settings.or(settings);
-            standings.extend(frame.standings);
+            admission_states.extend(frame.admission_states);
             frame.records.into_iter().for_each(&mut replay);
             rest = after;
         }
@@ -226,7 +227,7 @@ impl Wal {
                     disk,
                     boot,
                     settings,
-                    standings,
+                    admission_states,
                     intact_bytes,
                     torn_bytes: torn_bytes.len(),
                 });
@@ -250,15 +251,16 @@ impl Wal {
     }
 
     /// Returns the stored admission state of this node's server in a group. A node with one server uses group 0.
-    pub fn standing(&self, group: u32) -> Option<&Standing> {
-        self.standings.get(&group)
+    pub fn admission_state(&self, group: u32) -> Option<&AdmissionState> {
+        self.admission_states.get(&group)
     }
 
     /// Stores the admission state of this node's server in a group with the next write, if it has changed.
-    pub fn store_standing(&mut self, group: u32, standing: &Standing) {
-        if self.standing(group) != Some(standing) {
-            self.standings.insert(group, standing.clone());
-            self.unwritten_standings.insert(group, standing.clone());
+    pub fn store_admission_state(&mut self, group: u32, admission_state: &AdmissionState) {
+        if self.admission_state(group) != Some(admission_state) {
+            self.admission_states.insert(group, admission_state.clone());
+            self.unwritten_admission_states
+                .insert(group, admission_state.clone());
         }
     }
 
@@ -269,12 +271,12 @@ impl Wal {
     ///
     /// Returns an error if the disk fails. The disk must not be used again.
     pub async fn write<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
-        if records.is_empty() && self.unwritten_standings.is_empty() && self.boot_written {
+        if records.is_empty() && self.unwritten_admission_states.is_empty() && self.boot_written {
             return Ok(());
         }
-        let standings = std::mem::take(&mut self.unwritten_standings);
+        let admission_states = std::mem::take(&mut self.unwritten_admission_states);
         let settings = self.settings.as_ref().filter(|_| !self.boot_written);
-        let bytes = self.frame(settings, standings, records)?;
+        let bytes = self.frame(settings, admission_states, records)?;
         self.bytes += bytes.len() as u64;
         self.disk.append(&bytes)?;
         self.disk.sync().await?;
@@ -288,7 +290,7 @@ impl Wal {
     }
 
     /// Returns whether the log must be compacted even if a follower still needs its entries.
-    pub(crate) fn is_overlong(&self) -> bool {
+    pub(crate) fn must_compact(&self) -> bool {
         self.bytes > self.rewrite_threshold().saturating_mul(POSTPONEMENT_MAX)
     }
 
@@ -302,8 +304,12 @@ impl Wal {
     ///
     /// Returns an error if the disk fails. The disk must not be used again.
     pub async fn rewrite<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
-        self.unwritten_standings.clear();
-        let bytes = self.frame(self.settings.as_ref(), self.standings.clone(), records)?;
+        self.unwritten_admission_states.clear();
+        let bytes = self.frame(
+            self.settings.as_ref(),
+            self.admission_states.clone(),
+            records,
+        )?;
         self.bytes = bytes.len() as u64;
         self.bytes_after_rewrite = self.bytes;
         self.disk.replace(bytes).await
@@ -312,13 +318,13 @@ impl Wal {
     fn frame<R: Serialize>(
         &self,
         settings: Option<&Value>,
-        standings: Standings,
+        admission_states: AdmissionStates,
         records: Vec<R>,
     ) -> io::Result<Vec<u8>> {
         let frame = Frame {
             boot: self.boot,
             settings: settings.cloned(),
-            standings,
+            admission_states,
             records,
         };
         let contents = serde_json::to_vec(&frame)?;

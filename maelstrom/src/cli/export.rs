@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use eddy_bench::terminal::print_lines;
 
 use super::console::stale_link;
@@ -39,7 +39,7 @@ pub(super) fn run(options: &ExportOptions) -> Result<u8> {
         )));
     }
     if let Some(warning) = stale_link(&options.run) {
-        say(format_args!("warning: {warning}"));
+        eprint_line(format_args!("warning: {warning}"));
     }
     match options.record {
         Record::History => print_lines(run.history()?.iter().map(Operation::json_line)),

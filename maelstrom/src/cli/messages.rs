@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use clap::Args;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use eddy_bench::terminal::print_lines;
 use eddy_bench::text::shortened;
 use eddy_bench::trace::{LogLine, StateLog};
@@ -96,11 +96,11 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         )));
     };
     if let Some(warning) = stale_link(&options.run) {
-        say(format_args!("warning: {warning}"));
+        eprint_line(format_args!("warning: {warning}"));
     }
     if table.is_truncated() {
         let path = path.display();
-        say(format_args!(
+        eprint_line(format_args!(
             "warning: the log of messages in {path} is truncated, so later messages are missing"
         ));
     }
@@ -113,7 +113,7 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         options.read_states(directory)?,
     );
     for warning in options.unmatched_filter_warnings(&table) {
-        say(format_args!("warning: {warning}"));
+        eprint_line(format_args!("warning: {warning}"));
     }
     let entries = options.entries(&table, &log, &states);
     print_lines(entries.map(|entry| entry.to_line(&table, options.json)));
@@ -215,9 +215,11 @@ impl MessagesOptions {
         }
         let mut log = RunDirectory::open(directory).node_log()?;
         if log.is_truncated {
-            say("warning: logs.jsonl is truncated, so later log lines are only in node-logs/");
+            eprint_line(
+                "warning: logs.jsonl is truncated, so later log lines are only in node-logs/",
+            );
         } else if self.logs && log.lines.is_empty() {
-            say(
+            eprint_line(
                 "warning: this run has no log lines with times; node-logs/ has whatever its nodes wrote to stderr",
             );
         }

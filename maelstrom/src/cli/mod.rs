@@ -30,7 +30,7 @@ use crate::exit::{EXIT_CRASH, EXIT_USAGE, Usage, usage};
 use crate::run::{as_maelstrom, console, housekeeping};
 use crate::spec::args::{with_options, workload_option_values};
 use crate::table::aligned;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use eddy_bench::terminal;
 
 /// The headings of `eddy --help`, each with its commands. A learner needs only the first group.
@@ -152,7 +152,7 @@ pub(crate) fn run(
     match terminal::failure() {
         None => code,
         Some(error) => {
-            say(format_args!(
+            eprint_line(format_args!(
                 "eddy: cannot write to standard output: {error}"
             ));
             ExitCode::from(EXIT_CRASH)
@@ -176,7 +176,7 @@ fn print_as_maelstrom(command: &mut Command) {
 fn print_help_or_error(error: &clap::Error) -> ExitCode {
     if error.use_stderr() {
         // Print without styles, because the message quotes an argument that must be escaped.
-        say(error.to_string().trim_end());
+        eprint_line(error.to_string().trim_end());
         return ExitCode::from(EXIT_USAGE);
     }
     terminal::note_write(error.print());
@@ -211,7 +211,7 @@ fn execute(cli: Cli, workbench: &Workbench) -> ExitCode {
     match outcome {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
-            say(format_args!("eddy: {error:#}"));
+            eprint_line(format_args!("eddy: {error:#}"));
             ExitCode::from(if error.is::<Usage>() {
                 EXIT_USAGE
             } else {

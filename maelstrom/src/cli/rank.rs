@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use eddy_bench::drawing::frontier::Kind;
 use eddy_bench::host::Command;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;
@@ -81,7 +81,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
             ..options.harness.request(options.bench)
         };
         let harness = Harness::choose(&tasks, request, workbench)?;
-        say(&harness.announcement);
+        eprint_line(&harness.announcement);
         results = harness.run()?;
     }
     let is_incomplete = results.iter().any(SuiteResult::is_incomplete);

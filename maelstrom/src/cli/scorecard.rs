@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;
@@ -71,7 +71,7 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
         ..options.harness.request(options.bench)
     };
     let harness = Harness::choose(&tasks, request, workbench)?;
-    say(&harness.announcement);
+    eprint_line(&harness.announcement);
     let results = harness.run()?;
     let code = exit_code(&results);
     let mut results = results.into_iter();
@@ -133,7 +133,7 @@ fn challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)
     }
     let selection = programs.select(&suites, Terminal::of_user())?;
     if !selection.notes.is_empty() {
-        say(&selection.notes);
+        eprint_line(&selection.notes);
     }
     Ok(suites.into_iter().zip(selection.programs).collect())
 }

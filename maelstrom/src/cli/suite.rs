@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 use eddy_bench::host::Command;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use jiff::ZonedDateTime;
 
 use super::console::print;
@@ -163,7 +163,7 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     let harness = Harness::choose(&tasks, request, workbench)?;
     check_programs(options, &tasks).map_err(usage)?;
     for problem in harness.ineffective_options() {
-        say(format_args!("warning: {problem}"));
+        eprint_line(format_args!("warning: {problem}"));
     }
     print(&format!("{}\n", harness.announcement));
     let start_time = ZonedDateTime::now();

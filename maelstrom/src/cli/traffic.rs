@@ -71,7 +71,7 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
 /// Returns the problem that stopped the nodes before the end of the test, if any. The traffic of such a run does not
 /// reflect the nodes' design.
 fn problem(directory: &RunDirectory) -> Option<String> {
-    if let RunState::BrokeOff(reason) = directory.state() {
+    if let RunState::Aborted(reason) = directory.state() {
         let first_line = reason.lines().next().unwrap_or_default();
         return Some(format!(
             "Fix this first, because it aborted the run: {first_line}"

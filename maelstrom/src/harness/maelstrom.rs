@@ -11,7 +11,7 @@ use std::{fs, thread};
 
 use anyhow::{Context, Result, anyhow, bail};
 use eddy_bench::host::{Interrupted, Interrupts};
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use eddy_bench::store::{MAELSTROM_STORE, MaelstromFailure, RunDirectory};
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -189,7 +189,7 @@ fn with_pages(
 
 fn warn(run: &RunDirectory, problems: Vec<String>) {
     for problem in problems {
-        say(format_args!("{}: {problem}", run.path().display()));
+        eprint_line(format_args!("{}: {problem}", run.path().display()));
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use eddy_bench::host::Interrupted;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 
 use super::Strategies;
 use crate::Workbench;
@@ -46,7 +46,7 @@ impl Purpose {
         match self {
             Purpose::Show(reporting, workbench) => {
                 run::run_and_print(spec, seed, reporting, workbench)
-                    .inspect_err(|error| say(format_args!("eddy: {error:#}")))
+                    .inspect_err(|error| eprint_line(format_args!("eddy: {error:#}")))
             }
             Purpose::Search(strategies) => strategies.perform(spec, seed),
             Purpose::Survey if spec.config.is_simulated() => run::in_memory_with_replay(spec, seed),
@@ -98,7 +98,7 @@ pub(super) fn store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
         attempt => attempt.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
     };
     if let Outcome::HarnessError(problem) = stored.outcome() {
-        say(format_args!(
+        eprint_line(format_args!(
             "warning: seed {seed} has no report. {problem}"
         ));
     } else if stored.status() == result.status() {

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use eddy_bench::host::{Interrupts, raise_file_limit};
 use eddy_bench::progress;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use indicatif::ProgressBar;
 
 use super::job::Job;
@@ -231,7 +231,7 @@ impl Pool<'_> {
             let time_left = self.estimate.start(&jobs, run_index, Instant::now());
             message = format!("{message}, {time_left}");
             if self.bar.is_hidden() && !self.harness.request.is_quiet {
-                say(format_args!("Running {message}."));
+                eprint_line(format_args!("Running {message}."));
             }
         }
         self.bar.set_message(message);

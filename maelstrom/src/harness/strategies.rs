@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Error, Result};
 use eddy_bench::host::Interrupted;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 
 use super::{Purpose, Task, overload, purpose};
 use crate::Workbench;
@@ -171,7 +171,7 @@ impl Strategies {
             }
             result.directory = run::store_run(&plan, &run)
                 .inspect_err(|error| {
-                    say(format_args!(
+                    eprint_line(format_args!(
                         "warning: seed {seed} has no report. {error:#}"
                     ))
                 })

@@ -83,7 +83,7 @@ pub(super) fn raw(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
         plot.points(&Series {
             points: of_series
                 .iter()
-                .map(|it| (it.begun, it.latency_ms))
+                .map(|it| (it.start_secs, it.latency_ms))
                 .collect(),
             operations: of_series.iter().map(|it| it.index).collect(),
             ..series
@@ -120,7 +120,7 @@ pub(super) fn quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
 
 /// Returns the midpoint and the sorted latencies of each window in which an operation began.
 fn windows(timings: &[Timing], window: f64) -> Vec<(f64, Vec<f64>)> {
-    let window_index = |timing: &Timing| (timing.begun / window) as u64;
+    let window_index = |timing: &Timing| (timing.start_secs / window) as u64;
     let windows = timings
         .chunk_by(|a, b| window_index(a) == window_index(b))
         .map(|in_window| {

@@ -55,7 +55,7 @@ pub fn write_for_maelstrom(
         results
     });
     let failure = match run.state() {
-        RunState::BrokeOff(reason) => Some(anyhow!(reason)),
+        RunState::Aborted(reason) => Some(anyhow!(reason)),
         _ => None,
     };
     let summary = RunSummary {

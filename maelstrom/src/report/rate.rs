@@ -35,7 +35,7 @@ fn rates(timings: &[&Timing], window: f64, end: Duration) -> Vec<(f64, f64)> {
     let last = (end.as_secs_f64() / window) as usize;
     let mut counts = vec![0u64; last + 1];
     for timing in timings {
-        counts[last.min(((timing.begun + timing.latency_ms / 1000.0) / window) as usize)] += 1;
+        counts[last.min(((timing.start_secs + timing.latency_ms / 1000.0) / window) as usize)] += 1;
     }
     let middle = |number: usize| ((number as f64 + 0.5) * window).min(end.as_secs_f64());
     let counts = counts.into_iter().enumerate();

@@ -50,7 +50,7 @@ impl StoredRun {
                 is_valid_in_eddy: is_valid_in_eddy(results),
                 ..RunResult::checked(Metrics::read(results, history))
             }),
-            (None, RunState::BrokeOff(reason)) => Some(RunResult::aborted(reason.clone())),
+            (None, RunState::Aborted(reason)) => Some(RunResult::aborted(reason.clone())),
             (None, _) => None,
         };
         let at = |path| value_at(results.as_ref()?, path);

@@ -9,7 +9,7 @@ use std::sync::Mutex;
 
 use anyhow::Result;
 use eddy_bench::host::{Interrupted, Interrupts};
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 
 use super::in_memory;
 use crate::report::{RunDirectory, find_runs};
@@ -38,7 +38,7 @@ pub(super) fn variation_that_still_fails(spec: &TestSpec, seed: Seed) -> Result<
     if in_memory(spec, seed)?.flaw().is_some() {
         return Ok(None);
     }
-    say(format_args!(
+    eprint_line(format_args!(
         "Seed {seed} now passes, but the program has changed since it failed in {earlier}.\n\
          Any change can shift the nodes' random numbers and thread order, so Eddy tries the same requests and faults \
          with {VARIATIONS} others."
@@ -62,10 +62,10 @@ pub(super) fn variation_that_still_fails(spec: &TestSpec, seed: Seed) -> Result<
         .into_iter()
         .min();
     match first {
-        Some(number) => say(format_args!(
+        Some(number) => eprint_line(format_args!(
             "The bug is still there: variation {number} fails. This is its run.\n"
         )),
-        None => say("None of them fails, so the bug is probably gone.\n"),
+        None => eprint_line("None of them fails, so the bug is probably gone.\n"),
     }
     Ok(first.map(|number| variation(spec, number)))
 }

@@ -14,7 +14,7 @@ use crate::spec::Verbosity;
 use eddy_bench::limits::RUN_LOG_BYTES;
 use eddy_bench::progress;
 use eddy_bench::runner::Observer;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use eddy_bench::store::is_copied_link;
 use eddy_bench::terminal::escaped;
 pub(crate) use eddy_bench::terminal::print;
@@ -84,13 +84,13 @@ impl Console {
     }
 
     /// Writes a line on the console and in the log.
-    pub fn say(&mut self, text: &str) {
+    pub fn info(&mut self, text: &str) {
         self.emit("INFO", text, self.verbosity == Verbosity::Log);
     }
 
     /// Reports that the analysis of a history with this many entries has begun.
     pub fn begin_analysis(&mut self, entries: usize) {
-        self.say("Analyzing...");
+        self.info("Analyzing...");
         self.spin_if_long("Analyzing", entries);
     }
 
@@ -140,8 +140,8 @@ impl Console {
         match &self.bar {
             _ if !is_shown => {}
             _ if as_maelstrom::is_enabled() => as_maelstrom::log(level, text),
-            Some(bar) => bar.suspend(|| say(line)),
-            None => say(line),
+            Some(bar) => bar.suspend(|| eprint_line(line)),
+            None => eprint_line(line),
         }
     }
 
@@ -181,7 +181,7 @@ impl Observer for Console {
         if as_maelstrom::is_enabled() {
             let mut line = String::new();
             operation.write_text(&mut line);
-            self.say(&line);
+            self.info(&line);
         }
         match (operation.is_client(), operation.kind) {
             (true, Kind::Invoke) => self.operations += 1,
@@ -192,7 +192,7 @@ impl Observer for Console {
     }
 
     fn milestone(&mut self, text: &str) {
-        self.say(text);
+        self.info(text);
         // Switch to a spinner, because the main phase is over and the later phases have no known length.
         if self.bar.is_some() {
             self.spin(text.to_owned());

@@ -108,7 +108,7 @@ impl CheckedRun {
             None,
         );
         if let Some(messages) = messages.filter(|table| !table.is_truncated()) {
-            self.console.say("Looking for the cause");
+            self.console.info("Looking for the cause");
             results.explain_by_replay(history, &messages, replay);
         }
     }
@@ -136,7 +136,7 @@ impl CheckedRun {
         }
         report::attach_reports(&mut finished.results, None, None, None);
         let console = &mut self.console;
-        self.interrupts.undisturbed(|| {
+        self.interrupts.run_uninterrupted(|| {
             finished.write(directory);
             let page = directory.file("index.html");
             console.log(
@@ -201,7 +201,7 @@ impl CheckedRun {
         });
         finished.unwritten.extend(missing);
         finished.has_pending_pages = false;
-        interrupts.undisturbed(|| finished.write(&directory));
+        interrupts.run_uninterrupted(|| finished.write(&directory));
         console.clear();
         finished
     }

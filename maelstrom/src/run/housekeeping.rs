@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Result;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 
 use crate::report::RunDirectory;
 
@@ -60,7 +60,7 @@ impl OwnRuns {
                 && error.kind() != ErrorKind::NotFound
             {
                 let run = run.display();
-                say(format_args!(
+                eprint_line(format_args!(
                     "warning: cannot delete the previous run {run}: {error}"
                 ));
             }
@@ -76,7 +76,7 @@ pub fn mention_large_store() {
     let bytes = size(Path::new(STORE));
     if bytes > LARGE_STORE_BYTES {
         IS_NOTICE_PRINTED.store(true, Ordering::Relaxed);
-        say(format_args!(
+        eprint_line(format_args!(
             "note: {STORE}/ holds {:.1} GB. Delete the runs that you no longer need (`eddy list` shows them), or all \
              of them with: rm -r {STORE}",
             bytes as f64 / 1e9

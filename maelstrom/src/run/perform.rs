@@ -111,9 +111,9 @@ pub fn run_and_check(
         .as_ref()
         .map(|session| session.live.reporter.clone());
     let mut recorder = Recorder::create(&directory, spec, verbosity, reporter, &mut unwritten);
-    recorder.console.say(&record.description);
+    recorder.console.info(&record.description);
     let launching = format!("launching {}", record.program.join(" "));
-    recorder.console.say(&launching);
+    recorder.console.info(&launching);
     let outcome = run_cluster(&run, command, &directory, session, &mut recorder);
     let mut console = recorder.finish(&mut unwritten);
     let mut outcome = outcome.inspect_err(|error| {
@@ -130,7 +130,7 @@ pub fn run_and_check(
     let is_interrupted = failure
         .as_ref()
         .is_some_and(|error| error.is::<Interrupted>());
-    console.say(match is_interrupted {
+    console.info(match is_interrupted {
         true => "Interrupted; checking the history so far",
         false => "Run complete",
     });

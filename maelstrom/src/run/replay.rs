@@ -35,7 +35,7 @@ pub fn note_replay(
     stored: &RunDirectory,
     console: &mut Console,
 ) -> Option<Warning> {
-    console.say("Replaying the seed, to check that it gives the same messages");
+    console.info("Replaying the seed, to check that it gives the same messages");
     let difference = std::fs::read(stored.file(MESSAGES_FILE))
         .map_err(anyhow::Error::from)
         .and_then(|messages| check_replay(spec, seed, &messages));

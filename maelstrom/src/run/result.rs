@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use eddy_bench::host::{CannotSimulate, Command, Interrupted};
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 
 use super::replay::{check_replay, replay_differs};
 use super::warnings::by_kind;
@@ -25,7 +25,7 @@ use crate::spec::{RunPlan, TestSpec, Verbosity, command_line, record};
 pub fn stored(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let finished = perform(spec, seed, Verbosity::Quiet)?;
     for problem in &finished.unwritten {
-        say(format_args!("{}: {problem}", finished.directory.display()));
+        eprint_line(format_args!("{}: {problem}", finished.directory.display()));
     }
     if finished.is_interrupted {
         return Err(Interrupted.into());

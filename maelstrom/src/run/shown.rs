@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use eddy_bench::host::Interrupts;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 
 use super::changed_program::variation_that_still_fails;
 use super::console::print;
@@ -31,7 +31,7 @@ pub fn run_and_print(
     let spec = variation.as_ref().unwrap_or(spec);
     let checked = match run_and_check(spec, seed, reporting.verbosity(), reporting.output(), None) {
         Err(crash) if crash.is::<Crashed>() => {
-            say(format_args!("eddy: {crash:#}"));
+            eprint_line(format_args!("eddy: {crash:#}"));
             let result = failed_run(spec, seed, &crash);
             mention_simulator(spec, seed, &result);
             if reporting.shrink && spec.config.is_simulated() {
@@ -47,7 +47,7 @@ pub fn run_and_print(
     let finished = conclude(spec, seed, checked, reporting, workbench)?;
     let mut result = finished.to_result();
     if let Some(warnings) = &result.denied_warnings {
-        say(format_args!(
+        eprint_line(format_args!(
             "eddy: the run is valid, but --deny-warnings fails it:\n{warnings}"
         ));
     }
@@ -62,7 +62,7 @@ fn mention_simulator(spec: &TestSpec, seed: Seed, result: &RunResult) {
     if spec.config.is_simulated()
         && let Some(caveat) = fails_only_in_simulation(spec, seed, result)
     {
-        say(format_args!(
+        eprint_line(format_args!(
             "INCONCLUSIVE: {caveat} Run the test without --simulate and --seeds."
         ));
     }

@@ -10,7 +10,7 @@ use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
 use crate::simulation::Warning;
 use crate::spec::{Output, this_program};
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use eddy_bench::store::{stable_latency, value_at};
 use eddy_bench::terminal::{Colour, print_in};
 use eddy_bench::text::{self, counted, cut_off};
@@ -85,14 +85,14 @@ impl Summary<'_> {
     pub fn print(&self, output: Output, json: impl FnOnce() -> Json) {
         match output {
             Output::Json => {
-                self.bug_line().into_iter().for_each(say);
+                self.bug_line().into_iter().for_each(eprint_line);
                 return print(&format!("{:#}", json()));
             }
             Output::Verbose if as_maelstrom::is_enabled() => {
                 // Drop the last line, so that Maelstrom's verdict appears only once.
                 let mut lines = self.lines();
                 lines.pop();
-                say(lines.join("\n"));
+                eprint_line(lines.join("\n"));
                 return as_maelstrom::conclude(self.results);
             }
             Output::Verbose => print(&format!("{:#}\n", self.results)),

@@ -33,7 +33,7 @@ pub fn prepare(
     output: Output,
 ) {
     let (run, record) = (run.reopen(), record.clone());
-    interrupts.before_the_end(move || {
+    interrupts.set_exit_hook(move || {
         let (json, reason) = write(&run, &record, is_interrupted);
         // Ignore any warnings, because the process is about to exit.
         run.link_latest();

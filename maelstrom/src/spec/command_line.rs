@@ -34,10 +34,10 @@ pub fn command_line_without_seed(spec: &TestSpec) -> String {
 /// Returns this program's name for use in commands: `eddy`, or the path of a custom binary with extra workloads.
 pub fn this_program() -> String {
     let program = std::env::args().next();
-    program_called(&program.unwrap_or_default())
+    display_name_for(&program.unwrap_or_default())
 }
 
-fn program_called(path: &str) -> String {
+fn display_name_for(path: &str) -> String {
     match Path::new(path).file_name() {
         Some(name) if name != "eddy" => quoted(path),
         // Like all of Eddy's output, assume that `eddy` is on the PATH.

@@ -84,14 +84,14 @@ fn simulate(name: &str, question: &Json) -> Option<Json> {
     let mut input = node.stdin.take().unwrap();
     let mut output = BufReader::new(node.stdout.take().unwrap()).lines();
     let mut conversation = Conversation::default();
-    let mut turn = conversation.turn(&question.to_string());
-    while turn.starts_with("{\"at\"") {
-        writeln!(input, "{turn}").unwrap();
-        turn = conversation.turn(&output.next().unwrap().unwrap());
+    let mut response = conversation.handle_line(&question.to_string());
+    while response.starts_with("{\"at\"") {
+        writeln!(input, "{response}").unwrap();
+        response = conversation.handle_line(&output.next().unwrap().unwrap());
     }
     drop(input);
     assert!(node.wait().unwrap().success());
-    Some(serde_json::from_str(&turn).unwrap())
+    Some(serde_json::from_str(&response).unwrap())
 }
 
 #[test]

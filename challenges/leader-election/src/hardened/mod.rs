@@ -75,7 +75,7 @@ impl Lease {
         let vote = (term, persistent.voted_for.map(NodeId::from));
         let seed = cx.rng().random();
         let elector = Elector::new(id, cx.nodes(), timing, seed, vote, clock.now());
-        let admission = elector.admission(wal.standing(0).cloned(), seed);
+        let admission = elector.admission(wal.admission_state(0).cloned(), seed);
         Ok(Self {
             admission: RefCell::new(admission),
             elector: RefCell::new(elector),
@@ -160,10 +160,10 @@ impl Lease {
         let (mut elector, mut admission) = (self.elector.borrow_mut(), self.admission.borrow_mut());
         admission.tick(&mut elector, now);
         elector.tick(now);
-        if let Some(remark) = admission.take_remark() {
-            cx.log(&remark);
+        if let Some(log_message) = admission.take_log_message() {
+            cx.log(&log_message);
         }
-        wal.store_standing(0, admission.standing());
+        wal.store_admission_state(0, admission.state());
         let Output { vote, messages } = elector.output();
         let messages = admission.output(messages);
         Turn { vote, messages }

@@ -12,37 +12,39 @@ use tokio::sync::{Notify, oneshot};
 use tokio::task::yield_now;
 use tokio::time::{Instant, timeout_at};
 
-use crate::hardened::leaders::{Answer, Ask};
+use crate::hardened::leaders::{ShardReply, ShardRequest};
 use crate::hardened::node::ShopNode;
 use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::ShardId;
 
 /// Identifies a request among all requests of a node, including those of its earlier incarnations.
-type AskId = u64;
+type RequestId = u64;
 
 /// Maximum number of bits in the first ID. Many JSON parsers represent only 53 bits exactly.
 const FIRST_ID_BITS: u32 = 48;
 
 /// A batch of requests and replies from one node to another. The wire format is
-/// `{"type": "shards", "asks": [[id, shard, ask], …], "answers": [[id, answer], …]}`.
+/// `{"type": "shards", "asks": [[id, shard, request], …], "answers": [[id, reply], …]}`.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "shards", default)]
 pub struct ShardsMessage {
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    asks: Vec<(AskId, ShardId, Ask)>,
+    #[serde(rename = "asks")]
+    requests: Vec<(RequestId, ShardId, ShardRequest)>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    answers: Vec<(AskId, Answer)>,
+    #[serde(rename = "answers")]
+    replies: Vec<(RequestId, ShardReply)>,
 }
 
 /// A node's pending requests and unsent batches.
-pub(crate) struct Asks {
-    last_id: Cell<AskId>,
-    waiting: RefCell<BTreeMap<AskId, oneshot::Sender<Answer>>>,
+pub(crate) struct PendingRequests {
+    last_id: Cell<RequestId>,
+    waiting: RefCell<BTreeMap<RequestId, oneshot::Sender<ShardReply>>>,
     outgoing: RefCell<BTreeMap<NodeId, ShardsMessage>>,
     has_outgoing: Notify,
 }
 
-impl Asks {
+impl PendingRequests {
     /// Creates an empty table. IDs start at a random number, so that a restarted node does not accept a late reply
     /// that was meant for its earlier incarnation.
     pub(crate) fn new(cx: &Context) -> Self {
@@ -60,24 +62,27 @@ impl Asks {
     /// # Errors
     ///
     /// Returns a timeout, which is indefinite, if no reply arrives or `node` could not determine the outcome.
-    pub(crate) async fn ask(
+    pub(crate) async fn call(
         &self,
         node: &NodeId,
         shard: ShardId,
-        ask: Ask,
+        request: ShardRequest,
         deadline: Instant,
-    ) -> Result<Answer> {
+    ) -> Result<ShardReply> {
         let id = self.last_id.get() + 1;
         self.last_id.set(id);
-        let (sender, answer) = oneshot::channel();
+        let (sender, reply) = oneshot::channel();
         self.waiting.borrow_mut().insert(id, sender);
-        let _waiting = PendingGuard { asks: self, id };
-        self.push(node, |message| message.asks.push((id, shard, ask)));
-        match timeout_at(deadline, answer).await {
-            Ok(Ok(Answer::Failed)) => {
+        let _waiting = PendingGuard {
+            pending_requests: self,
+            id,
+        };
+        self.push(node, |message| message.requests.push((id, shard, request)));
+        match timeout_at(deadline, reply).await {
+            Ok(Ok(ShardReply::Failed)) => {
                 Err(Error::timeout(format!("{node} does not know the outcome")))
             }
-            Ok(Ok(answer)) => Ok(answer),
+            Ok(Ok(reply)) => Ok(reply),
             _ => Err(Error::timeout(format!("no answer from {node}"))),
         }
     }
@@ -94,46 +99,46 @@ impl Asks {
 
 /// A guard that unregisters a pending request when it is dropped.
 struct PendingGuard<'a> {
-    asks: &'a Asks,
-    id: AskId,
+    pending_requests: &'a PendingRequests,
+    id: RequestId,
 }
 
 impl Drop for PendingGuard<'_> {
     fn drop(&mut self) {
-        self.asks.waiting.borrow_mut().remove(&self.id);
+        self.pending_requests.waiting.borrow_mut().remove(&self.id);
     }
 }
 
 impl<R: Replicas> ShopNode<R> {
     /// Handles a batch of requests and replies from another node.
     pub(crate) fn receive_shards(&self, cx: &Context, message: ShardsMessage) {
-        for (id, answer) in message.answers {
-            let waiting = self.asks().waiting.borrow_mut().remove(&id);
+        for (id, reply) in message.replies {
+            let waiting = self.pending_requests().waiting.borrow_mut().remove(&id);
             if let Some(waiting) = waiting {
                 // The requester may have timed out.
-                let _ = waiting.send(answer);
+                let _ = waiting.send(reply);
             }
         }
-        for (id, shard, ask) in message.asks {
+        for (id, shard, request) in message.requests {
             let node = self.clone();
             cx.spawn_with(async move |cx| {
-                let answer = node
-                    .handle_as_leader(&cx, shard, ask, node.deadline())
+                let reply = node
+                    .handle_as_leader(&cx, shard, request, node.deadline())
                     .await;
-                let answer = answer.unwrap_or(Answer::Failed);
+                let reply = reply.unwrap_or(ShardReply::Failed);
                 let requester = NodeId::from(cx.sender());
-                node.asks()
-                    .push(&requester, |message| message.answers.push((id, answer)));
+                node.pending_requests()
+                    .push(&requester, |message| message.replies.push((id, reply)));
             });
         }
     }
 
     /// Sends the outgoing batches. Yields before each send, so that other ready tasks can add to the batches.
-    pub(crate) async fn run_asks(&self, cx: &Context) {
+    pub(crate) async fn send_batches(&self, cx: &Context) {
         loop {
-            self.asks().has_outgoing.notified().await;
+            self.pending_requests().has_outgoing.notified().await;
             yield_now().await;
-            for (node, message) in self.asks().outgoing.take() {
+            for (node, message) in self.pending_requests().outgoing.take() {
                 cx.send(&node, &message);
             }
         }

@@ -21,7 +21,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// A request to the leader of a shard. Every request is safe to retry.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Ask {
+pub enum ShardRequest {
     /// Executes a command.
     Execute(Command),
     /// Reads an order.
@@ -32,10 +32,10 @@ pub enum Ask {
     Joined,
 }
 
-/// The reply to an [`Ask`].
+/// The reply to a [`ShardRequest`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Answer {
+pub enum ShardReply {
     /// The receiver does not lead the shard. Includes the leader, if the receiver knows it.
     NotLeader(Option<String>),
     /// The outcome of a command.
@@ -55,7 +55,7 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// Returns the same errors as [`ask`](Self::ask).
+    /// Returns the same errors as [`call_leader`](Self::call_leader).
     pub(crate) async fn execute(
         &self,
         cx: &Context,
@@ -63,9 +63,12 @@ impl<R: Replicas> ShopNode<R> {
         command: Command,
         deadline: Instant,
     ) -> Result<Output> {
-        match self.ask(cx, shard, Ask::Execute(command), deadline).await? {
-            Answer::Output(output) => Ok(output),
-            answer => Err(unexpected(answer)),
+        match self
+            .call_leader(cx, shard, ShardRequest::Execute(command), deadline)
+            .await?
+        {
+            ShardReply::Output(output) => Ok(output),
+            reply => Err(unexpected(reply)),
         }
     }
 
@@ -75,21 +78,21 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// Returns "temporarily unavailable" if none of the contacted nodes leads the shard, in which case the request
     /// had no effect. Otherwise returns a timeout, which is indefinite.
-    pub(crate) async fn ask(
+    pub(crate) async fn call_leader(
         &self,
         cx: &Context,
         shard: ShardId,
-        ask: Ask,
+        request: ShardRequest,
         deadline: Instant,
-    ) -> Result<Answer> {
+    ) -> Result<ShardReply> {
         let (mut is_definite, mut was_redirected) = (true, false);
         for attempt in 0.. {
             let node = self.presumed_leader(cx, shard, attempt);
-            let leader = match self.attempt(cx, &node, shard, &ask, deadline).await {
-                Ok(Answer::NotLeader(leader)) => leader.map(NodeId::from),
-                Ok(answer) => {
+            let leader = match self.attempt(cx, &node, shard, &request, deadline).await {
+                Ok(ShardReply::NotLeader(leader)) => leader.map(NodeId::from),
+                Ok(reply) => {
                     self.remember_leader(shard, Some(node));
-                    return Ok(answer);
+                    return Ok(reply);
                 }
                 Err(e) => {
                     is_definite &= e.is_definite();
@@ -126,14 +129,16 @@ impl<R: Replicas> ShopNode<R> {
         cx: &Context,
         node: &NodeId,
         shard: ShardId,
-        ask: &Ask,
+        request: &ShardRequest,
         deadline: Instant,
-    ) -> Result<Answer> {
+    ) -> Result<ShardReply> {
         let limit = deadline.min(Instant::now() + ATTEMPT_TIMEOUT);
         if **node == *cx.id() {
-            return Box::pin(self.handle_as_leader(cx, shard, ask.clone(), limit)).await;
+            return Box::pin(self.handle_as_leader(cx, shard, request.clone(), limit)).await;
         }
-        self.asks().ask(node, shard, ask.clone(), limit).await
+        self.pending_requests()
+            .call(node, shard, request.clone(), limit)
+            .await
     }
 
     /// Handles a request as the leader of a shard.
@@ -145,11 +150,11 @@ impl<R: Replicas> ShopNode<R> {
         &self,
         cx: &Context,
         shard: ShardId,
-        ask: Ask,
+        request: ShardRequest,
         deadline: Instant,
-    ) -> Result<Answer> {
-        match ask {
-            Ask::Execute(command) => {
+    ) -> Result<ShardReply> {
+        match request {
+            ShardRequest::Execute(command) => {
                 let Some(outcome) = self.replicas().propose(cx, shard, command.clone()) else {
                     return Ok(self.not_leader(cx, shard));
                 };
@@ -163,9 +168,9 @@ impl<R: Replicas> ShopNode<R> {
                     };
                     output = wait_for_outcome(outcome, deadline).await?;
                 }
-                Ok(Answer::Output(output))
+                Ok(ShardReply::Output(output))
             }
-            Ask::Status(order) => {
+            ShardRequest::Status(order) => {
                 let Some(confirmed) = self.replicas().read(cx, shard) else {
                     return Ok(self.not_leader(cx, shard));
                 };
@@ -173,34 +178,34 @@ impl<R: Replicas> ShopNode<R> {
                 self.finish(cx, shard, &order, deadline).await?;
                 let order = self.replicas().order(shard, &order)?;
                 let (status, payment) = state_of(order.as_ref());
-                Ok(Answer::Order(status, payment))
+                Ok(ShardReply::Order(status, payment))
             }
-            Ask::Product(product) => {
+            ShardRequest::Product(product) => {
                 let Some(confirmed) = self.replicas().read(cx, shard) else {
                     return Ok(self.not_leader(cx, shard));
                 };
                 wait_for_outcome(confirmed, deadline).await?;
                 let product = self.replicas().view(shard, |shard| shard.product(&product));
-                Ok(Answer::Product(product.ok_or_else(no_replica)?))
+                Ok(ShardReply::Product(product.ok_or_else(no_replica)?))
             }
-            Ask::Joined => {
+            ShardRequest::Joined => {
                 let Some(confirmed) = self.replicas().read(cx, shard) else {
                     return Ok(self.not_leader(cx, shard));
                 };
                 wait_for_outcome(confirmed, deadline).await?;
                 let joined = self.replicas().view(shard, |shard| shard.joined().to_vec());
-                Ok(Answer::Joined(joined.ok_or_else(no_replica)?))
+                Ok(ShardReply::Joined(joined.ok_or_else(no_replica)?))
             }
         }
     }
 
-    fn not_leader(&self, cx: &Context, shard: ShardId) -> Answer {
+    fn not_leader(&self, cx: &Context, shard: ShardId) -> ShardReply {
         let leader = match self.replicas().view(shard, |_| ()) {
             Some(()) => self.replicas().leader(cx, shard),
             None => self.remembered_leader(shard),
         };
         let other = leader.filter(|leader| **leader != *cx.id());
-        Answer::NotLeader(other.map(|leader| leader.to_string()))
+        ShardReply::NotLeader(other.map(|leader| leader.to_string()))
     }
 
     /// Completes an order that its home shard has registered but not decided. The client may already have received

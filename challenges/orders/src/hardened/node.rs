@@ -8,8 +8,8 @@ use std::time::Duration;
 use glomers::prelude::*;
 use tokio::time::Instant;
 
-use crate::hardened::asks::Asks;
-use crate::hardened::leaders::{Answer, Ask};
+use crate::hardened::asks::PendingRequests;
+use crate::hardened::leaders::{ShardReply, ShardRequest};
 use crate::hardened::orders::Recovery;
 use crate::hardened::replicas::Replicas;
 use crate::hardened::sharding::Sharding;
@@ -32,7 +32,7 @@ struct Inner<R> {
     contacts: BTreeMap<ShardId, Vec<NodeId>>,
     /// The node that last answered for each shard.
     leaders: RefCell<BTreeMap<ShardId, NodeId>>,
-    asks: Asks,
+    pending_requests: PendingRequests,
     recovery: Recovery,
     statistics: Statistics,
     request_timeout: Duration,
@@ -51,7 +51,7 @@ impl<R: Replicas> ShopNode<R> {
             sharding: Sharding::new(contacts.keys().copied()),
             contacts,
             leaders: RefCell::default(),
-            asks: Asks::new(cx),
+            pending_requests: PendingRequests::new(cx),
             recovery: Recovery::default(),
             statistics: Statistics::default(),
             request_timeout: options.request_timeout,
@@ -62,8 +62,8 @@ impl<R: Replicas> ShopNode<R> {
         &self.0.replicas
     }
 
-    pub(crate) fn asks(&self) -> &Asks {
-        &self.0.asks
+    pub(crate) fn pending_requests(&self) -> &PendingRequests {
+        &self.0.pending_requests
     }
 
     pub(crate) fn recovery(&self) -> &Recovery {
@@ -119,7 +119,7 @@ impl<R: Replicas> ShopNode<R> {
                 }
             }
             Request::Order { order, lines } => {
-                let form = self.form(order, lines)?;
+                let form = self.split_order(order, lines)?;
                 Reply::order(self.place(cx, &form, deadline).await?)
             }
             Request::Pay { order, payment } => {
@@ -132,9 +132,12 @@ impl<R: Replicas> ShopNode<R> {
             }
             Request::Status { order } => {
                 let shard = self.0.sharding.shard_of_order(&order);
-                match self.ask(cx, shard, Ask::Status(order), deadline).await? {
-                    Answer::Order(status, payment) => Reply::StatusOk { status, payment },
-                    answer => return Err(unexpected(answer)),
+                match self
+                    .call_leader(cx, shard, ShardRequest::Status(order), deadline)
+                    .await?
+                {
+                    ShardReply::Order(status, payment) => Reply::StatusOk { status, payment },
+                    reply => return Err(unexpected(reply)),
                 }
             }
             Request::Stock { product } => {
@@ -160,9 +163,12 @@ impl<R: Replicas> ShopNode<R> {
 
     async fn product(&self, cx: &Context, product: String, deadline: Instant) -> Result<Product> {
         let shard = self.0.sharding.shard_of_product(&product);
-        match self.ask(cx, shard, Ask::Product(product), deadline).await? {
-            Answer::Product(product) => Ok(product),
-            answer => Err(unexpected(answer)),
+        match self
+            .call_leader(cx, shard, ShardRequest::Product(product), deadline)
+            .await?
+        {
+            ShardReply::Product(product) => Ok(product),
+            reply => Err(unexpected(reply)),
         }
     }
 
@@ -184,7 +190,11 @@ impl<R: Replicas> ShopNode<R> {
     /// # Errors
     ///
     /// Returns an error if the lines of one product add up to more than `u64::MAX`.
-    pub(crate) fn form(&self, order: String, lines: Vec<(String, u64)>) -> Result<Rc<OrderForm>> {
+    pub(crate) fn split_order(
+        &self,
+        order: String,
+        lines: Vec<(String, u64)>,
+    ) -> Result<Rc<OrderForm>> {
         let mut parts: BTreeMap<ShardId, BTreeMap<String, u64>> = BTreeMap::new();
         for (product, quantity) in lines {
             let part = parts
@@ -211,6 +221,6 @@ fn overflow_error(subject: &str, product: &str) -> Error {
     ))
 }
 
-pub(crate) fn unexpected(answer: impl std::fmt::Debug) -> Error {
-    Error::crash(format!("unexpected reply from a shard: {answer:?}"))
+pub(crate) fn unexpected(reply: impl std::fmt::Debug) -> Error {
+    Error::crash(format!("unexpected reply from a shard: {reply:?}"))
 }

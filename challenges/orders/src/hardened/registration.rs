@@ -17,7 +17,7 @@ use tokio::time::sleep;
 
 use crate::Options;
 use crate::hardened::consensus::Groups;
-use crate::hardened::leaders::{Answer, Ask};
+use crate::hardened::leaders::{ShardReply, ShardRequest};
 use crate::hardened::node::ShopNode;
 use crate::hardened::placement::{CONFIGURATION_SHARD, Placement};
 use crate::hardened::replicas::Replicas;
@@ -67,14 +67,14 @@ impl ShopNode<Groups> {
         if !registration.has_spares {
             return;
         }
-        let joined = self.retry_until_ok(cx, || Ask::Joined).await;
-        if let Answer::Joined(joined) = joined {
+        let joined = self.retry_until_ok(cx, || ShardRequest::Joined).await;
+        if let ShardReply::Joined(joined) = joined {
             self.receive_joined(JoinedMessage { joined });
         }
         if let Some(delay) = registration.delay {
             sleep(delay).await;
             let node = cx.id().to_owned();
-            let join = || Ask::Execute(Command::Join { node: node.clone() });
+            let join = || ShardRequest::Execute(Command::Join { node: node.clone() });
             self.retry_until_ok(cx, join).await;
         }
         let acknowledged = Acknowledged::default();
@@ -85,12 +85,16 @@ impl ShopNode<Groups> {
     }
 
     /// Retries a request to the leader of the configuration shard until it succeeds.
-    async fn retry_until_ok(&self, cx: &Context, ask: impl Fn() -> Ask) -> Answer {
+    async fn retry_until_ok(
+        &self,
+        cx: &Context,
+        make_request: impl Fn() -> ShardRequest,
+    ) -> ShardReply {
         loop {
-            let answer = self.ask(cx, CONFIGURATION_SHARD, ask(), self.deadline());
+            let reply = self.call_leader(cx, CONFIGURATION_SHARD, make_request(), self.deadline());
             // The request may fail immediately, so pause before retrying.
-            match answer.await {
-                Ok(answer) => return answer,
+            match reply.await {
+                Ok(reply) => return reply,
                 Err(_) => sleep(ROUND_INTERVAL).await,
             }
         }

@@ -25,7 +25,7 @@ use glomers::NodeId;
 use self::founding::Founding;
 pub use self::note::{Note, Report};
 use self::roll_call::RollCall;
-pub use self::standing::{DiskId, Floor, Founders, LogEnd, Standing, Status};
+pub use self::standing::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
 use crate::message::{Term, Voters};
 
 /// Explains why an empty server does not bootstrap a cluster with the empty servers that it can reach.
@@ -89,12 +89,12 @@ pub struct Outbound<P> {
 /// The filter between a server and its network.
 ///
 /// The driver has the same contract as with [`Raft`](crate::Raft). It must store the
-/// [`standing`](Self::standing) with the records of each output, and make both durable before it sends the
+/// [`state`](Self::state) with the records of each output, and make both durable before it sends the
 /// output's messages.
 pub struct Admission<S: Participant> {
     id: NodeId,
     first_voters: Voters,
-    standing: Standing,
+    state: AdmissionState,
     founding: Founding<S::Packet>,
     roll_call: RollCall,
     /// Founders that may not have learned of the bootstrap yet.
@@ -103,7 +103,7 @@ pub struct Admission<S: Participant> {
     responses: BTreeMap<NodeId, Note>,
     /// The time of the latest call of [`tick`](Self::tick).
     now: Duration,
-    remark: Option<String>,
+    log_message: Option<String>,
 }
 
 impl<S: Participant> Admission<S> {
@@ -115,11 +115,11 @@ impl<S: Participant> Admission<S> {
         server: &S,
         id: NodeId,
         first_voters: &[NodeId],
-        stored: Option<Standing>,
+        stored: Option<AdmissionState>,
         seed: u64,
         interval: Duration,
     ) -> Self {
-        let standing = stored.unwrap_or_else(|| {
+        let state = stored.unwrap_or_else(|| {
             // Earlier releases stored no admission state, so a nonzero term is the only evidence that the server was a
             // member.
             let status = if server.report().term > 0 || first_voters == [id.clone()] {
@@ -130,36 +130,36 @@ impl<S: Participant> Admission<S> {
                 Status::Recovering
             };
             let disk = DiskId::from_seed(seed);
-            Standing { disk, status }
+            AdmissionState { disk, status }
         });
         let mut admission = Self {
             id,
             first_voters: first_voters.into(),
-            standing,
+            state,
             founding: Founding::new(first_voters.len(), interval),
             roll_call: RollCall::new(interval),
             uninformed: BTreeSet::new(),
             responses: BTreeMap::new(),
             now: Duration::ZERO,
-            remark: None,
+            log_message: None,
         };
-        admission.set_status(admission.standing.status.clone());
+        admission.set_status(admission.state.status.clone());
         admission
     }
 
     /// Returns the state that must survive a restart.
-    pub fn standing(&self) -> &Standing {
-        &self.standing
+    pub fn state(&self) -> &AdmissionState {
+        &self.state
     }
 
     /// Returns whether the server takes part in the protocol.
     pub fn is_admitted(&self) -> bool {
-        matches!(self.standing.status, Status::Member { .. })
+        matches!(self.state.status, Status::Member { .. })
     }
 
     /// Returns the reason why the server cannot participate, unless it is only waiting for an ordinary election.
     pub fn obstacle(&self) -> Option<&'static str> {
-        match self.standing.status {
+        match self.state.status {
             Status::New => self.founding.needs_all_servers().then_some(NEEDS_ALL),
             Status::Recovering => Some(NEEDS_REPORTS),
             Status::Member { .. } => None,
@@ -167,8 +167,8 @@ impl<S: Participant> Admission<S> {
     }
 
     /// Takes the pending diagnostic message, if the server has become blocked or has finished its recovery.
-    pub fn take_remark(&mut self) -> Option<String> {
-        self.remark.take()
+    pub fn take_log_message(&mut self) -> Option<String> {
+        self.log_message.take()
     }
 
     /// Reads the note of a message, and passes the message to the server if that is safe.
@@ -183,7 +183,7 @@ impl<S: Participant> Admission<S> {
         let obstacle = self.obstacle();
         self.read_note(server, now, from, note);
         let purpose = S::purpose(&packet);
-        match (&self.standing.status, purpose) {
+        match (&self.state.status, purpose) {
             (Status::Member { floor, .. }, _) if floor.allows(purpose) => {
                 server.step(now, from, packet);
             }
@@ -201,7 +201,7 @@ impl<S: Participant> Admission<S> {
         }
         self.tick(server, now);
         if let Some(new) = self.obstacle().filter(|new| obstacle != Some(new)) {
-            self.remark = Some(new.to_owned());
+            self.log_message = Some(new.to_owned());
         }
     }
 
@@ -209,7 +209,7 @@ impl<S: Participant> Admission<S> {
     /// calls this before it takes an output.
     pub fn tick(&mut self, server: &mut S, now: Duration) {
         self.now = now;
-        match self.standing.status {
+        match self.state.status {
             Status::New => self.finish_founding(server),
             Status::Recovering => self.finish_recovery(server),
             Status::Member { .. } => {}
@@ -218,7 +218,7 @@ impl<S: Participant> Admission<S> {
 
     /// Returns the time at which the next output is due, if there is one.
     pub fn deadline(&self) -> Option<Duration> {
-        match self.standing.status {
+        match self.state.status {
             Status::New => self.founding.deadline(),
             Status::Recovering => Some(self.roll_call.due_at()),
             Status::Member { .. } => None,
@@ -228,8 +228,8 @@ impl<S: Participant> Admission<S> {
     /// Returns the messages to send for an output of the server, including roll calls and their responses.
     pub fn output(&mut self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
         let mut notes = Vec::from_iter(std::mem::take(&mut self.responses));
-        if self.standing.status == Status::Recovering {
-            let disk = self.standing.disk;
+        if self.state.status == Status::Recovering {
+            let disk = self.state.disk;
             let recipients = self
                 .roll_call
                 .take_due_recipients(self.now, &self.first_voters);
@@ -249,9 +249,9 @@ impl<S: Participant> Admission<S> {
     /// messages that must wait for the disk.
     pub fn filter(&self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
         let to_outbound = |(to, packet): (NodeId, S::Packet)| {
-            let note = match &self.standing.status {
+            let note = match &self.state.status {
                 Status::New => Some(Note::New {
-                    disk: self.standing.disk,
+                    disk: self.state.disk,
                     seen: self.founding.disk_of(&to),
                     uptime_ms: self.now.as_millis() as u64,
                 }),
@@ -273,14 +273,14 @@ impl<S: Participant> Admission<S> {
     }
 
     fn read_note(&mut self, server: &S, now: Duration, from: &NodeId, note: Option<Note>) {
-        let own_disk = self.standing.disk;
+        let own_disk = self.state.disk;
         match note {
             Some(Note::New {
                 disk,
                 seen,
                 uptime_ms,
             }) => {
-                if self.standing.status == Status::New && self.first_voters.contains(from) {
+                if self.state.status == Status::New && self.first_voters.contains(from) {
                     self.founding.record_disk(from, disk);
                     if seen == Some(own_disk) {
                         self.founding
@@ -300,7 +300,7 @@ impl<S: Participant> Admission<S> {
                 self.responses.insert(from.clone(), response);
             }
             Some(Note::Present { caller, report }) => {
-                if self.standing.status == Status::Recovering && caller == own_disk {
+                if self.state.status == Status::Recovering && caller == own_disk {
                     self.roll_call.record(from, report);
                 }
             }
@@ -313,7 +313,7 @@ impl<S: Participant> Admission<S> {
 
     /// Returns the response to a roll call from `caller`, whose current disk is `disk`.
     fn respond(&self, server: &S, caller: &NodeId, disk: DiskId) -> Note {
-        let report = match &self.standing.status {
+        let report = match &self.state.status {
             Status::Member { founders, .. } if founders.get(caller) == Some(&disk) => {
                 return Note::Founders(founders.clone());
             }
@@ -334,7 +334,7 @@ impl<S: Participant> Admission<S> {
 
     /// Abandons the bootstrap and starts recovery, because a cluster already exists.
     fn begin_recovery(&mut self) {
-        if self.standing.status == Status::New {
+        if self.state.status == Status::New {
             self.set_status(Status::Recovering);
         }
     }
@@ -343,7 +343,7 @@ impl<S: Participant> Admission<S> {
         let Some(mut founders) = self.founding.conclude(self.now) else {
             return;
         };
-        founders.insert(self.id.clone(), self.standing.disk);
+        founders.insert(self.id.clone(), self.state.disk);
         self.set_status(Status::founder(founders));
         for (from, packet) in self.founding.take_buffered_replies() {
             server.step(self.now, &from, packet);
@@ -357,7 +357,7 @@ impl<S: Participant> Admission<S> {
         else {
             return;
         };
-        self.remark = Some(format!(
+        self.log_message = Some(format!(
             "this node joins its cluster in term {term}, and votes from term {} on",
             floor.first_vote
         ));
@@ -370,6 +370,6 @@ impl<S: Participant> Admission<S> {
         if let Status::Member { founders, .. } = &status {
             self.uninformed = founders.keys().cloned().collect();
         }
-        self.standing.status = status;
+        self.state.status = status;
     }
 }

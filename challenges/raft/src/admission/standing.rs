@@ -31,7 +31,7 @@ pub type Founders = BTreeMap<NodeId, DiskId>;
 
 /// A server's admission state: the ID of its disk, and whether the server has been admitted with that disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Standing {
+pub struct AdmissionState {
     /// The disk.
     pub disk: DiskId,
     /// The stage of the server's admission.

@@ -135,8 +135,8 @@ impl<M: StateMachine> Replica<M> {
             seed,
             persistent,
         );
-        let admission = raft.admission(wal.standing(0).cloned(), seed);
-        let disk = admission.standing().disk;
+        let admission = raft.admission(wal.admission_state(0).cloned(), seed);
+        let disk = admission.state().disk;
         let state = State {
             raft,
             admission,
@@ -243,7 +243,7 @@ impl<M: StateMachine> Replica<M> {
                 let describe = |entry: &LogCommand<M>| M::describe(&entry.command);
                 self.state.borrow().raft.shown(describe)
             });
-            if wal.is_long() && (wal.is_overlong() || !self.has_lagging_follower()) {
+            if wal.is_long() && (wal.must_compact() || !self.has_lagging_follower()) {
                 let records = self.state.borrow_mut().compact()?;
                 self.await_write(cx, wal.rewrite(records)).await?;
             }
@@ -264,10 +264,10 @@ impl<M: StateMachine> Replica<M> {
         messages: Vec<(NodeId, Packet<LogCommand<M>>)>,
     ) -> Vec<Outbound<Packet<LogCommand<M>>>> {
         let admission = &mut self.state.borrow_mut().admission;
-        if let Some(remark) = admission.take_remark() {
-            cx.log(&remark);
+        if let Some(log_message) = admission.take_log_message() {
+            cx.log(&log_message);
         }
-        wal.store_standing(0, admission.standing());
+        wal.store_admission_state(0, admission.state());
         admission.output(messages)
     }
 

@@ -6,12 +6,12 @@ use std::time::Duration;
 use glomers::NodeId;
 
 use super::Raft;
-use crate::admission::{Admission, LogEnd, Participant, Purpose, Report, Standing};
+use crate::admission::{Admission, AdmissionState, LogEnd, Participant, Purpose, Report};
 use crate::message::{Command, Packet, Rpc, Term};
 
 impl<C: Command> Raft<C> {
     /// Creates the admission filter for a newly created server. See [`Admission::new`] for the arguments.
-    pub fn admission(&self, stored: Option<Standing>, seed: u64) -> Admission<Self> {
+    pub fn admission(&self, stored: Option<AdmissionState>, seed: u64) -> Admission<Self> {
         // The heartbeat interval is about the maximum network latency, so this is one round trip.
         let interval = 2 * self.config.heartbeat_interval;
         let id = self.id.clone();

@@ -210,8 +210,8 @@ fn staggered_quorum_logs_why_it_waits_and_bootstraps_after_a_joint_restart() {
     sim.run(3000, &[0, 1]);
     for i in [0, 1] {
         let admission = sim.cluster.servers[i].admission.as_mut();
-        let remark = admission.and_then(|admission| admission.take_remark());
-        assert!(remark.is_some_and(|text| text.contains("restart these together")));
+        let log_message = admission.and_then(|admission| admission.take_log_message());
+        assert!(log_message.is_some_and(|text| text.contains("restart these together")));
         sim.cluster.crash(i, true);
         sim.cluster.start(i);
     }

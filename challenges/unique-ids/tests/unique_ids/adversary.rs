@@ -20,16 +20,16 @@ fn assert_step_survives(step: Strategy, excluded: &[FaultKind]) {
 }
 
 #[test]
-fn incarnation_repeats_no_id_despite_kills() {
+fn incarnation_strategy_generates_unique_ids_despite_kills() {
     assert_step_survives(Strategy::Incarnation, &[]);
 }
 
 #[test]
-fn timestamp_repeats_no_id() {
+fn timestamp_strategy_generates_unique_ids() {
     assert_step_survives(Strategy::Timestamp, &[FaultKind::Kill]);
 }
 
 #[test]
-fn simple_repeats_no_id() {
+fn simple_strategy_generates_unique_ids() {
     assert_step_survives(Strategy::Simple, &[FaultKind::Kill]);
 }

@@ -132,7 +132,7 @@ fn ids_are_unique_while_clocks_step_back() {
 
 /// A restarted node has forgotten which IDs it issued, and its clock may repeat earlier readings.
 #[test]
-fn node_restarted_at_an_earlier_time_repeats_no_id() {
+fn ids_stay_unique_after_a_restart_at_an_earlier_time() {
     for_each_seed(|seed| {
         let run = nodes(seed)
             .nemesis(Kill::of(Target::Minority).every(ms(500)))

@@ -32,12 +32,12 @@ impl Clock {
 
     /// Sets the speed, starting at the base time `time`.
     pub(crate) fn set_speed(&mut self, time: Duration, speed: f64) {
-        self.reading = self.shown_at(time);
+        self.reading = self.reading_at(time);
         (self.since, self.speed) = (time, speed);
     }
 
     /// Returns this clock's reading at the base time `time`.
-    pub(crate) fn shown_at(&self, time: Duration) -> Duration {
+    pub(crate) fn reading_at(&self, time: Duration) -> Duration {
         let passed = time.saturating_sub(self.since);
         self.reading + scaled(passed, self.speed)
     }
@@ -74,9 +74,9 @@ mod tests {
         let mut clock = Clock::default();
         clock.set_speed(secs(6), 0.1);
         let reached = clock.time_of(secs(7));
-        assert!(reached >= secs(16) && clock.shown_at(reached) >= secs(7));
+        assert!(reached >= secs(16) && clock.reading_at(reached) >= secs(7));
         clock.set_speed(secs(16), 0.0);
-        assert_eq!(clock.shown_at(secs(3600)), secs(7));
+        assert_eq!(clock.reading_at(secs(3600)), secs(7));
         assert!(
             clock.time_of(secs(8)) > secs(1_000_000),
             "the clock is stopped"

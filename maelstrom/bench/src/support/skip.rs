@@ -17,7 +17,7 @@ pub fn skipped(why: &str) {
     let thread = std::thread::current();
     let report = format!("{}: {why}", thread.name().unwrap_or("a test"));
     // Write to stderr directly, because the test harness captures `eprintln`.
-    crate::stderr::say(format_args!("skipped {report}"));
+    crate::stderr::eprint_line(format_args!("skipped {report}"));
     if let Some(path) = std::env::var_os(SKIPS_FILE) {
         OpenOptions::new()
             .create(true)

@@ -7,7 +7,7 @@ use std::io::Write;
 use crate::terminal::escaped;
 
 /// Prints a line to standard error, if that is still open. Control characters are [`escaped`].
-pub fn say(line: impl fmt::Display) {
+pub fn eprint_line(line: impl fmt::Display) {
     // Use a single write, so that lines from different threads do not interleave.
     let _ = std::io::stderr().write_all(escaped(&format!("{line}\n")).as_bytes());
 }

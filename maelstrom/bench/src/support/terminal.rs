@@ -1,8 +1,8 @@
 //! Standard output, and the escaping of all text that Eddy prints.
 //!
 //! Replies, logs and files can contain control characters that move the cursor, set the window title or write to the
-//! clipboard. Everything that this module and [`say`](crate::stderr::say) print is [`escaped`], so callers need not
-//! know where a text came from.
+//! clipboard. Everything that this module and [`eprint_line`](crate::stderr::eprint_line) print is [`escaped`], so
+//! callers need not know where a text came from.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;

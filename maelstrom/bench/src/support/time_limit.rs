@@ -8,7 +8,7 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread;
 use std::time::Duration;
 
-use crate::stderr::say;
+use crate::stderr::eprint_line;
 
 /// The time after which a process is killed: far more than any test needs on a busy machine.
 const LIMIT: Duration = Duration::from_secs(120);
@@ -27,7 +27,7 @@ impl TimeLimit {
         let pid = child.id().to_string();
         thread::spawn(move || {
             if canceled.recv_timeout(LIMIT) == Err(RecvTimeoutError::Timeout) {
-                say(format_args!(
+                eprint_line(format_args!(
                     "process {pid} is still running after {LIMIT:?}; killing it"
                 ));
                 // Ignore errors, because the process may have exited in the meantime.

@@ -224,7 +224,7 @@ fn replica_that_refuses_reads_is_not_serving() {
 }
 
 #[test]
-fn crash_after_the_run_is_noted_and_keeps_the_verdict() {
+fn post_run_crash_warns_without_changing_the_verdict() {
     let run = sets(Replication::PanicsLater).run(additions());
     run.assert_valid();
     assert_eq!(run.try_recovery(), None);
@@ -233,7 +233,7 @@ fn crash_after_the_run_is_noted_and_keeps_the_verdict() {
 }
 
 #[test]
-fn outages_measure_the_gossip_interval() {
+fn recovery_time_reflects_the_gossip_interval() {
     let outages = [Outage::Partition(secs(30)), Outage::Restart, Outage::Crash];
     let run = sets(Replication::Gossip(secs(4)))
         .outages(outages)
@@ -408,7 +408,7 @@ fn shards_have_recovered_although_most_requests_go_to_a_node_that_owns_none() {
 }
 
 #[test]
-fn pause_in_service_is_recovered_slow_or_stuck_by_its_length() {
+fn recovery_status_depends_on_the_length_of_the_pause() {
     let run = |end| registers(1, ServingPolicy::PausesUntil(secs(end))).run(operations(5));
     assert_status(&run(8), RecoveryStatus::Recovered, "");
     assert_status(&run(40), RecoveryStatus::Slow, "full service returned");
@@ -433,7 +433,7 @@ fn cluster_that_serves_only_now_and_then_is_refusing() {
 }
 
 #[test]
-fn timeout_that_is_too_short_for_the_latency_is_slow() {
+fn cluster_with_timeout_below_latency_is_reported_as_slow() {
     let cluster = registers(1, ServingPolicy::AsksPeer(ms(50))).latency(Latency::constant(ms(80)));
     let run = cluster.run(operations(5));
     assert_status(&run, RecoveryStatus::Slow, "lowered the latency");

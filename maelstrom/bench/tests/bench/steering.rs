@@ -251,8 +251,8 @@ fn command_changes_the_future_and_not_the_past() {
     let schedule = r#"{"at":0,"do":"traffic","rate":20}
                       {"at":9,"do":"stop"}"#;
     let killed = format!("{schedule}\n{}", r#"{"at":5,"do":"kill","node":"n1"}"#);
-    let [undisturbed, after_kill] = [run(schedule), run(&killed)].map(|run| completions(&run));
-    let common_prefix = undisturbed
+    let [baseline, after_kill] = [run(schedule), run(&killed)].map(|run| completions(&run));
+    let common_prefix = baseline
         .iter()
         .zip(&after_kill)
         .take_while(|(a, b)| a == b)
@@ -261,10 +261,7 @@ fn command_changes_the_future_and_not_the_past() {
         common_prefix > 80,
         "only {common_prefix} operations are the same"
     );
-    assert!(
-        common_prefix < undisturbed.len(),
-        "the kill changed nothing"
-    );
+    assert!(common_prefix < baseline.len(), "the kill changed nothing");
 }
 
 #[test]

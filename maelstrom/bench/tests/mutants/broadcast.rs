@@ -16,8 +16,8 @@ use glomers::prelude::*;
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
@@ -36,57 +36,57 @@ enum Flaw {
     HubForwardsToOneLeaf,
 }
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::Broadcast,
-    |world, seed| run(Flaw::None, world, seed),
+    |profile, seed| run(Flaw::None, profile, seed),
     &[
         Mutant {
             flaw: "do not forward values",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::NeverReplicates, world, seed),
+            run: |profile, seed| run(Flaw::NeverReplicates, profile, seed),
         },
         Mutant {
             flaw: "forward each value only once",
-            world: World::Loss,
+            profile: FaultProfile::Loss,
             anomaly: "lost",
             run: run_flood,
         },
         Mutant {
             flaw: "forward each value only once",
-            world: World::Partitions,
+            profile: FaultProfile::Partitions,
             anomaly: "lost",
             run: run_flood,
         },
         Mutant {
             flaw: "acknowledge one value in ten without storing it",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::DropsOneOfTen, world, seed),
+            run: |profile, seed| run(Flaw::DropsOneOfTen, profile, seed),
         },
         Mutant {
             flaw: "do not forward values as the hub",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::HubDoesNotForward, world, seed),
+            run: |profile, seed| run(Flaw::HubDoesNotForward, profile, seed),
         },
         Mutant {
             flaw: "acknowledge values of peers without storing them",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::AcknowledgesWithoutStoring, world, seed),
+            run: |profile, seed| run(Flaw::AcknowledgesWithoutStoring, profile, seed),
         },
         Mutant {
             flaw: "show only the latest hundred values",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::ForgetsOldValues, world, seed),
+            run: |profile, seed| run(Flaw::ForgetsOldValues, profile, seed),
         },
         Mutant {
             flaw: "forward values only to the first leaf as the hub",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::HubForwardsToOneLeaf, world, seed),
+            run: |profile, seed| run(Flaw::HubForwardsToOneLeaf, profile, seed),
         },
     ],
 );
@@ -205,43 +205,43 @@ impl Node for StarNode {
     }
 }
 
-fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
+fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
-        world,
+        profile,
         Simulation::new(seed).nodes(5, move |_: &Context| StarNode::new(flaw)),
     )
 }
 
 /// Runs the first step of the lesson.
-fn run_flood(world: World, seed: Seed) -> Run {
+fn run_flood(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
-        world,
+        profile,
         Simulation::new(seed).nodes(5, |cx: &Context| Strategy::Flood.node(cx)),
     )
 }
 
-fn run_workload(world: World, nodes: Simulation) -> Run {
+fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
     let load = Load::of(workload::Broadcast)
         .rate(30.0)
         .time_limit(secs(10));
-    world.apply_to(nodes).run(load)
+    profile.apply_to(nodes).run(load)
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_star_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }
 
 /// In-memory broadcast loses a value if the only node that holds it is killed.
 #[test]
 fn values_that_only_a_killed_node_held_are_lost() {
     let caught = (0..10).any(|seed| {
-        let run = run(Flaw::NeverReplicates, World::Kills, Seed(seed));
+        let run = run(Flaw::NeverReplicates, FaultProfile::Kills, Seed(seed));
         run.kills() > 0 && run.verdict() == Verdict::Invalid
     });
     assert!(caught);

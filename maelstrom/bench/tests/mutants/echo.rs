@@ -9,8 +9,8 @@ use glomers::prelude::*;
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Flaw {
@@ -23,45 +23,45 @@ enum Flaw {
     Silent,
 }
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::Echo,
-    |world, seed| run(Flaw::None, world, seed),
+    |profile, seed| run(Flaw::None, profile, seed),
     &[
         Mutant {
             flaw: "answer with the previous request",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "mismatch",
-            run: |world, seed| run(Flaw::EchoesPreviousRequest, world, seed),
+            run: |profile, seed| run(Flaw::EchoesPreviousRequest, profile, seed),
         },
         Mutant {
             flaw: "keep the text of concurrent requests in one shared variable",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "mismatch",
-            run: |world, seed| run(Flaw::SharesState, world, seed),
+            run: |profile, seed| run(Flaw::SharesState, profile, seed),
         },
         Mutant {
             flaw: "repeat the text in the reply",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "mismatch",
-            run: |world, seed| run(Flaw::DuplicatesText, world, seed),
+            run: |profile, seed| run(Flaw::DuplicatesText, profile, seed),
         },
         Mutant {
             flaw: "return only the first 14 letters",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "mismatch",
-            run: |world, seed| run(Flaw::Shortens, world, seed),
+            run: |profile, seed| run(Flaw::Shortens, profile, seed),
         },
         Mutant {
             flaw: "refuse every request",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "mismatch",
-            run: |world, seed| run(Flaw::Refuses, world, seed),
+            run: |profile, seed| run(Flaw::Refuses, profile, seed),
         },
         Mutant {
             flaw: "never answer",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "nothing succeeds",
-            run: |world, seed| run(Flaw::Silent, world, seed),
+            run: |profile, seed| run(Flaw::Silent, profile, seed),
         },
     ],
 );
@@ -100,21 +100,21 @@ impl Node for Echo {
     }
 }
 
-fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
+fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(3, move |_: &Context| Echo {
         flaw,
         last: RefCell::default(),
     });
     let load = Load::of(workload::Echo).rate(100.0).time_limit(secs(10));
-    world.apply_to(nodes).run(load.concurrency(9))
+    profile.apply_to(nodes).run(load.concurrency(9))
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_echo_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }

@@ -12,7 +12,7 @@ use eddy_bench::check::Verdict;
 use eddy_bench::seed::Seed;
 use eddy_bench::simulation::Run;
 
-use crate::specimens::{Mutant, Specimens};
+use crate::specimens::{Mutant, MutantSuite};
 use crate::table::ALL;
 use crate::witness::witness;
 
@@ -35,7 +35,7 @@ impl Tally {
     fn of(mutant: &Mutant, seeds: u64) -> Tally {
         let mut tally = Tally::default();
         for seed in 0..seeds {
-            tally.add(seed, &(mutant.run)(mutant.world, Seed(seed)));
+            tally.add(seed, &(mutant.run)(mutant.profile, Seed(seed)));
         }
         tally
     }
@@ -64,9 +64,9 @@ impl Tally {
 }
 
 /// Returns the cells that identify the mutant in its row.
-fn row_prefix(specimens: &Specimens, mutant: &Mutant) -> String {
-    let (workload, Mutant { flaw, world, .. }) = (specimens.workload.name(), mutant);
-    format!("| {workload} | {flaw} | {world} |")
+fn row_prefix(suite: &MutantSuite, mutant: &Mutant) -> String {
+    let (workload, Mutant { flaw, profile, .. }) = (suite.workload.name(), mutant);
+    format!("| {workload} | {flaw} | {profile} |")
 }
 
 #[test]
@@ -79,16 +79,16 @@ fn mutant_is_accepted_only_where_clients_saw_nothing_wrong() {
     let chosen = std::env::var("EDDY_WORKLOADS").unwrap_or_default();
     let is_chosen =
         |workload: &str| chosen.is_empty() || chosen.split(',').any(|name| name.trim() == workload);
-    let mutants = ALL.iter().flat_map(|specimens| {
-        let mutants = specimens.mutants.iter();
-        mutants.map(move |mutant| (*specimens, mutant))
+    let mutants = ALL.iter().flat_map(|suite| {
+        let mutants = suite.mutants.iter();
+        mutants.map(move |mutant| (*suite, mutant))
     });
-    let mutants = Mutex::new(mutants.filter(|(specimens, _)| is_chosen(specimens.workload.name())));
+    let mutants = Mutex::new(mutants.filter(|(suite, _)| is_chosen(suite.workload.name())));
     let false_negatives = Mutex::new(Vec::new());
     let work = || {
         loop {
             let next = mutants.lock().expect(UNPOISONED).next();
-            let Some((specimens, mutant)) = next else {
+            let Some((suite, mutant)) = next else {
                 break;
             };
             let tally = Tally::of(mutant, seeds);
@@ -99,7 +99,7 @@ fn mutant_is_accepted_only_where_clients_saw_nothing_wrong() {
                 );
                 false_negatives.lock().expect(UNPOISONED).push(summary);
             }
-            eprintln!("{}{}", row_prefix(specimens, mutant), tally.row(seeds));
+            eprintln!("{}{}", row_prefix(suite, mutant), tally.row(seeds));
         }
     };
     std::thread::scope(|scope| {

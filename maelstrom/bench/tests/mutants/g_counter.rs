@@ -10,61 +10,61 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::GCounter,
     run::<Correct>,
     &[
         Mutant {
             flaw: "do not send their adds to other nodes",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "impossible sum",
             run: run::<NeverReplicates>,
         },
         Mutant {
             flaw: "send each add to the others only once",
-            world: World::Partitions,
+            profile: FaultProfile::Partitions,
             anomaly: "impossible sum",
             run: run::<SendsOnce>,
         },
         Mutant {
             flaw: "count from zero after a restart",
-            world: World::Kills,
+            profile: FaultProfile::Kills,
             anomaly: "impossible sum",
-            run: |world, seed| run_step(Strategy::OwnKey, world, seed),
+            run: |profile, seed| run_step(Strategy::OwnKey, profile, seed),
         },
         Mutant {
             flaw: "acknowledge an add before they store it",
-            world: World::Kills,
+            profile: FaultProfile::Kills,
             anomaly: "impossible sum",
             run: run::<AcknowledgesFirst>,
         },
         Mutant {
             flaw: "increment the sum without compare-and-set",
-            world: World::HighLatency,
+            profile: FaultProfile::HighLatency,
             anomaly: "impossible sum",
-            run: |world, seed| run_step(Strategy::OneKey, world, seed),
+            run: |profile, seed| run_step(Strategy::OneKey, profile, seed),
         },
         Mutant {
             flaw: "retry an add that may have succeeded",
-            world: World::HighLatency,
+            profile: FaultProfile::HighLatency,
             anomaly: "impossible sum",
             run: run::<AddsTwice>,
         },
         Mutant {
             flaw: "assume that reads of seq-kv are current",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "impossible sum",
-            run: |world, seed| run_step(Strategy::CompareAndSet, world, seed),
+            run: |profile, seed| run_step(Strategy::CompareAndSet, profile, seed),
         },
     ],
 );
 
-fn run<M: Step + Default>(world: World, seed: Seed) -> Run {
+fn run<M: Step + Default>(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
-        world,
+        profile,
         Simulation::new(seed).nodes(3, |cx: &Context| {
             cx.set_call_timeout(secs(4));
             StepNode(M::default())
@@ -73,9 +73,9 @@ fn run<M: Step + Default>(world: World, seed: Seed) -> Run {
 }
 
 /// Runs one of the incorrect steps of the g-counter lesson.
-fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
+fn run_step(step: Strategy, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
-        world,
+        profile,
         Simulation::new(seed).nodes(3, move |cx: &Context| {
             cx.set_call_timeout(secs(4));
             step.node(cx)
@@ -83,19 +83,19 @@ fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
     )
 }
 
-fn run_workload(world: World, nodes: Simulation) -> Run {
+fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
     let load = Load::of(workload::GCounter).rate(20.0).time_limit(secs(10));
-    world.apply_to(nodes).run(load.concurrency(12))
+    profile.apply_to(nodes).run(load.concurrency(12))
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_counter_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }
 
 /// The correct counter: it keeps the sum in one register of lin-kv, and reports every error.

@@ -11,8 +11,8 @@ use glomers::prelude::*;
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
@@ -29,39 +29,39 @@ enum Flaw {
     DropsOneOfTen,
 }
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::GSet,
-    |world, seed| run(Flaw::None, world, seed),
+    |profile, seed| run(Flaw::None, profile, seed),
     &[
         Mutant {
             flaw: "send each element to the others only once",
-            world: World::Partitions,
+            profile: FaultProfile::Partitions,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::SendsOnce, world, seed),
+            run: |profile, seed| run(Flaw::SendsOnce, profile, seed),
         },
         Mutant {
             flaw: "keep the larger of two sets instead of their union",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::KeepsTheLarger, world, seed),
+            run: |profile, seed| run(Flaw::KeepsTheLarger, profile, seed),
         },
         Mutant {
             flaw: "consider every element that they sent delivered",
-            world: World::Loss,
+            profile: FaultProfile::Loss,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::NeverResends, world, seed),
+            run: |profile, seed| run(Flaw::NeverResends, profile, seed),
         },
         Mutant {
             flaw: "acknowledge an element before they send it to a peer",
-            world: World::Kills,
+            profile: FaultProfile::Kills,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::AcknowledgesFirst, world, seed),
+            run: |profile, seed| run(Flaw::AcknowledgesFirst, profile, seed),
         },
         Mutant {
             flaw: "acknowledge one element in ten without storing it",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::DropsOneOfTen, world, seed),
+            run: |profile, seed| run(Flaw::DropsOneOfTen, profile, seed),
         },
     ],
 );
@@ -153,18 +153,18 @@ impl Node for GSet {
     }
 }
 
-fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
+fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(3, move |_: &Context| GSet::new(flaw));
     let load = Load::of(workload::GSet).rate(20.0).time_limit(secs(10));
-    world.apply_to(nodes).run(load)
+    profile.apply_to(nodes).run(load)
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_set_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }

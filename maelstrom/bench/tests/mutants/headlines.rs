@@ -7,25 +7,25 @@ use eddy_bench::seed::Seed;
 use eddy_bench::simulation::explain;
 use expect_test::expect_file;
 
-use crate::specimens::Specimens;
+use crate::specimens::MutantSuite;
 
-fn assert_headlines_match(specimens: &Specimens) {
+fn assert_headlines_match(suite: &MutantSuite) {
     let mut text = String::new();
-    for (mutant, needed) in specimens.mutants.iter().zip(specimens.seeds_needed()) {
+    for (mutant, needed) in suite.mutants.iter().zip(suite.seeds_needed()) {
         let seed = Seed(needed.as_ref().expect("the mutant is rejected") - 1);
-        let diagnosis = explain(|| (mutant.run)(mutant.world, seed));
+        let diagnosis = explain(|| (mutant.run)(mutant.profile, seed));
         let replay = diagnosis
             .as_ref()
             .and_then(|diagnosis| diagnosis.replay_summary());
         let headline =
             diagnosis.map_or("(no anomaly)".to_owned(), |diagnosis| diagnosis.headline());
-        text += &format!("Nodes that {} [{}]\n", mutant.flaw, mutant.world);
+        text += &format!("Nodes that {} [{}]\n", mutant.flaw, mutant.profile);
         for line in [headline].into_iter().chain(replay) {
             text += &format!("  {line}\n");
         }
         text.push('\n');
     }
-    expect_file![format!("headlines/{}.txt", specimens.workload.name())].assert_eq(&text);
+    expect_file![format!("headlines/{}.txt", suite.workload.name())].assert_eq(&text);
 }
 
 /// Declares a test for each module of mutants.
@@ -33,7 +33,7 @@ macro_rules! headline_tests {
     ($($workload:ident)*) => {$(
         #[test]
         fn $workload() {
-            assert_headlines_match(&crate::$workload::SPECIMENS);
+            assert_headlines_match(&crate::$workload::SUITE);
         }
     )*};
 }

@@ -6,17 +6,17 @@ use eddy_bench::check::{Verdict, check};
 use eddy_bench::history::History;
 use eddy_bench::simulation::Run;
 
-use crate::specimens::Specimens;
+use crate::specimens::MutantSuite;
 use crate::table::ALL;
 
 /// The number of points at which each history is truncated.
 const CUTS: usize = 6;
 
 /// The number of fault profiles under which the correct nodes of each workload run.
-const WORLDS: usize = 2;
+const PROFILES: usize = 2;
 
 /// Asserts that evenly spaced prefixes of a run all get an unknown verdict.
-fn assert_prefixes_are_undecided(specimens: &Specimens, run: &Run) {
+fn assert_prefixes_are_undecided(suite: &MutantSuite, run: &Run) {
     let full_history = run.history();
     for cut in 1..=CUTS {
         let mut prefix = History::default();
@@ -24,7 +24,7 @@ fn assert_prefixes_are_undecided(specimens: &Specimens, run: &Run) {
             prefix.push(operation.clone());
         }
         let end = prefix.iter().last().map(|operation| operation.time);
-        let mut results = check(&prefix, specimens.workload, run.settings(), None);
+        let mut results = check(&prefix, suite.workload, run.settings(), None);
         results.interrupt(end.unwrap_or_default());
         assert_eq!(
             results.verdict(),
@@ -40,10 +40,10 @@ fn assert_prefixes_are_undecided(specimens: &Specimens, run: &Run) {
 #[test]
 fn interrupted_run_of_correct_nodes_is_undecided_in_every_workload() {
     thread::scope(|scope| {
-        for specimens in ALL {
+        for suite in ALL {
             scope.spawn(|| {
-                let runs = specimens.correct_runs().take(WORLDS);
-                runs.for_each(|run| assert_prefixes_are_undecided(specimens, &run));
+                let runs = suite.correct_runs().take(PROFILES);
+                runs.for_each(|run| assert_prefixes_are_undecided(suite, &run));
             });
         }
     });

@@ -12,8 +12,8 @@ use serde_json::json;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
@@ -34,51 +34,51 @@ enum Flaw {
     WorkerIsNumber,
 }
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::Jobs,
-    |world, seed| run(Flaw::None, world, seed),
+    |profile, seed| run(Flaw::None, profile, seed),
     &[
         Mutant {
             flaw: "acknowledge a job that they do not run",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "lost",
-            run: |world, seed| run(Flaw::AcknowledgesOnly, world, seed),
+            run: |profile, seed| run(Flaw::AcknowledgesOnly, profile, seed),
         },
         Mutant {
             flaw: "name themselves for a job that another ran",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "wrong-worker",
-            run: |world, seed| run(Flaw::ReportsItselfAsWorker, world, seed),
+            run: |profile, seed| run(Flaw::ReportsItselfAsWorker, profile, seed),
         },
         Mutant {
             flaw: "run more jobs at a time than they have slots",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "too-fast",
-            run: |world, seed| run(Flaw::IgnoresSlots, world, seed),
+            run: |profile, seed| run(Flaw::IgnoresSlots, profile, seed),
         },
         Mutant {
             flaw: "run a job again when its answer is late",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "repeated",
-            run: |world, seed| run(Flaw::RunsAgain, world, seed),
+            run: |profile, seed| run(Flaw::RunsAgain, profile, seed),
         },
         Mutant {
             flaw: "refuse a job when its answer is late",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "refused-but-run",
-            run: |world, seed| run(Flaw::RefusesLate, world, seed),
+            run: |profile, seed| run(Flaw::RefusesLate, profile, seed),
         },
         Mutant {
             flaw: "do not report which jobs they ran",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "no-final-answer",
-            run: |world, seed| run(Flaw::NeverReportsJobs, world, seed),
+            run: |profile, seed| run(Flaw::NeverReportsJobs, profile, seed),
         },
         Mutant {
             flaw: "send the worker as a number",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "malformed-reply",
-            run: |world, seed| run(Flaw::WorkerIsNumber, world, seed),
+            run: |profile, seed| run(Flaw::WorkerIsNumber, profile, seed),
         },
     ],
 );
@@ -191,22 +191,22 @@ impl Node for Balancer {
     }
 }
 
-fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
+fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(3, move |_: &Context| Balancer::new(flaw));
     let load = Load::of(workload::Jobs)
         .option("capacities", "4")
         .option("load", 0.4)
         .option("skew", 0.4)
         .time_limit(secs(5));
-    world.apply_to(nodes).run(load)
+    profile.apply_to(nodes).run(load)
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_balancer_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }

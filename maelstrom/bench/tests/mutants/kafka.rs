@@ -11,92 +11,92 @@ use eddy_bench::simulation::{Load, Run, Simulation, secs};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 use polls::*;
 use storage::*;
 
 type Log = Vec<Value>;
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::Kafka,
     run::<Correct>,
     &[
         Mutant {
             flaw: "append to a log without compare-and-set",
-            world: World::HighLatency,
+            profile: FaultProfile::HighLatency,
             anomaly: "inconsistent-offsets",
-            run: |world, seed| run_step(Strategy::ReadWrite, world, seed),
+            run: |profile, seed| run_step(Strategy::ReadWrite, profile, seed),
         },
         Mutant {
             flaw: "lose one message in a hundred",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "lost-write",
             run: run::<LosesOneInAHundred>,
         },
         Mutant {
             flaw: "acknowledge a message before they store it",
-            world: World::Kills,
+            profile: FaultProfile::Kills,
             anomaly: "lost-write",
             run: run::<AcknowledgesFirst>,
         },
         Mutant {
             flaw: "lose their logs when they are killed",
-            world: World::Kills,
+            profile: FaultProfile::Kills,
             anomaly: "inconsistent-offsets",
-            run: |world, seed| run_step(Strategy::Leader, world, seed),
+            run: |profile, seed| run_step(Strategy::Leader, profile, seed),
         },
         Mutant {
             flaw: "retry a send that may have succeeded",
-            world: World::HighLatency,
+            profile: FaultProfile::HighLatency,
             anomaly: "duplicate",
             run: run::<RetriesSends>,
         },
         Mutant {
             flaw: "report a definite error for a send that may have succeeded",
-            world: World::HighLatency,
+            profile: FaultProfile::HighLatency,
             anomaly: "G1a",
             run: run::<ReportsFalseFailures>,
         },
         Mutant {
             flaw: "skip a message between two polls",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "poll-skip",
             run: run::<Distorted<Skips>>,
         },
         Mutant {
             flaw: "skip a message within a poll",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "int-poll-skip",
             run: run::<Distorted<LeavesGaps>>,
         },
         Mutant {
             flaw: "reverse a poll",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "int-nonmonotonic-poll",
             run: run::<Distorted<Reverses>>,
         },
         Mutant {
             flaw: "never show the newest message",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "unseen",
             run: run::<Distorted<HidesTheNewest>>,
         },
         Mutant {
             flaw: "have no messages at n1",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "unreached",
             run: run::<EmptyPollsOnOneNode>,
         },
         Mutant {
             flaw: "show a message again",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "nonmonotonic-poll",
             run: run::<RereadsMessages>,
         },
         Mutant {
             flaw: "show a message before it is sent",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "G1c-realtime",
             run: run_busy::<ReturnsUnsentMessages>,
         },
@@ -170,41 +170,41 @@ impl<M: Logs> Node for Broker<M> {
     }
 }
 
-fn run<M: Logs>(world: World, seed: Seed) -> Run {
+fn run<M: Logs>(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
-        world,
+        profile,
         Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default()),
     )
 }
 
 /// Runs nodes whose flaw appears only with many concurrent operations.
-fn run_busy<M: Logs>(world: World, seed: Seed) -> Run {
+fn run_busy<M: Logs>(profile: FaultProfile, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default());
     let load = Load::of(workload::Kafka).rate(500.0).time_limit(secs(4));
-    world.apply_to(nodes).run(load.concurrency(4))
+    profile.apply_to(nodes).run(load.concurrency(4))
 }
 
 /// Runs one of the incorrect steps of the kafka lesson.
-fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
+fn run_step(step: Strategy, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
-        world,
+        profile,
         Simulation::new(seed).nodes(2, move |cx: &Context| step.node(cx)),
     )
 }
 
-fn run_workload(world: World, nodes: Simulation) -> Run {
+fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
     let load = Load::of(workload::Kafka).rate(100.0).time_limit(secs(10));
-    world.apply_to(nodes).run(load.concurrency(4))
+    profile.apply_to(nodes).run(load.concurrency(4))
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_logs_are_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }
 
 /// The correct logs: each is stored under its key in lin-kv, and every error is reported.

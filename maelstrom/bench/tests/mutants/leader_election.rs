@@ -16,8 +16,8 @@ use glomers::prelude::*;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
@@ -34,39 +34,39 @@ enum Flaw {
     TermIsText,
 }
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::LeaderElection,
-    |world, seed| run(Flaw::None, world, seed),
+    |profile, seed| run(Flaw::None, profile, seed),
     &[
         Mutant {
             flaw: "vote for every candidate of a term",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "two-leaders-in-a-term",
-            run: |world, seed| run(Flaw::VotesTwice, world, seed),
+            run: |profile, seed| run(Flaw::VotesTwice, profile, seed),
         },
         Mutant {
             flaw: "count terms from their own start",
-            world: World::Kills,
+            profile: FaultProfile::Kills,
             anomaly: "term-went-back",
-            run: |world, seed| run(Flaw::TermResetsOnRestart, world, seed),
+            run: |profile, seed| run(Flaw::TermResetsOnRestart, profile, seed),
         },
         Mutant {
             flaw: "lead until they hear of a higher term",
-            world: World::OneCutOff,
+            profile: FaultProfile::OneCutOff,
             anomaly: "split-brain",
-            run: |world, seed| run(Flaw::NeverResigns, world, seed),
+            run: |profile, seed| run(Flaw::NeverResigns, profile, seed),
         },
         Mutant {
             flaw: "do not learn which candidate was elected",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "no-agreement",
-            run: |world, seed| run(Flaw::NeverLearns, world, seed),
+            run: |profile, seed| run(Flaw::NeverLearns, profile, seed),
         },
         Mutant {
             flaw: "send the term as a string",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "malformed-reply",
-            run: |world, seed| run(Flaw::TermIsText, world, seed),
+            run: |profile, seed| run(Flaw::TermIsText, profile, seed),
         },
     ],
 );
@@ -266,21 +266,21 @@ impl Node for Election {
     }
 }
 
-fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
+fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     let disks = Disks::default();
     let nodes = Simulation::new(seed).nodes(3, move |cx: &Context| Election::new(flaw, &disks, cx));
     let load = Load::of(workload::LeaderElection)
         .rate(60.0)
         .time_limit(secs(15));
-    world.apply_to(nodes).run(load)
+    profile.apply_to(nodes).run(load)
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_election_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }

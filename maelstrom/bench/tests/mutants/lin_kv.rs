@@ -14,8 +14,8 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
 /// The bug of a store.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -38,51 +38,51 @@ enum Bug {
     UnsyncedWrite,
 }
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::LinKv,
-    |world, seed| run(Bug::None, world, seed),
+    |profile, seed| run(Bug::None, profile, seed),
     &[
         Mutant {
             flaw: "read from a copy that lags",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "not linearizable",
-            run: |world, seed| run(Bug::StaleRead, world, seed),
+            run: |profile, seed| run(Bug::StaleRead, profile, seed),
         },
         Mutant {
             flaw: "decide without a majority",
-            world: World::OneCutOff,
+            profile: FaultProfile::OneCutOff,
             anomaly: "not linearizable",
-            run: |world, seed| run(Bug::SplitBrain, world, seed),
+            run: |profile, seed| run(Bug::SplitBrain, profile, seed),
         },
         Mutant {
             flaw: "compare and set in two steps",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "not linearizable",
-            run: |world, seed| run(Bug::LostUpdate, world, seed),
+            run: |profile, seed| run(Bug::LostUpdate, profile, seed),
         },
         Mutant {
             flaw: "show a write and then undo it",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "not linearizable",
-            run: |world, seed| run(Bug::DirtyRead, world, seed),
+            run: |profile, seed| run(Bug::DirtyRead, profile, seed),
         },
         Mutant {
             flaw: "retry a write that may have succeeded",
-            world: World::LossAndReordering,
+            profile: FaultProfile::LossAndReordering,
             anomaly: "not linearizable",
-            run: |world, seed| run(Bug::RetriedWrite, world, seed),
+            run: |profile, seed| run(Bug::RetriedWrite, profile, seed),
         },
         Mutant {
             flaw: "restore an old snapshot",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "not linearizable",
-            run: |world, seed| run(Bug::StaleSnapshot, world, seed),
+            run: |profile, seed| run(Bug::StaleSnapshot, profile, seed),
         },
         Mutant {
             flaw: "acknowledge a write before it is on the disk",
-            world: World::OneKill,
+            profile: FaultProfile::OneKill,
             anomaly: "not linearizable",
-            run: |world, seed| run(Bug::UnsyncedWrite, world, seed),
+            run: |profile, seed| run(Bug::UnsyncedWrite, profile, seed),
         },
     ],
 );
@@ -227,7 +227,7 @@ fn missing() -> Error {
     Error::key_does_not_exist("never written")
 }
 
-fn run(bug: Bug, world: World, seed: Seed) -> Run {
+fn run(bug: Bug, profile: FaultProfile, seed: Seed) -> Run {
     let disk = Disk::default();
     let make = move |_: &Context| Store {
         bug,
@@ -236,15 +236,15 @@ fn run(bug: Bug, world: World, seed: Seed) -> Run {
     };
     let nodes = Simulation::new(seed).nodes(3, make);
     let load = Load::of(workload::LinKv).rate(200.0).time_limit(secs(10));
-    world.apply_to(nodes).run(load.concurrency(6))
+    profile.apply_to(nodes).run(load.concurrency(6))
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_store_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }

@@ -12,8 +12,8 @@ use glomers::prelude::*;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Flaw {
@@ -41,16 +41,16 @@ macro_rules! mutant {
     ($flaw:ident: $what:literal => $anomaly:literal) => {
         Mutant {
             flaw: $what,
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: $anomaly,
-            run: |world, seed| run(Flaw::$flaw, world, seed),
+            run: |profile, seed| run(Flaw::$flaw, profile, seed),
         }
     };
 }
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::Orders,
-    |world, seed| run(Flaw::None, world, seed),
+    |profile, seed| run(Flaw::None, profile, seed),
     &[
         mutant!(ChecksThenTakes: "check the stock and reduce it in two steps" => "oversold"),
         mutant!(ReadsStockFromCopy: "read stock from a copy that lags" => "stock-out-of-bounds"),
@@ -327,21 +327,21 @@ impl Node for ShopNode {
     }
 }
 
-fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
+fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(3, move |_: &Context| ShopNode::new(flaw));
     let load = Load::of(workload::Orders)
         .rate(60.0)
         .concurrency(9)
         .time_limit(secs(15));
-    world.apply_to(nodes).run(load)
+    profile.apply_to(nodes).run(load)
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_shop_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }

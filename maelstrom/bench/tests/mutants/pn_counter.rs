@@ -12,8 +12,8 @@ use glomers::prelude::*;
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
@@ -28,37 +28,37 @@ enum Flaw {
     KeepsName,
 }
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::PnCounter,
-    |world, seed| run(Flaw::None, world, seed),
+    |profile, seed| run(Flaw::None, profile, seed),
     &[
         Mutant {
             flaw: "merge totals by their maximum",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "impossible sum",
-            run: |world, seed| run(Flaw::Maximum, world, seed),
+            run: |profile, seed| run(Flaw::Maximum, profile, seed),
         },
         Mutant {
             flaw: "add received totals as if they were deltas",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "impossible sum",
-            run: |world, seed| run(Flaw::Sum, world, seed),
+            run: |profile, seed| run(Flaw::Sum, profile, seed),
         },
         Mutant {
             flaw: "keep the total that arrived last",
-            world: World::Reordering,
+            profile: FaultProfile::Reordering,
             anomaly: "impossible sum",
-            run: |world, seed| run(Flaw::LastArrival, world, seed),
+            run: |profile, seed| run(Flaw::LastArrival, profile, seed),
         },
         Mutant {
             flaw: "keep their name after a restart but not their total",
-            world: World::Kills,
+            profile: FaultProfile::Kills,
             anomaly: "impossible sum",
-            run: |world, seed| run(Flaw::KeepsName, world, seed),
+            run: |profile, seed| run(Flaw::KeepsName, profile, seed),
         },
         Mutant {
             flaw: "send each change to the others only once",
-            world: World::Partitions,
+            profile: FaultProfile::Partitions,
             anomaly: "impossible sum",
             run: run_lesson_step,
         },
@@ -155,34 +155,34 @@ impl Node for PnCounter {
     }
 }
 
-fn run(flaw: Flaw, world: World, seed: Seed) -> Run {
+fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
-        world,
+        profile,
         Simulation::new(seed).nodes(3, move |cx: &Context| PnCounter::new(flaw, cx)),
     )
 }
 
 /// Runs the first step of the pn-counter lesson.
-fn run_lesson_step(world: World, seed: Seed) -> Run {
+fn run_lesson_step(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
-        world,
+        profile,
         Simulation::new(seed).nodes(3, |cx: &Context| Strategy::Changes.node(cx)),
     )
 }
 
-fn run_workload(world: World, nodes: Simulation) -> Run {
+fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
     let load = Load::of(workload::PnCounter)
         .rate(20.0)
         .time_limit(secs(10));
-    world.apply_to(nodes).run(load)
+    profile.apply_to(nodes).run(load)
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_counter_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }

@@ -16,7 +16,7 @@ use eddy_bench::seed::Seed;
 use eddy_bench::simulation::{EVENTS_MAX, Run, shrink_beside, story};
 use eddy_bench::workload::{EchoAnalysis, UniqueIdsAnalysis, Workload};
 
-use crate::world::World;
+use crate::world::FaultProfile;
 
 /// The number of seeds. Each mutant must be rejected on at least one.
 const SEEDS: u64 = 20;
@@ -25,28 +25,28 @@ const SEEDS: u64 = 20;
 const SHRINK_BUDGET: u64 = 20;
 
 /// A function that runs nodes under a fault profile.
-pub type Scenario = fn(World, Seed) -> Run;
+pub type Scenario = fn(FaultProfile, Seed) -> Run;
 
 /// Nodes with one flaw.
 pub struct Mutant {
     /// The flaw, as a clause whose subject is the nodes.
     pub flaw: &'static str,
     /// The network and the faults that expose the flaw.
-    pub world: World,
+    pub profile: FaultProfile,
     /// The anomaly that the checker must report.
     pub anomaly: &'static str,
     pub run: Scenario,
 }
 
 /// The mutants of one workload, and their correct version.
-pub struct Specimens {
+pub struct MutantSuite {
     pub workload: &'static dyn Workload,
     correct: Scenario,
     pub mutants: &'static [Mutant],
     seeds_needed: OnceLock<Vec<Result<u64, String>>>,
 }
 
-impl Specimens {
+impl MutantSuite {
     pub const fn new(
         workload: &'static dyn Workload,
         correct: Scenario,
@@ -62,10 +62,11 @@ impl Specimens {
 
     /// Runs the correct version once under the faults of each mutant.
     pub fn correct_runs(&self) -> impl Iterator<Item = Run> {
-        let worlds: BTreeSet<World> = self.mutants.iter().map(|mutant| mutant.world).collect();
-        worlds
+        let profiles: BTreeSet<FaultProfile> =
+            self.mutants.iter().map(|mutant| mutant.profile).collect();
+        profiles
             .into_iter()
-            .map(|world| (self.correct)(world, Seed(0)))
+            .map(|profile| (self.correct)(profile, Seed(0)))
     }
 
     /// Returns the number of seeds needed to reject each mutant for its flaw. If no seed exposes the flaw, the error
@@ -100,7 +101,7 @@ impl Specimens {
         let mutant = &self.mutants[number];
         let needed = self.seeds_needed()[number].as_ref().ok()?;
         let seed = Seed(needed.checked_sub(1)?);
-        let runner_for = |nodes: Scenario| move || nodes(mutant.world, seed);
+        let runner_for = |nodes: Scenario| move || nodes(mutant.profile, seed);
         let [smallest, correct_run] = shrink_beside(
             SHRINK_BUDGET,
             runner_for(mutant.run),
@@ -137,8 +138,8 @@ impl Specimens {
         let mut tried = BTreeSet::new();
         for (mutant, needed) in self.mutants.iter().zip(self.seeds_needed()) {
             for seed in 0..*needed.as_ref().unwrap_or(&SEEDS) {
-                if tried.insert((mutant.world, seed)) {
-                    (self.correct)(mutant.world, Seed(seed)).assert_safe();
+                if tried.insert((mutant.profile, seed)) {
+                    (self.correct)(mutant.profile, Seed(seed)).assert_safe();
                 }
             }
         }
@@ -150,7 +151,7 @@ impl Mutant {
     fn seeds_needed(&self) -> Result<u64, String> {
         let mut seen = BTreeSet::new();
         for seed in 0..SEEDS {
-            let run = (self.run)(self.world, Seed(seed));
+            let run = (self.run)(self.profile, Seed(seed));
             assert!(run.failure().is_none(), "{:?}", run.failure());
             let anomalies = anomalies(&run);
             if anomalies.contains(self.anomaly) {

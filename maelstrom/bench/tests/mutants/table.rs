@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use expect_test::expect_file;
 
-use crate::specimens::Specimens;
+use crate::specimens::MutantSuite;
 
 const BEGIN: &str = "<!-- The table of mutants is written by `UPDATE_EXPECT=1 cargo test -p eddy-bench --test mutants -- --include-ignored`. -->\n";
 const HEAD: &str = "\
@@ -13,42 +13,42 @@ const HEAD: &str = "\
 ";
 const END: &str = "<!-- End of the table of mutants. -->";
 
-pub(crate) const ALL: [&Specimens; 13] = [
-    &crate::echo::SPECIMENS,
-    &crate::unique_ids::SPECIMENS,
-    &crate::broadcast::SPECIMENS,
-    &crate::g_set::SPECIMENS,
-    &crate::g_counter::SPECIMENS,
-    &crate::pn_counter::SPECIMENS,
-    &crate::kafka::SPECIMENS,
-    &crate::lin_kv::SPECIMENS,
-    &crate::txn_list_append::SPECIMENS,
-    &crate::txn_rw_register::SPECIMENS,
-    &crate::leader_election::SPECIMENS,
-    &crate::jobs::SPECIMENS,
-    &crate::orders::SPECIMENS,
+pub(crate) const ALL: [&MutantSuite; 13] = [
+    &crate::echo::SUITE,
+    &crate::unique_ids::SUITE,
+    &crate::broadcast::SUITE,
+    &crate::g_set::SUITE,
+    &crate::g_counter::SUITE,
+    &crate::pn_counter::SUITE,
+    &crate::kafka::SUITE,
+    &crate::lin_kv::SUITE,
+    &crate::txn_list_append::SUITE,
+    &crate::txn_rw_register::SUITE,
+    &crate::leader_election::SUITE,
+    &crate::jobs::SUITE,
+    &crate::orders::SUITE,
 ];
 
 /// Returns the table rows. `last_column` supplies the final cell of each row.
-fn rows(last_column: impl Fn(&'static Specimens) -> Vec<String> + Sync) -> String {
+fn rows(last_column: impl Fn(&'static MutantSuite) -> Vec<String> + Sync) -> String {
     let mut table = String::new();
     let last_cells = std::thread::scope(|scope| {
-        let threads = ALL.map(|specimens| scope.spawn(|| last_column(specimens)));
+        let threads = ALL.map(|suite| scope.spawn(|| last_column(suite)));
         threads.map(|thread| thread.join().expect("shrinking does not panic"))
     });
-    for (specimens, cells) in ALL.iter().zip(last_cells) {
-        let workload = specimens.workload.name();
+    for (suite, cells) in ALL.iter().zip(last_cells) {
+        let workload = suite.workload.name();
         let file = workload.replace('-', "_");
         let mut first_cell = format!("[{workload}]({file}.rs)");
-        let outcomes = specimens.seeds_needed().iter().zip(cells);
-        for (mutant, (needed, last_cell)) in specimens.mutants.iter().zip(outcomes) {
+        let outcomes = suite.seeds_needed().iter().zip(cells);
+        for (mutant, (needed, last_cell)) in suite.mutants.iter().zip(outcomes) {
             let needed = needed.as_ref().map_or("never".to_owned(), u64::to_string);
             writeln!(
                 table,
                 "| {} | {} | {} | {} | {needed} |{last_cell}",
                 std::mem::take(&mut first_cell),
                 mutant.flaw,
-                mutant.world,
+                mutant.profile,
                 mutant.anomaly,
             )
             .expect("strings can be written to");
@@ -68,7 +68,7 @@ fn readme() -> [&'static str; 3] {
 #[test]
 fn readme_lists_every_mutant_with_its_anomaly() {
     let [_, table, _] = readme();
-    let rows = rows(|specimens| vec![String::new(); specimens.mutants.len()]);
+    let rows = rows(|suite| vec![String::new(); suite.mutants.len()]);
     let listed = table.lines().filter(|line| line.starts_with('|')).skip(2);
     let without_events = |row: &str| {
         Some(format!(
@@ -84,8 +84,8 @@ fn readme_lists_every_mutant_with_its_anomaly() {
 #[test]
 #[ignore = "shrinks a run of each mutant, for half a minute"]
 fn readme_has_the_events_of_each_smallest_run() {
-    let rows = rows(|specimens| {
-        let lengths = specimens.shrunk_event_counts().into_iter();
+    let rows = rows(|suite| {
+        let lengths = suite.shrunk_event_counts().into_iter();
         let text =
             lengths.map(|length| length.map_or("–".to_owned(), |length| length.to_string()));
         text.map(|length| format!(" {length} |")).collect()

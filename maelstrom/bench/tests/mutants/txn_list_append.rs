@@ -12,8 +12,8 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
 /// The bug of a database.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -35,45 +35,45 @@ enum Bug {
     SplitBrain,
 }
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::TxnListAppend,
-    |world, seed| run(Bug::None, world, seed),
+    |profile, seed| run(Bug::None, profile, seed),
     &[
         Mutant {
             flaw: "refuse only the second of two writes to a snapshot",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "G2-item",
-            run: |world, seed| run(Bug::WriteSkew, world, seed),
+            run: |profile, seed| run(Bug::WriteSkew, profile, seed),
         },
         Mutant {
             flaw: "let the last writer win",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "lost-update",
-            run: |world, seed| run(Bug::LostUpdate, world, seed),
+            run: |profile, seed| run(Bug::LostUpdate, profile, seed),
         },
         Mutant {
             flaw: "show a transaction and then undo it",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "G1a",
-            run: |world, seed| run(Bug::DirtyRead, world, seed),
+            run: |profile, seed| run(Bug::DirtyRead, profile, seed),
         },
         Mutant {
             flaw: "show a transaction between its steps",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "G1b",
-            run: |world, seed| run(Bug::IntermediateRead, world, seed),
+            run: |profile, seed| run(Bug::IntermediateRead, profile, seed),
         },
         Mutant {
             flaw: "read from a copy that lags",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "G-single-item-realtime",
-            run: |world, seed| run(Bug::StaleRead, world, seed),
+            run: |profile, seed| run(Bug::StaleRead, profile, seed),
         },
         Mutant {
             flaw: "decide without a majority",
-            world: World::OneCutOff,
+            profile: FaultProfile::OneCutOff,
             anomaly: "incompatible-order",
-            run: |world, seed| run(Bug::SplitBrain, world, seed),
+            run: |profile, seed| run(Bug::SplitBrain, profile, seed),
         },
     ],
 );
@@ -201,24 +201,24 @@ fn written(txn: &[MicroOp]) -> Vec<u64> {
     appends.map(|(_, key, _)| *key).collect()
 }
 
-fn run(bug: Bug, world: World, seed: Seed) -> Run {
+fn run(bug: Bug, profile: FaultProfile, seed: Seed) -> Run {
     let make = move |_: &Context| Database {
         bug,
         lists: RefCell::default(),
     };
     let nodes = Simulation::new(seed).nodes(3, make);
     let load = Load::of(workload::TxnListAppend).rate(100.0);
-    world
+    profile
         .apply_to(nodes)
         .run(load.time_limit(secs(10)).concurrency(9))
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_database_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }

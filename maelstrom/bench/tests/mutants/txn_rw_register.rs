@@ -15,66 +15,66 @@ use eddy_bench::simulation::{Load, Run, Simulation, secs};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::TxnRwRegister,
-    |world, seed| run::<Serial>("strict-serializable", world, seed),
+    |profile, seed| run::<Serial>("strict-serializable", profile, seed),
     &[
         Mutant {
             flaw: "undo a transaction that others have read (checked for read committed)",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "G1a",
-            run: |world, seed| run::<RollsBack>("read-committed", world, seed),
+            run: |profile, seed| run::<RollsBack>("read-committed", profile, seed),
         },
         Mutant {
             flaw: "show each write of a transaction at once (checked for read committed)",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "G1b",
-            run: |world, seed| run::<StepByStep>("read-committed", world, seed),
+            run: |profile, seed| run::<StepByStep>("read-committed", profile, seed),
         },
         Mutant {
             flaw: "show all writes before they read (checked for read committed)",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "G1c",
-            run: |world, seed| run::<WritesFirst>("read-committed", world, seed),
+            run: |profile, seed| run::<WritesFirst>("read-committed", profile, seed),
         },
         Mutant {
             flaw: "read values before they are written (checked for read uncommitted)",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "cyclic-versions",
-            run: |world, seed| run::<ReadsPendingWrites>("read-uncommitted", world, seed),
+            run: |profile, seed| run::<ReadsPendingWrites>("read-uncommitted", profile, seed),
         },
         Mutant {
             flaw: "do not see their own writes (checked for read atomic)",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "internal",
-            run: |world, seed| run::<IgnoresOwnWrites>("read-atomic", world, seed),
+            run: |profile, seed| run::<IgnoresOwnWrites>("read-atomic", profile, seed),
         },
         Mutant {
             flaw: "read from before and after another transaction (checked for consistent view)",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "G-single-item",
-            run: |world, seed| run::<ReadsCommitted>("consistent-view", world, seed),
+            run: |profile, seed| run::<ReadsCommitted>("consistent-view", profile, seed),
         },
         Mutant {
             flaw: "overwrite what another transaction wrote after their snapshot (checked for cursor stability)",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "lost-update",
-            run: |world, seed| run::<NoConflictCheck>("cursor-stability", world, seed),
+            run: |profile, seed| run::<NoConflictCheck>("cursor-stability", profile, seed),
         },
         Mutant {
             flaw: "refuse only the second of two writes to a snapshot (checked for serializable)",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "G2-item",
-            run: |world, seed| run::<Snapshots>("serializable", world, seed),
+            run: |profile, seed| run::<Snapshots>("serializable", profile, seed),
         },
         Mutant {
             flaw: "read from a copy that lags (checked for strict serializable)",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "G-single-item-realtime",
-            run: |world, seed| run::<Stale>("strict-serializable", world, seed),
+            run: |profile, seed| run::<Stale>("strict-serializable", profile, seed),
         },
     ],
 );
@@ -151,31 +151,31 @@ fn perform(txn: &mut [MicroOp], mut read: impl FnMut(i64) -> Option<i64>) -> Reg
 }
 
 /// Runs a database under high contention, checked for an isolation level.
-fn run<D: Database>(level: &str, world: World, seed: Seed) -> Run {
+fn run<D: Database>(level: &str, profile: FaultProfile, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(1, |_: &Context| Server(D::default()));
     let load = Load::of(workload::TxnRwRegister).consistency_model(level);
     let load = load.rate(400.0).concurrency(8).key_count(4);
-    let run = world.apply_to(nodes).run(load.time_limit(secs(10)));
+    let run = profile.apply_to(nodes).run(load.time_limit(secs(10)));
     assert_eq!(run.protocol_violations(), 0);
     run
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn serial_database_is_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }
 
 /// Shows that no mutant is rejected for the wrong reason.
 #[test]
 fn every_mutant_is_accepted_at_the_strongest_level_it_satisfies() {
-    let assert_accepted = |run: fn(&str, World, Seed) -> Run, level: &str| {
+    let assert_accepted = |run: fn(&str, FaultProfile, Seed) -> Run, level: &str| {
         for seed in 0..2 {
-            run(level, World::Calm, Seed(seed)).assert_safe();
+            run(level, FaultProfile::Calm, Seed(seed)).assert_safe();
         }
     };
     assert_accepted(run::<RollsBack>, "read-uncommitted");
@@ -191,7 +191,7 @@ fn every_mutant_is_accepted_at_the_strongest_level_it_satisfies() {
 /// Transactions that read each other's writes (G1c) need not show aborted or intermediate reads (G1a, G1b).
 #[test]
 fn database_that_writes_before_it_reads_shows_only_g1c() {
-    let run = run::<WritesFirst>("read-committed", World::Calm, Seed(0));
+    let run = run::<WritesFirst>("read-committed", FaultProfile::Calm, Seed(0));
     let analysis = run.results().workload_as::<TxnAnalysis>();
     let analysis = analysis.expect("the workload has transactions");
     let types = analysis.anomaly_types();

@@ -11,8 +11,8 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use crate::specimens::{Mutant, Specimens};
-use crate::world::World;
+use crate::specimens::{Mutant, MutantSuite};
+use crate::world::FaultProfile;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scheme {
@@ -26,63 +26,63 @@ enum Scheme {
     StaleCount,
 }
 
-pub static SPECIMENS: Specimens = Specimens::new(
+pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::UniqueIds,
-    |world, seed| run(Scheme::NodeIncarnationCount, world, seed),
+    |profile, seed| run(Scheme::NodeIncarnationCount, profile, seed),
     &[
         Mutant {
             flaw: "use a counter without the node's id",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "duplicated",
-            run: |world, seed| run_step(Strategy::Count, world, seed),
+            run: |profile, seed| run_step(Strategy::Count, profile, seed),
         },
         Mutant {
             flaw: "count from zero after a restart",
-            world: World::Kills,
+            profile: FaultProfile::Kills,
             anomaly: "duplicated",
-            run: |world, seed| run_step(Strategy::NodeCount, world, seed),
+            run: |profile, seed| run_step(Strategy::NodeCount, profile, seed),
         },
         Mutant {
             flaw: "use the clock without the node's id",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "duplicated",
-            run: |world, seed| run(Scheme::Clock, world, seed),
+            run: |profile, seed| run(Scheme::Clock, profile, seed),
         },
         Mutant {
             flaw: "use the same id for requests in one millisecond",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "duplicated",
-            run: |world, seed| run_step(Strategy::Clock, world, seed),
+            run: |profile, seed| run_step(Strategy::Clock, profile, seed),
         },
         Mutant {
             flaw: "count within a millisecond and assume that clocks never step back",
-            world: World::Clocks,
+            profile: FaultProfile::Clocks,
             anomaly: "duplicated",
-            run: |world, seed| run(Scheme::NodeClockCount, world, seed),
+            run: |profile, seed| run(Scheme::NodeClockCount, profile, seed),
         },
         Mutant {
             flaw: "use 20 random bits",
-            world: World::Calm,
+            profile: FaultProfile::Calm,
             anomaly: "duplicated",
-            run: |world, seed| run(Scheme::FewBits, world, seed),
+            run: |profile, seed| run(Scheme::FewBits, profile, seed),
         },
         Mutant {
             flaw: "generate 64 bits from the same seed in each incarnation",
-            world: World::Kills,
+            profile: FaultProfile::Kills,
             anomaly: "duplicated",
-            run: |world, seed| run(Scheme::SameSeed, world, seed),
+            run: |profile, seed| run(Scheme::SameSeed, profile, seed),
         },
         Mutant {
             flaw: "increment a counter in lin-kv without compare-and-set",
-            world: World::LowLatency,
+            profile: FaultProfile::LowLatency,
             anomaly: "duplicated",
-            run: |world, seed| run(Scheme::SharedCounter, world, seed),
+            run: |profile, seed| run(Scheme::SharedCounter, profile, seed),
         },
         Mutant {
             flaw: "continue from a stale count in lww-kv after a restart",
-            world: World::Kills,
+            profile: FaultProfile::Kills,
             anomaly: "duplicated",
-            run: |world, seed| run(Scheme::StaleCount, world, seed),
+            run: |profile, seed| run(Scheme::StaleCount, profile, seed),
         },
     ],
 );
@@ -169,35 +169,35 @@ impl Node for Ids {
     }
 }
 
-fn run(scheme: Scheme, world: World, seed: Seed) -> Run {
+fn run(scheme: Scheme, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
-        world,
+        profile,
         Simulation::new(seed).nodes(3, move |cx: &Context| Ids::new(scheme, cx)),
     )
 }
 
 /// Runs one of the incorrect steps of the unique-ids lesson.
-fn run_step(step: Strategy, world: World, seed: Seed) -> Run {
+fn run_step(step: Strategy, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
-        world,
+        profile,
         Simulation::new(seed).nodes(3, move |cx: &Context| step.node(cx)),
     )
 }
 
-fn run_workload(world: World, nodes: Simulation) -> Run {
+fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
     // Run for 30 s, because the clients of a killed node wait for a 5 s timeout before they send another request.
     let load = Load::of(workload::UniqueIds)
         .rate(100.0)
         .time_limit(secs(30));
-    world.apply_to(nodes).run(load.concurrency(9))
+    profile.apply_to(nodes).run(load.concurrency(9))
 }
 
 #[test]
 fn every_mutant_is_rejected_for_its_flaw() {
-    SPECIMENS.assert_rejected();
+    SUITE.assert_rejected();
 }
 
 #[test]
 fn correct_ids_are_accepted_where_mutants_are_rejected() {
-    SPECIMENS.assert_correct_version_accepted();
+    SUITE.assert_correct_version_accepted();
 }

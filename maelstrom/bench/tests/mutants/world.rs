@@ -8,7 +8,7 @@ use eddy_bench::simulation::{Simulation, ms, secs};
 
 /// A network and its faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum World {
+pub enum FaultProfile {
     Calm,
     /// Messages take a random time, 20 ms on average.
     LowLatency,
@@ -28,7 +28,7 @@ pub enum World {
     Clocks,
 }
 
-impl World {
+impl FaultProfile {
     /// Adds the latency and the faults of this profile to a simulation.
     pub fn apply_to(self, simulation: Simulation) -> Simulation {
         let simulation = simulation.latency(self.latency());
@@ -39,35 +39,38 @@ impl World {
 
     fn latency(self) -> Latency {
         match self {
-            World::Calm | World::Kills | World::Loss | World::Partitions | World::Clocks => {
-                Latency::constant(ms(0))
-            }
-            World::LowLatency | World::OneCutOff | World::OneKill | World::LossAndReordering => {
-                Latency::exponential(ms(20))
-            }
-            World::Reordering => Latency::exponential(ms(50)),
-            World::HighLatency => Latency::exponential(ms(300)),
+            FaultProfile::Calm
+            | FaultProfile::Kills
+            | FaultProfile::Loss
+            | FaultProfile::Partitions
+            | FaultProfile::Clocks => Latency::constant(ms(0)),
+            FaultProfile::LowLatency
+            | FaultProfile::OneCutOff
+            | FaultProfile::OneKill
+            | FaultProfile::LossAndReordering => Latency::exponential(ms(20)),
+            FaultProfile::Reordering => Latency::exponential(ms(50)),
+            FaultProfile::HighLatency => Latency::exponential(ms(300)),
         }
     }
 
     fn faults(self) -> Vec<Schedule> {
         match self {
-            World::Calm | World::LowLatency | World::HighLatency => Vec::new(),
-            World::Loss => vec![Loss::of(0.3).always()],
-            World::Reordering => vec![Delays::of(0.2, secs(2)).always()],
-            World::LossAndReordering => {
+            FaultProfile::Calm | FaultProfile::LowLatency | FaultProfile::HighLatency => Vec::new(),
+            FaultProfile::Loss => vec![Loss::of(0.3).always()],
+            FaultProfile::Reordering => vec![Delays::of(0.2, secs(2)).always()],
+            FaultProfile::LossAndReordering => {
                 vec![Loss::of(0.2).always(), Delays::of(0.2, ms(900)).always()]
             }
-            World::Partitions => vec![Partition::any().every(secs(2))],
-            World::OneCutOff => vec![Partition::one().every(secs(2))],
-            World::Kills => vec![Kill::one().every(secs(2))],
-            World::OneKill => vec![Kill::of(Target::Node(0)).between(ms(5_400), ms(5_401))],
-            World::Clocks => vec![ClockSkew::up_to_ms(1000).every(ms(300))],
+            FaultProfile::Partitions => vec![Partition::any().every(secs(2))],
+            FaultProfile::OneCutOff => vec![Partition::one().every(secs(2))],
+            FaultProfile::Kills => vec![Kill::one().every(secs(2))],
+            FaultProfile::OneKill => vec![Kill::of(Target::Node(0)).between(ms(5_400), ms(5_401))],
+            FaultProfile::Clocks => vec![ClockSkew::up_to_ms(1000).every(ms(300))],
         }
     }
 }
 
-impl fmt::Display for World {
+impl fmt::Display for FaultProfile {
     /// Writes the faults and the latency.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts: Vec<String> = self.faults().iter().map(Schedule::to_string).collect();

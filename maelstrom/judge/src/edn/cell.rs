@@ -223,7 +223,7 @@ impl Cells {
     }
 
     /// Converts an integer, a float without a fraction, or a numeric string to an integer.
-    pub fn whole(&self, cell: Cell) -> Option<i64> {
+    pub fn as_integer(&self, cell: Cell) -> Option<i64> {
         let text = self.as_name(cell).map(str::trim);
         let text = || text?.trim_start_matches(':').parse().ok();
         match self.as_other(cell) {
@@ -238,7 +238,7 @@ impl Cells {
     }
 
     /// Returns the interned string with the ID `text`.
-    pub fn named(&self, text: u32) -> &Arc<str> {
+    pub fn interned(&self, text: u32) -> &Arc<str> {
         &self.texts[text as usize]
     }
 

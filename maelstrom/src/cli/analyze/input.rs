@@ -58,7 +58,7 @@ impl Input {
         let record = source.map_or(Ok(None), RunDirectory::record);
         let record = record.map_err(|error| format!("{error:#}"))?;
         if let Some(run) = run.as_ref().filter(|run| !run.has_history()) {
-            if let RunState::BrokeOff(reason) = run.state() {
+            if let RunState::Aborted(reason) = run.state() {
                 return Err(format!(
                     "{} aborted before the first operation: {}",
                     path.display(),
@@ -206,7 +206,7 @@ fn warning_of(run: &RunDirectory) -> Option<String> {
         RunState::Running => {
             Some("the run is still in progress, so its history is incomplete".to_owned())
         }
-        RunState::BrokeOff(reason) => {
+        RunState::Aborted(reason) => {
             let first_line = reason.lines().next().unwrap_or_default();
             Some(format!("the run was aborted: {first_line}"))
         }

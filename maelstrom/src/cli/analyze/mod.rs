@@ -18,7 +18,7 @@ use crate::history;
 use crate::report::{self, MESSAGES_FILE, RunDirectory, RunResults, RunSummary};
 use crate::run::Summary;
 use crate::spec::Output;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use eddy_bench::store::{LOGS_FILE, STATES_FILE};
 
 #[derive(Args)]
@@ -130,7 +130,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         problems.extend(reports.write_results(&results, &json()));
     }
     for problem in problems {
-        say(format_args!("eddy: {problem}"));
+        eprint_line(format_args!("eddy: {problem}"));
     }
     let problems: Vec<String> = (input.warning.into_iter())
         .chain(truncation)

@@ -13,7 +13,7 @@ use crate::check::Verdict;
 use crate::run::{Finished, perform};
 use crate::seed::Seed;
 use crate::spec::{Output, TestSpec, Verbosity};
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 
 /// The options of both runs. A few seconds are enough, because the bug affects nearly every value.
 const OPTIONS: &str =
@@ -79,7 +79,7 @@ pub(super) fn run(workbench: &Workbench) -> Result<u8> {
 /// Tests one of the demo nodes and prints the results.
 fn run_node(name: &str, workbench: &Workbench) -> Result<Finished> {
     let spec = spec(name, workbench)?;
-    say(format_args!("Running {name}; this takes about 15 s …"));
+    eprint_line(format_args!("Running {name}; this takes about 15 s …"));
     let finished = perform(&spec, SEED, Verbosity::Progress)?;
     finished.print(Output::Summary);
     Ok(finished)

@@ -38,7 +38,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
         |parameters| test_of(spec, parameters).simulate(seed_of(parameters)),
     )?;
     // The Ctrl-C that closed the page must not also interrupt the final run.
-    interrupts.meet();
+    interrupts.mark_handled();
     let finished = perform(
         &test_of(spec, &last_parameters),
         seed_of(&last_parameters),

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use anyhow::{Result, bail};
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use jiff::ZonedDateTime;
 
 use super::{SHRINK_NEEDS_SIMULATION, TestCommand};
@@ -103,13 +103,13 @@ pub(super) fn run(
     }
     let first_job = &harness.jobs[0];
     if !reporting.quiet {
-        say(&harness.announcement);
+        eprint_line(&harness.announcement);
         if config.swarm {
             let search_limit = match first_job.time_limit() {
                 Some(limit) => format!("for {} s", limit.as_secs()),
                 None => first_job.seeds.to_string(),
             };
-            say(format_args!(
+            eprint_line(format_args!(
                 "Searching {search_limit}, up to the first bug."
             ));
         }

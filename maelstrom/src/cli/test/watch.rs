@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use eddy_bench::host::Interrupts;
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 
 use crate::exit::EXIT_CRASH;
 use crate::run::housekeeping::{OwnRuns, mention_large_store};
@@ -37,13 +37,13 @@ pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Resu
             let has_changed = stamp != tested_stamps[index + 1];
             if std::mem::replace(&mut changed_before[index], has_changed) && has_changed {
                 let file = &config.node_args[index];
-                say(format_args!(
+                eprint_line(format_args!(
                     "\nThe node seems to write {file}, so the change is ignored."
                 ));
                 tested_stamps[index + 1] = stamp;
             }
         }
-        say(format_args!(
+        eprint_line(format_args!(
             "\nWatching {} for changes. Press Ctrl-C to stop.",
             program.display()
         ));
@@ -62,9 +62,9 @@ pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Resu
             }
         }
         tested_stamps = latest_stamps;
-        say("\nThe program has changed.");
+        eprint_line("\nThe program has changed.");
         code = test().unwrap_or_else(|error| {
-            say(format_args!("eddy: {error:#}"));
+            eprint_line(format_args!("eddy: {error:#}"));
             EXIT_CRASH
         });
     }

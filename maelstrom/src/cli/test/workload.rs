@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use anyhow::{Result, bail};
 use eddy_bench::host::{Command, Interrupts, SupervisedHost};
-use eddy_bench::stderr::say;
+use eddy_bench::stderr::eprint_line;
 use jiff::ZonedDateTime;
 
 use super::SHRINK_NEEDS_SIMULATION;
@@ -70,11 +70,11 @@ pub(super) fn run(
     };
     let harness = Harness::choose(&[task], request, workbench)?;
     if bench.is_none() && harness.jobs[0].is_real_time_swarm() && !reporting.quiet {
-        say(&harness.announcement);
+        eprint_line(&harness.announcement);
     }
     // Only warn, because Maelstrom accepts these options and scripts that pass them must keep working.
     for problem in harness.ineffective_options() {
-        say(format_args!("warning: {problem}"));
+        eprint_line(format_args!("warning: {problem}"));
     }
     if reporting.shrink && has_seeds && harness.jobs[0].bench != Bench::Simulated {
         return Err(usage(SHRINK_NEEDS_SIMULATION));

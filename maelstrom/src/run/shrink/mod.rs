@@ -15,6 +15,6 @@ mod simulated;
 pub use real_time::by_trials;
 pub use simulated::by_replay;
 
-fn say(text: &str) {
-    eddy_bench::stderr::say(format_args!("shrinking: {text}"));
+fn print_progress(text: &str) {
+    eddy_bench::stderr::eprint_line(format_args!("shrinking: {text}"));
 }

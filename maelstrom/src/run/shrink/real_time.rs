@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::confidence::lower_bound;
-use super::say;
+use super::print_progress;
 use crate::Workbench;
 use crate::run::console::print;
 use crate::run::{Finished, perform};
@@ -56,7 +56,7 @@ pub fn by_trials(
         is_interrupted: false,
         runs: 0,
     };
-    say(&format!(
+    print_progress(&format!(
         "looking for the smallest test that fails with {}, for {seconds} s (--shrink-for): a smaller test must fail \
          in {REQUIRED_FAILURES} of {TRIALS} runs",
         Vec::from_iter(search.target_failures.iter().cloned()).join(", "),
@@ -73,7 +73,7 @@ pub fn by_trials(
                 break 'search;
             }
             let trials = search.run_trials(&candidate);
-            say(&format!("{change}: {}", trials.text()));
+            print_progress(&format!("{change}: {}", trials.text()));
             if trials.has_enough_failures() {
                 search.run_duration = trials.longest;
                 kept.push(Candidate {
@@ -115,7 +115,7 @@ fn confirm<T>(candidates: Vec<T>, mut measure: impl FnMut(&T) -> Trials) -> Opti
     candidates.into_iter().rev().find_map(|candidate| {
         let trials = measure(&candidate);
         if trials.count > 0 && trials.failed == 0 {
-            say(&trials.text());
+            print_progress(&trials.text());
             return None;
         }
         Some((candidate, trials))
@@ -192,7 +192,7 @@ impl Search {
     fn measure(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         if self.has_time_for(1) {
-            say(&format!(
+            print_progress(&format!(
                 "running the smallest test {FINAL_TRIALS} times, from other seeds"
             ));
         }

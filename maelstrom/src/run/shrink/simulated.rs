@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use eddy_bench::progress;
 
-use super::say;
+use super::print_progress;
 use crate::exit::usage;
 use crate::run::console::print;
 use crate::run::perform;
@@ -37,7 +37,7 @@ pub fn by_replay(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<b
     let is_timed_out = Cell::new(false);
     let original_size = Cell::new(None);
     if !reporting.quiet {
-        say(&format!("replaying seed {seed} with parts left out"));
+        print_progress(&format!("replaying seed {seed} with parts left out"));
     }
     let spinner = progress::counter("runs", reporting.quiet);
     let start = start(spec);

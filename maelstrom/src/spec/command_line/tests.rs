@@ -162,6 +162,6 @@ fn command_begins_with_the_program_that_was_started() {
         ("./my bank", "'./my bank'"),
         ("", "eddy"),
     ] {
-        assert_eq!(program_called(path), program);
+        assert_eq!(display_name_for(path), program);
     }
 }

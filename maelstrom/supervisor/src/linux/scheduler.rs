@@ -91,7 +91,7 @@ impl Guest {
                     self.schedule.random_ratio(1, PREEMPTION_ODDS),
                 ),
             };
-            self.allow_shortcuts(is_alone);
+            self.reset_fast_paths(is_alone);
             self.run_thread(id, resume, yields_at_write)?;
         }
         Ok(())

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use glomers::NodeId;
-use raft::{Admission, LogEnd, Participant, Purpose, Report, Standing};
+use raft::{Admission, AdmissionState, LogEnd, Participant, Purpose, Report};
 
 use super::{Elector, Role};
 use crate::Term;
@@ -11,7 +11,7 @@ use crate::hardened::message::{Message, Packet};
 
 impl Elector {
     /// Creates the admission filter for a newly created node.
-    pub(crate) fn admission(&self, stored: Option<Standing>, seed: u64) -> Admission<Self> {
+    pub(crate) fn admission(&self, stored: Option<AdmissionState>, seed: u64) -> Admission<Self> {
         let (id, interval) = (self.id.clone(), self.timing.retry_interval);
         Admission::new(self, id, &self.nodes, stored, seed, interval)
     }

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use glomers::NodeId;
 use raft::{
-    Admission, Envelope, Index, Outbound, Output as Work, Packet, Raft, ReadId, Record, Rpc,
-    Standing, Status, Term,
+    Admission, AdmissionState, Envelope, Index, Outbound, Output as Work, Packet, Raft, ReadId,
+    Record, Rpc, Status, Term,
 };
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
@@ -101,14 +101,14 @@ impl Group {
         &self.raft
     }
 
-    pub(super) fn standing(&self) -> &Standing {
-        self.admission.standing()
+    pub(super) fn admission_state(&self) -> &AdmissionState {
+        self.admission.state()
     }
 
     /// Returns whether this replica is a voter. A replica that has lost its disk does not count as a voter until it
     /// is readmitted.
     pub(super) fn is_member(&self) -> bool {
-        self.raft.is_member() && self.standing().status != Status::Recovering
+        self.raft.is_member() && self.admission_state().status != Status::Recovering
     }
 
     /// Changes which nodes should hold the shard, the preferred ones first.
@@ -197,8 +197,8 @@ impl Group {
         if !std::mem::take(&mut self.has_input) {
             return Ok(None);
         }
-        if let Some(remark) = self.admission.take_remark() {
-            log(&format!("shard {}: {remark}", self.id));
+        if let Some(log_message) = self.admission.take_log_message() {
+            log(&format!("shard {}: {log_message}", self.id));
         }
         if let Some(snapshot) = self.raft.snapshot_to_provide() {
             let data = self.with_archived_records(&snapshot.data, archive)?;

@@ -18,8 +18,8 @@ use std::time::Duration;
 
 use glomers::prelude::*;
 use raft::{
-    Config, Disk, Envelope, Outbound, Output as Work, Packet, Persistent, Raft, ReadId, Rpc,
-    Standing, Wal,
+    AdmissionState, Config, Disk, Envelope, Outbound, Output as Work, Packet, Persistent, Raft,
+    ReadId, Rpc, Wal,
 };
 use rand::RngExt;
 use tokio::sync::{Notify, oneshot};
@@ -130,8 +130,8 @@ impl Groups {
             let is_initial_replica = initial_replicas.iter().any(|node| **node == *cx.id());
             let persistent = recovered.remove(&shard);
             if is_initial_replica || persistent.is_some() {
-                let standing = wal.standing(shard).cloned();
-                groups.add(cx, shard, persistent.unwrap_or_default(), standing);
+                let admission_state = wal.admission_state(shard).cloned();
+                groups.add(cx, shard, persistent.unwrap_or_default(), admission_state);
             }
         }
         groups.wal.set(Some(wal));
@@ -144,7 +144,7 @@ impl Groups {
         cx: &Context,
         shard: ShardId,
         persistent: Persistent<Command>,
-        standing: Option<Standing>,
+        admission_state: Option<AdmissionState>,
     ) {
         let Some(initial_replicas) = self.initial_replicas.get(&shard) else {
             return;
@@ -155,7 +155,7 @@ impl Groups {
             ..Config::default()
         };
         let raft = Raft::new(id, initial_replicas, config, seed, persistent);
-        let admission = raft.admission(standing, seed);
+        let admission = raft.admission(admission_state, seed);
         let joined = self.joined.borrow();
         let ranking = joined.as_ref().and_then(|joined| {
             let mut rankings = self.placement.rankings(joined);
@@ -304,7 +304,7 @@ impl Groups {
         let mut messages = Vec::new();
         for (shard, work) in work {
             let group = groups.get_mut(shard).expect("groups do not leave a node");
-            wal.store_standing(*shard, group.standing());
+            wal.store_admission_state(*shard, group.admission_state());
             messages.push((*shard, group.take_messages(work)));
         }
         messages

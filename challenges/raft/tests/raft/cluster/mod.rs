@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use glomers::NodeId;
 use raft::{
-    Admission, Command, Config, Index, LogEnd, Note, Outbound, Output, Packet, Persistent, Raft,
-    Record, Standing, Status,
+    Admission, AdmissionState, Command, Config, Index, LogEnd, Note, Outbound, Output, Packet,
+    Persistent, Raft, Record, Status,
 };
 use serde::{Deserialize, Serialize};
 
@@ -48,9 +48,9 @@ pub struct Server {
     /// `None` in a cluster without admission.
     pub admission: Option<Admission<Raft<Op>>>,
     /// The admission state on its disk.
-    standing: Option<Standing>,
+    admission_state: Option<AdmissionState>,
     /// The admission state that is being written, and the messages that wait for the write.
-    pending_write: (Option<Standing>, Vec<Outbound<Packet<Op>>>),
+    pending_write: (Option<AdmissionState>, Vec<Outbound<Packet<Op>>>),
     /// Time on its own clock.
     pub now: Duration,
     /// Names of the applied commands, and the index of the last applied entry.
@@ -74,13 +74,19 @@ pub struct Cluster {
 impl Server {
     /// Returns whether the server's stored admission state marks it as admitted.
     pub fn is_admitted(&self) -> bool {
-        let status = self.standing.as_ref().map(|standing| &standing.status);
+        let status = self
+            .admission_state
+            .as_ref()
+            .map(|admission_state| &admission_state.status);
         matches!(status, Some(Status::Member { .. }))
     }
 
     /// Returns whether the server is admitted and has all entries that its earlier disk may have had.
     pub fn is_repaired(&self) -> bool {
-        let status = self.standing.as_ref().map(|standing| &standing.status);
+        let status = self
+            .admission_state
+            .as_ref()
+            .map(|admission_state| &admission_state.status);
         let log = self.stored().log;
         let (term, index) = (log.last_term(), log.last_index());
         matches!(status, Some(Status::Member { floor, .. }) if floor.log <= LogEnd { term, index })
@@ -103,7 +109,7 @@ impl Cluster {
             disk: Vec::new(),
             writing: None,
             admission: None,
-            standing: None,
+            admission_state: None,
             pending_write: (None, Vec::new()),
             now: Duration::ZERO,
             state: Vec::new(),
@@ -138,7 +144,7 @@ impl Cluster {
     pub fn lose_disk(&mut self, i: usize) {
         self.crash(i, false);
         self.servers[i].disk.clear();
-        self.servers[i].standing = None;
+        self.servers[i].admission_state = None;
     }
 
     /// Starts a server from the contents of its disk.
@@ -150,7 +156,7 @@ impl Cluster {
         let (id, config) = (self.names[i].clone(), self.config.clone());
         let first_voters = &self.names[..self.first_voters];
         let raft = Raft::new(id, first_voters, config, seed, persistent);
-        let admission = || raft.admission(server.standing.clone(), seed);
+        let admission = || raft.admission(server.admission_state.clone(), seed);
         server.admission = self.has_admission.then(admission);
         server.raft = Some(raft);
         server.now = Duration::ZERO;
@@ -164,7 +170,7 @@ impl Cluster {
         server.raft = None;
         if let (Some(output), true) = (server.writing.take(), is_written) {
             server.disk.extend(output.records);
-            server.standing = server.pending_write.0.take();
+            server.admission_state = server.pending_write.0.take();
         }
     }
 
@@ -215,10 +221,7 @@ impl Cluster {
             let output = raft.output();
             let messages = output.messages.clone();
             server.pending_write = match &mut server.admission {
-                Some(admission) => (
-                    Some(admission.standing().clone()),
-                    admission.output(messages),
-                ),
+                Some(admission) => (Some(admission.state().clone()), admission.output(messages)),
                 None => (None, without_notes(messages)),
             };
             server.writing = Some(output);
@@ -259,8 +262,8 @@ impl Cluster {
             return Output::default();
         };
         self.servers[i].disk.extend(output.records.iter().cloned());
-        let (standing, messages) = std::mem::take(&mut self.servers[i].pending_write);
-        self.servers[i].standing = standing;
+        let (admission_state, messages) = std::mem::take(&mut self.servers[i].pending_write);
+        self.servers[i].admission_state = admission_state;
         self.send(i, messages);
         let server = &mut self.servers[i];
         if let Some(snapshot) = &output.snapshot {

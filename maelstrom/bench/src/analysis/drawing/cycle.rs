@@ -18,7 +18,11 @@ pub(super) fn draw(transactions: &[Transaction], title: &str, layout: Layout) ->
         }
         for number in 0..transactions.len() {
             let is_last = number + 1 == transactions.len();
-            let tone = if is_last { Tone::Wrong } else { Tone::Holds };
+            let tone = if is_last {
+                Tone::Wrong
+            } else {
+                Tone::Established
+            };
             pen.event(number, tone, |pen| plan.arrow(pen, number));
         }
     })
@@ -99,7 +103,7 @@ impl<'a> CycleLayout<'a> {
             let y = card.from.y + HEADER_HEIGHT + self.row * (number as f64 + 0.5);
             let [from, to] = [card.from.x + 7.0, card.to.x - 7.0];
             for &event in &part.events {
-                pen.event(event, Tone::Holds, |pen| {
+                pen.event(event, Tone::Established, |pen| {
                     let half_size = self.row / 2.0 - 3.0;
                     pen.rect("span", (from, y - half_size), (to, y + half_size), 6.0);
                 });

@@ -46,7 +46,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
                     });
                     let class = match (cell.text.is_empty(), cell.tone) {
                         (true, _) => "cell",
-                        (false, Tone::Holds) => "cell cell-holds",
+                        (false, Tone::Established) => "cell cell-holds",
                         (false, Tone::Wrong) => "cell cell-wrong",
                         (false, Tone::Missing) => "cell cell-missing",
                         (false, _) => "cell cell-plain",

@@ -69,7 +69,7 @@ pub(super) fn wrap(text: &str, size: f64, width_max: f64) -> Vec<String> {
 fn class(tone: Tone) -> &'static str {
     match tone {
         Tone::Plain => "plain",
-        Tone::Holds => "holds",
+        Tone::Established => "holds",
         Tone::Past => "past",
         Tone::Wrong => "wrong",
         Tone::Missing => "missing",

@@ -292,7 +292,7 @@ impl Cause {
             let message = &records.table.rows[row];
             match message.fate? {
                 Fate::Partitioned | Fate::Lost => Some(Intervention::Deliver(message.id)),
-                Fate::ReceiverDown => records.culprit(message).map(remove),
+                Fate::ReceiverDown => records.fault_that_dropped(message).map(remove),
                 Fate::Received | Fate::Duplicated => None,
             }
         };

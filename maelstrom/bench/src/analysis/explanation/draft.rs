@@ -84,17 +84,24 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds a mark on the lane of `node` that starts at the time of `event`.
-    pub fn note(&mut self, event: usize, shape: Shape, tone: Tone, label: &str, node: &str) {
+    pub fn mark_on_lane(
+        &mut self,
+        event: usize,
+        shape: Shape,
+        tone: Tone,
+        label: &str,
+        node: &str,
+    ) {
         let time = (self.events[event].at, None);
         self.mark((event, tone, label), shape, [node; 2], time);
     }
 
     /// Ends all spans on the lane of `node` at time `at`.
-    pub fn end_states(&mut self, node: &str, at: Duration) {
+    pub fn close_spans(&mut self, node: &str, at: Duration) {
         let lane = self.lane(node);
         let marks = self.timeline.marks.iter_mut();
-        let states = marks.filter(|mark| mark.shape == Shape::Span && mark.lanes[0] == lane);
-        states.for_each(|state| state.to = Some(at));
+        let spans = marks.filter(|mark| mark.shape == Shape::Span && mark.lanes[0] == lane);
+        spans.for_each(|span| span.to = Some(at));
     }
 
     /// Adds a message between servers. The event has the time of arrival, or the time of sending if it never arrived.
@@ -216,8 +223,8 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds the fault that dropped a message, and returns that fault.
-    pub fn culprit(&mut self, message: &MessageRow) -> Option<&'a FaultInterval> {
-        let fault = self.records.culprit(message)?;
+    pub fn add_fault_that_dropped(&mut self, message: &MessageRow) -> Option<&'a FaultInterval> {
+        let fault = self.records.fault_that_dropped(message)?;
         self.fault(fault, Some(self.records.table.ends(message)));
         Some(fault)
     }

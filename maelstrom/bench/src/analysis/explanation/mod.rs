@@ -32,7 +32,7 @@ pub use crate::check::explanation::picture::{
     Cell, Grid, GridRow, Mark, Part, Picture, Shape, Timeline, Tone, Transaction,
 };
 pub use crate::check::explanation::{Event, Evidence, Explanation, Record};
-pub use crate::values::{Facts, ValueFields, element, entry};
+pub use crate::values::{ValueFields, ValueKind, element, entry};
 pub use experiment::Replay;
 pub use phrases::value_in_words;
 pub use spread::{Receipt, Spread};
@@ -143,7 +143,7 @@ impl Explanation {
 /// values that reached every node, and values that cannot be traced in the messages.
 pub fn paths(history: &History, table: &MessageTable, values: &[Value]) -> Vec<String> {
     let values: Vec<String> = values.iter().filter_map(element).collect();
-    let find_fields = || ValueFields::learn(history, table, Facts::Elements, &values);
+    let find_fields = || ValueFields::learn(history, table, ValueKind::Elements, &values);
     let fields = (!values.is_empty()).then(find_fields).flatten();
     let Some(fields) = fields.filter(ValueFields::are_known) else {
         return Vec::new();

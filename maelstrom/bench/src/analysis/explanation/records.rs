@@ -266,7 +266,7 @@ impl<'a> Records<'a> {
 
     /// Returns the fault that dropped a message. The fault must match the message's fate, and must have been active
     /// while the message was in flight.
-    pub fn culprit(&self, message: &MessageRow) -> Option<&FaultInterval> {
+    pub fn fault_that_dropped(&self, message: &MessageRow) -> Option<&FaultInterval> {
         let kind = match message.fate? {
             Fate::Partitioned => "partition",
             Fate::Lost => "loss",

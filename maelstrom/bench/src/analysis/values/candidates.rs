@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::encoding::{SEPARATOR, append_text, text};
-use super::{Facts, Field, ValueFields};
+use super::{Field, ValueFields, ValueKind};
 
 /// The maximum length of an array that may be an entry of a store, such as `["w", 3, 7]`.
 const TUPLE_MAX: usize = 5;
@@ -30,7 +30,7 @@ impl ValueFields<'_> {
     }
 
     fn collect(&self, value: &Json, path: &str, visit: Visitor<'_>) {
-        let is_element = self.facts == Facts::Elements;
+        let is_element = self.value_kind == ValueKind::Elements;
         if !is_element {
             collect_entries(value, path, visit);
         }

@@ -36,7 +36,7 @@ const PROBES_MAX: usize = 24;
 
 /// The kind of value to trace through the messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Facts {
+pub enum ValueKind {
     /// The elements of a set: a number or a string in any field.
     Elements,
     /// The entries of a store: a key and its value side by side.
@@ -51,7 +51,7 @@ type Occurrences = BTreeMap<String, Vec<(usize, Field)>>;
 
 /// The message fields that hold values, and the occurrences of selected values in the messages between servers.
 pub struct ValueFields<'a> {
-    facts: Facts,
+    value_kind: ValueKind,
     pub(super) table: &'a MessageTable,
     /// Every value that clients sent, as text.
     client_values: BTreeMap<String, Origins>,
@@ -70,26 +70,26 @@ impl<'a> ValueFields<'a> {
     pub fn learn(
         history: &History,
         table: &'a MessageTable,
-        facts: Facts,
+        value_kind: ValueKind,
         values: &[String],
     ) -> Option<ValueFields<'a>> {
-        let client_values = client_values(history, table, facts, table.rows.len());
-        ValueFields::learn_until(table, table.rows.len(), facts, client_values, values)
+        let client_values = client_values(history, table, value_kind, table.rows.len());
+        ValueFields::learn_until(table, table.rows.len(), value_kind, client_values, values)
     }
 
     /// Finds the fields that hold set elements in the rows before `end`, without using a history. Returns `None` in the
     /// same case as [`learn`](ValueFields::learn).
     pub(super) fn of_set(table: &'a MessageTable, end: usize) -> Option<ValueFields<'a>> {
-        let client_values = client_values(&History::default(), table, Facts::Elements, end);
+        let client_values = client_values(&History::default(), table, ValueKind::Elements, end);
         let step = client_values.len().div_ceil(SET_SAMPLE).max(1);
         let sample: Vec<String> = client_values.keys().step_by(step).cloned().collect();
-        ValueFields::learn_until(table, end, Facts::Elements, client_values, &sample)
+        ValueFields::learn_until(table, end, ValueKind::Elements, client_values, &sample)
     }
 
     fn learn_until(
         table: &'a MessageTable,
         end: usize,
-        facts: Facts,
+        value_kind: ValueKind,
         client_values: BTreeMap<String, Origins>,
         values: &[String],
     ) -> Option<ValueFields<'a>> {
@@ -101,7 +101,7 @@ impl<'a> ValueFields<'a> {
             return None;
         }
         let mut fields = ValueFields {
-            facts,
+            value_kind,
             table,
             client_values,
             occurrences: BTreeMap::new(),
@@ -273,19 +273,19 @@ mod tests {
     fn trusted_paths_and_rows(
         operations: &str,
         log: &[&str],
-        facts: Facts,
+        value_kind: ValueKind,
         wanted: &str,
     ) -> (Vec<String>, Vec<usize>) {
         let log = [&REQUESTS[..], log].concat().join("\n") + "\n";
         let table = MessageTable::read(log.as_bytes()).unwrap();
         let wanted = [wanted.to_owned()];
-        let fields = ValueFields::learn(&history(operations), &table, facts, &wanted).unwrap();
+        let fields = ValueFields::learn(&history(operations), &table, value_kind, &wanted).unwrap();
         let paths = fields.trusted.iter().map(|(_, path)| path.clone());
         (paths.collect(), fields.rows_with(&wanted[0]))
     }
 
     fn fields_of(log: &[&str], value: i64) -> Vec<String> {
-        trusted_paths_and_rows(OPERATIONS, log, Facts::Elements, &value.to_string()).0
+        trusted_paths_and_rows(OPERATIONS, log, ValueKind::Elements, &value.to_string()).0
     }
 
     #[test]
@@ -307,7 +307,7 @@ mod tests {
         ];
         let operations = "0 invoke write [3 7]\n1 invoke cas [4 [7 8]]";
         let wanted = entry(&3.into(), &7.into()).unwrap();
-        let (paths, rows) = trusted_paths_and_rows(operations, &log, Facts::Entries, &wanted);
+        let (paths, rows) = trusted_paths_and_rows(operations, &log, ValueKind::Entries, &wanted);
         assert_eq!(rows, [2, 3]);
         assert_eq!(paths, [".entry.key.value", ".all{}"]);
     }

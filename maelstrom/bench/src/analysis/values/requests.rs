@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Facts;
+use super::ValueKind;
 use super::encoding::{element, entry, text};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
@@ -12,14 +12,14 @@ use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 pub(in crate::analysis) type Origins = BTreeMap<usize, i64>;
 
 /// Returns the elements or entries that a request adds or sets.
-fn added_values(facts: Facts, request: &Operation) -> Vec<String> {
+fn added_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {
     let (f, value) = (&*request.f, &request.value);
     let entry_of = |step: &Value| match step.as_seq()? {
         [name, key, value] if name.as_keyword() != Some("r") => entry(key, value),
         _ => None,
     };
     let single_value = match (f, value.as_seq()) {
-        _ if facts == Facts::Elements => element(value),
+        _ if value_kind == ValueKind::Elements => element(value),
         ("txn" | "send", Some(steps)) => return steps.iter().filter_map(entry_of).collect(),
         ("write", Some([key, value])) => entry(key, value),
         ("cas", Some([key, change])) => change
@@ -45,7 +45,7 @@ fn added_by_message(table: &MessageTable, row: &MessageRow) -> Option<String> {
 pub(super) fn client_values(
     history: &History,
     table: &MessageTable,
-    facts: Facts,
+    value_kind: ValueKind,
     end: usize,
 ) -> BTreeMap<String, Origins> {
     let mut client_values: BTreeMap<String, Origins> = BTreeMap::new();
@@ -55,8 +55,10 @@ pub(super) fn client_values(
             continue;
         };
         let values = match row.operation.and_then(|index| history.get(index)) {
-            Some(request) if request.kind == Kind::Invoke => added_values(facts, request),
-            None if facts == Facts::Elements => Vec::from_iter(added_by_message(table, row)),
+            Some(request) if request.kind == Kind::Invoke => added_values(value_kind, request),
+            None if value_kind == ValueKind::Elements => {
+                Vec::from_iter(added_by_message(table, row))
+            }
             _ => Vec::new(),
         };
         for value in values {

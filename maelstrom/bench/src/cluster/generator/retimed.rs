@@ -37,7 +37,7 @@ impl Generator for Retimed {
             return Next::Wait(None);
         }
         let next = self.inner.next(&mut Turn {
-            now: self.clock.shown_at(turn.now),
+            now: self.clock.reading_at(turn.now),
             threads: turn.threads,
             rng: turn.rng,
         });

@@ -27,7 +27,7 @@ pub(super) struct ManualFaults {
 
 impl ManualFaults {
     /// Executes a command that starts or ends a fault. Ignores all other commands.
-    pub(super) fn follow(
+    pub(super) fn execute(
         &mut self,
         command: &Command,
         cx: &mut FaultContext<'_>,
@@ -180,15 +180,15 @@ const RANDOM_FAULTS: [(&str, &str); 4] = [
     ("loss", "stop-loss"),
 ];
 
-/// Stops the active fault, if any, and starts `fault` in its place unless `share` is 0.
+/// Stops the active fault, if any, and starts `fault` in its place unless `probability` is 0.
 fn replace(
     slot: &mut Option<Box<dyn Fault>>,
-    share: f64,
+    probability: f64,
     fault: impl Fault + 'static,
     cx: &mut FaultContext<'_>,
 ) -> Vec<FaultRecord> {
     let mut records = Vec::from_iter(slot.take().map(|mut earlier| earlier.stop(cx)));
-    if share > 0.0 {
+    if probability > 0.0 {
         records.push(slot.insert(Box::new(fault)).start(cx));
     }
     records

@@ -326,12 +326,12 @@ impl Nemesis {
     }
 
     /// Executes a command that starts or ends a fault. Ignores all other commands.
-    pub(crate) fn follow(
+    pub(crate) fn execute(
         &mut self,
         command: &Command,
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
-        self.manual.follow(command, cx)
+        self.manual.execute(command, cx)
     }
 
     /// Takes over the faults that were active at the end of `history`, as if they had been started manually.

@@ -12,7 +12,7 @@ pub struct Timing {
     /// The index of its invocation.
     pub index: usize,
     /// The time of its invocation, in seconds.
-    pub begun: f64,
+    pub start_secs: f64,
     /// How long it took.
     pub latency_ms: f64,
     /// How it ended.
@@ -22,12 +22,16 @@ pub struct Timing {
 /// Returns the completed operations, grouped by function and in invocation order.
 pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
     let mut by_f: BTreeMap<&str, Vec<Timing>> = BTreeMap::new();
-    for (begun, ended) in history.pairs().filter_map(|(op, end)| Some((op, end?))) {
-        by_f.entry(&begun.f).or_default().push(Timing {
-            index: begun.index,
-            begun: begun.time.as_secs_f64(),
-            latency_ms: ended.time.saturating_sub(begun.time).as_secs_f64() * 1000.0,
-            outcome: ended.kind,
+    for (invocation, completion) in history.pairs().filter_map(|(op, end)| Some((op, end?))) {
+        by_f.entry(&invocation.f).or_default().push(Timing {
+            index: invocation.index,
+            start_secs: invocation.time.as_secs_f64(),
+            latency_ms: completion
+                .time
+                .saturating_sub(invocation.time)
+                .as_secs_f64()
+                * 1000.0,
+            outcome: completion.kind,
         });
     }
     by_f

@@ -36,7 +36,7 @@ impl Run<'_> {
         // Use a new random stream for each attack, so that a restarted adversary does not repeat its rounds.
         let stream = format!("attack {}", self.attack_count);
         self.attack_count += 1;
-        let seeds = [self.plan.seed, self.plan.adversary_dice].map(|seed| seed.derive(&stream));
+        let seeds = [self.plan.seed, self.plan.adversary_seed].map(|seed| seed.derive(&stream));
         let moves = std::mem::take(&mut self.plan.moves);
         self.attack = Some(Attack::new(adversary, seeds, moves, self.now()));
         Ok(())

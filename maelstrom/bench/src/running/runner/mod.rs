@@ -74,7 +74,7 @@ pub use warnings::{Warning, WarningKind};
 /// The run aborts if a node fails to initialize, if a node exits, or if the user interrupts it. [`Outcome::failure`]
 /// then holds the reason, and the outcome still contains everything recorded so far.
 pub fn run(plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outcome {
-    at_once(run_on(plan, host, observer))
+    poll_once(run_on(plan, host, observer))
 }
 
 /// Performs a run as [`run`] does. It is suspended while the host's [`poll_wait`](Host::poll_wait) is pending.
@@ -100,7 +100,7 @@ pub(crate) async fn run_on(
 /// # Panics
 ///
 /// Panics if the host is pending.
-pub(crate) fn at_once<T>(run: impl Future<Output = T>) -> T {
+pub(crate) fn poll_once<T>(run: impl Future<Output = T>) -> T {
     let mut cx = task::Context::from_waker(task::Waker::noop());
     match pin!(run).poll(&mut cx) {
         Poll::Ready(output) => output,

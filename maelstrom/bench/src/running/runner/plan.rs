@@ -48,7 +48,7 @@ pub struct Plan {
     /// The moves that the adversary, if there is one, may make.
     pub moves: Moves,
     /// The seed of the adversary's choices within a round, such as which messages it delivers late.
-    pub adversary_dice: Seed,
+    pub adversary_seed: Seed,
     /// The start of an earlier run, if this run resumes from it.
     pub prefix: Option<RecordedPrefix>,
     /// The source of commands, if the run follows any.
@@ -96,7 +96,7 @@ impl Plan {
             faults: Rc::default(),
             nemesis: Nemesis::default(),
             moves: Moves::default(),
-            adversary_dice: seed,
+            adversary_seed: seed,
             prefix: None,
             steering: None,
             services: ServiceOptions::default(),

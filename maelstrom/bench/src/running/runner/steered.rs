@@ -217,7 +217,7 @@ impl Run<'_> {
                     messages.release_all();
                 }
             }
-            _ => return self.with_faults(|nemesis, cx| nemesis.follow(command, cx)),
+            _ => return self.with_faults(|nemesis, cx| nemesis.execute(command, cx)),
         }
         Ok(())
     }

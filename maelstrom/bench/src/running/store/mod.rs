@@ -89,7 +89,7 @@ pub enum RunState {
     /// The run has results.
     Finished,
     /// The run aborted for this reason.
-    BrokeOff(String),
+    Aborted(String),
     /// The run's process ended without results, because it was killed or the disk was full.
     Died,
 }

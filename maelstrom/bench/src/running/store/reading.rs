@@ -138,10 +138,10 @@ impl RunDirectory {
             return RunState::Finished;
         }
         if let Ok(reason) = self.read(FAILURE) {
-            return RunState::BrokeOff(reason.trim_end().to_owned());
+            return RunState::Aborted(reason.trim_end().to_owned());
         }
         if let Some(failure) = self.maelstrom_failure() {
-            return RunState::BrokeOff(failure.to_string());
+            return RunState::Aborted(failure.to_string());
         }
         let is_running = match File::open(self.file(RECORD)) {
             Ok(record) => files::is_locked(&record),
@@ -159,11 +159,11 @@ impl RunDirectory {
     /// [`operation_count`](RunDirectory::operation_count).
     pub fn is_cut_off(&self) -> bool {
         if !self.file(RECORD).is_file() {
-            return matches!(self.state(), RunState::BrokeOff(_));
+            return matches!(self.state(), RunState::Aborted(_));
         }
         match (self.results_json(), self.state()) {
             (Some(results), _) => results["interrupted"] == true,
-            (None, RunState::Running | RunState::BrokeOff(_)) => true,
+            (None, RunState::Running | RunState::Aborted(_)) => true,
             (None, RunState::Finished | RunState::Died) => match self.results_edn() {
                 Some(results) => results.get("interrupted") == Some(&Value::Bool(true)),
                 None => !self.histories_agree(),

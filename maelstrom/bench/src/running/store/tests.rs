@@ -73,7 +73,7 @@ fn stream_to_a_full_disk_returns_the_error_when_it_finishes() {
 }
 
 #[test]
-fn run_is_running_while_its_directory_is_held_and_died_afterwards() {
+fn state_is_running_while_directory_is_held_and_dead_after_drop() {
     let (_temp_dir, mut run) = directory();
     assert_eq!(run.state(), RunState::Died, "nothing began");
     run.begin(&record()).unwrap();
@@ -84,7 +84,7 @@ fn run_is_running_while_its_directory_is_held_and_died_afterwards() {
     assert_eq!(other.record().unwrap(), Some(expected_record(&other)));
     other.write_failure("Node n0 exited").unwrap();
     let reason = "Node n0 exited".to_owned();
-    assert_eq!(other.state(), RunState::BrokeOff(reason));
+    assert_eq!(other.state(), RunState::Aborted(reason));
 
     let history = history(ECHO);
     let results = check::check(&history, &Echo, &Settings::of_history(&Echo), None);
@@ -301,7 +301,7 @@ fn aborted_maelstrom_run_has_the_reason_from_its_log() {
     )
     .unwrap();
     let reason = "Node n0 crashed with exit status 1.\n\nTraceback: no such file";
-    assert_eq!(run.state(), RunState::BrokeOff(reason.to_owned()));
+    assert_eq!(run.state(), RunState::Aborted(reason.to_owned()));
 }
 
 #[test]
@@ -328,7 +328,7 @@ fn history_is_cut_off_if_a_full_disk_left_no_results() {
 }
 
 #[test]
-fn history_of_maelstrom_is_cut_off_if_a_node_crashed() {
+fn maelstrom_history_is_truncated_if_a_node_crashed() {
     let temp_dir = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(temp_dir.path());
     let crash = "jepsen.core: Test crashed!\nNode n0 crashed with exit status 1.\n";
@@ -341,7 +341,7 @@ fn history_of_maelstrom_is_cut_off_if_a_node_crashed() {
 }
 
 #[test]
-fn run_of_maelstrom_is_running_while_its_log_is_recent() {
+fn maelstrom_run_counts_as_running_while_its_log_is_recent() {
     let temp_dir = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(temp_dir.path());
     fs::write(run.file("jepsen.log"), MAELSTROM_LOG_START).unwrap();

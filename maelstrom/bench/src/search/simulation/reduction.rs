@@ -88,7 +88,7 @@ impl Reduction {
         plan.kept_operations = self.operations.clone();
         plan.nemesis = std::mem::take(&mut plan.nemesis).keep(self.faults.clone());
         plan.moves = Moves::new(self.moves.clone());
-        plan.adversary_dice = self.seed_of_nodes(plan.seed);
+        plan.adversary_seed = self.seed_of_nodes(plan.seed);
         plan.faults.borrow_mut().keep(self.messages.clone());
         if let Some(intervention) = self.intervention {
             plan.faults.borrow_mut().intervene(intervention);

@@ -71,7 +71,7 @@ pub fn judge<M: Model<Op: PartialEq>>(
     match search(model, &calls, equal, should_continue) {
         Found::Order(order) => Answer::Order(order),
         Found::Stuck { call, states } => Answer::Contradiction {
-            calls: minimal_contradiction(model, &calls, call, equal),
+            calls: minimal_counterexample(model, &calls, call, equal),
             stuck: call,
             states,
         },
@@ -81,7 +81,7 @@ pub fn judge<M: Model<Op: PartialEq>>(
 
 /// Returns a small set of calls that proves that the history up to the return of `stuck` is not
 /// linearizable, in invocation order.
-fn minimal_contradiction<M: Model>(
+fn minimal_counterexample<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
     stuck: usize,
@@ -138,7 +138,7 @@ fn minimal_contradiction<M: Model>(
     }
     let mut is_out_of_budget = false;
     let is_needed = |&call: &usize| call == stuck;
-    without_needless(needed, is_needed, |kept| {
+    minimize(needed, is_needed, |kept| {
         let (is_contradictory, should_continue) =
             (!is_out_of_budget).then(|| is_contradictory(&kept))?;
         is_out_of_budget = !is_contradictory && !should_continue;
@@ -149,7 +149,7 @@ fn minimal_contradiction<M: Model>(
 /// Minimizes `items` by removing chunks, starting with half of the items. Items for which
 /// `is_needed` is true are never removed. `try_subset` returns `None` to reject a smaller list, and
 /// accepts it by returning that list or a subset of it.
-pub(crate) fn without_needless<T: Clone>(
+pub(crate) fn minimize<T: Clone>(
     mut items: Vec<T>,
     is_needed: impl Fn(&T) -> bool,
     mut try_subset: impl FnMut(Vec<T>) -> Option<Vec<T>>,

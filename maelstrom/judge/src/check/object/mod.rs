@@ -130,7 +130,7 @@ mod search;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use answer::without_needless;
+pub(crate) use answer::minimize;
 pub use answer::{Answer, judge};
 pub use judgement::Judgement;
 pub use recorder::{Event, Recorder};

@@ -25,7 +25,7 @@ pub(super) fn withhold_if_ambiguous(
     });
     let (remarks, open_questions): (Vec<_>, Vec<_>) = (questions.iter())
         .partition(|question| question.impact == Impact::Remark || verdict == Verdict::Unknown);
-    let name = |question: &Question| transcript.cells.named(question.name);
+    let name = |question: &Question| transcript.cells.interned(question.name);
     let condition = |it: &Question| format!("if the field {:?} {}", name(it), it.meaning.effect);
     let ignore_option = |question: &Question| option("field", "ignore", name(question));
     let unresolved = match open_questions[..] {

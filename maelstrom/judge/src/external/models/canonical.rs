@@ -168,7 +168,7 @@ impl OperationSplitter<'_> {
 
     /// Returns the sum after an increment, if increments return sums in this file.
     fn sum(&self, answer: Cell, argument: Cell) -> Option<Cell> {
-        let sum = self.transcript.cells.whole(answer)?;
+        let sum = self.transcript.cells.as_integer(answer)?;
         Cell::int(match self.survey.returns_sums? {
             Sum::After => sum,
             Sum::Before => sum.saturating_add(argument.as_int().unwrap_or(1)),

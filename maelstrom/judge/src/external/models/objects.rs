@@ -77,7 +77,7 @@ impl Pair<'_> {
             value.as_name().is_none_or(|name| name.len() > 1)
                 && transcript.answer_kind(&value).is_some()
         };
-        self.invocation.is_whole
+        self.invocation.has_single_value
             && (self.role == Role::Query || self.role == Role::Lock && is_flag())
     }
 }
@@ -116,7 +116,7 @@ impl Pairing {
         }
         let choices = (0..).zip(function_cache).filter_map(|(name, function)| {
             let (name, meaning) = (
-                transcript.cells.named(name),
+                transcript.cells.interned(name),
                 model.functions[usize::from(function?)].name,
             );
             (**name != *meaning).then(|| Choice::inferred(option("operation", meaning, name)))
@@ -333,7 +333,7 @@ fn function_of(
     transcript: &Transcript,
     model: &NamedModel,
 ) -> Result<u8, Box<dyn Analysis>> {
-    let name = transcript.cells.named(entry.function);
+    let name = transcript.cells.interned(entry.function);
     let Some(function) = find(model.functions, name) else {
         let names: Vec<&str> = model
             .functions

@@ -132,7 +132,7 @@ impl<'t> Column<'t> {
                 impact
             }
         };
-        let name = self.transcript.cells.named(self.name);
+        let name = self.transcript.cells.interned(self.name);
         if self.transcript.dialect.field(name) == Some(Field::Label) {
             key()
         } else if self
@@ -174,7 +174,7 @@ impl<'t> Column<'t> {
         objects: impl Fn() -> Option<&'t Objects<'t>>,
     ) -> Option<Question> {
         let (meaning, impact) = self.meaning(options)?;
-        let name = self.transcript.cells.named(self.name);
+        let name = self.transcript.cells.interned(self.name);
         let mut question = Question {
             name: self.name,
             meaning,
@@ -246,7 +246,7 @@ impl<'t> Column<'t> {
         let cells = &self.transcript.cells;
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
         let lacks_response = |(invocation, completion): (&Entry, &Entry)| {
-            if !completion.is_whole {
+            if !completion.has_single_value {
                 !self.has(invocation)
                     && (completion.value.is_nothing()
                         || cells.are_equal(completion.value, invocation.value))
@@ -342,7 +342,7 @@ impl<'t> Column<'t> {
     /// Returns the role of an entry's function, or `None` for transactions and logs.
     fn role(&self, entry: &Entry) -> Option<Role> {
         let functions = self.model.functions;
-        Some(functions[find(functions, self.transcript.cells.named(entry.function))?].role)
+        Some(functions[find(functions, self.transcript.cells.interned(entry.function))?].role)
     }
 
     fn has(&self, entry: &Entry) -> bool {

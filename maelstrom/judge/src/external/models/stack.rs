@@ -8,7 +8,7 @@
 
 use super::check_result::CheckResult;
 use super::elements::{Element, invalid, split_where_empty};
-use crate::check::object::without_needless;
+use crate::check::object::minimize;
 
 /// Counterexamples with more elements than this are not minimized.
 const MINIMIZE_MAX: usize = 500;
@@ -28,7 +28,7 @@ pub(super) fn nesting_violation(elements: &[Element<'_>]) -> Option<CheckResult>
     let mut smallest = unnestable(elements.to_vec())?;
     if smallest.len() <= MINIMIZE_MAX {
         // Greedy minimization is sound, because discarding an element never creates a violation.
-        smallest = without_needless(smallest, |_| false, unnestable);
+        smallest = minimize(smallest, |_| false, unnestable);
     }
     smallest.sort_by_key(Element::present_from);
     let summary = match &smallest[..] {

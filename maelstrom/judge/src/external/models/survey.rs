@@ -78,7 +78,7 @@ pub(super) struct FunctionStats {
     arguments: Forms,
     answers: Forms,
     /// The number of operations whose entry has a single value for both argument and response.
-    whole: usize,
+    single_entry_count: usize,
 }
 
 impl FunctionStats {
@@ -107,7 +107,7 @@ impl Survey {
         for pair in pairing.pairs(transcript) {
             let stats = &mut stats[pair.function];
             let is_answer = pair.is_answer(transcript);
-            stats.whole += usize::from(is_answer);
+            stats.single_entry_count += usize::from(is_answer);
             let argument = if is_answer {
                 Cell::NIL
             } else {
@@ -270,9 +270,12 @@ fn keys_in_values(
             return Keys::None;
         }
         // An entry that holds both an invocation and its completion has no separate argument that would settle this.
-        let is_whole =
-            stats.iter().map(|stats| stats.whole).sum::<usize>() == queries_without_argument;
-        let (assumption, alternative) = if is_whole {
+        let are_single_entries = stats
+            .iter()
+            .map(|stats| stats.single_entry_count)
+            .sum::<usize>()
+            == queries_without_argument;
+        let (assumption, alternative) = if are_single_entries {
             ("as keys with values; if there is one object", "none")
         } else {
             ("as a whole; if they begin with a key", "value")
@@ -280,7 +283,11 @@ fn keys_in_values(
         notes.push(format!(
             "values such as [1 2] were read {assumption}, use --keys {alternative}"
         ));
-        return if is_whole { Keys::Value } else { Keys::None };
+        return if are_single_entries {
+            Keys::Value
+        } else {
+            Keys::None
+        };
     }
     if arguments(Role::Cas, &[Form::Pair]) > 0 {
         return Keys::None;
@@ -319,8 +326,8 @@ fn returned_sum(
         return None;
     }
     let number = |value: Cell| match transcript.cells.as_seq(value) {
-        Some([_, last]) => transcript.cells.whole(*last),
-        _ => transcript.cells.whole(value),
+        Some([_, last]) => transcript.cells.as_integer(*last),
+        _ => transcript.cells.as_integer(value),
     };
     // The number of increments with a numeric response.
     let mut answer_count = 0;
@@ -333,7 +340,7 @@ fn returned_sum(
         function.role == Role::Increment && is_negative != (function.name == "subtract")
     });
     // Whether the function has a name such as `incr`, which usually returns the sum.
-    let mut is_increment = false;
+    let mut has_incr_like_name = false;
     let (mut least_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
     let initial = options.initial.as_int().unwrap_or(0);
     for pair in pairs.filter(|pair| pair.completion.kind == Some(Kind::Ok)) {
@@ -344,18 +351,18 @@ fn returned_sum(
         if function.role == Role::Query {
             largest_read = largest_read.max(sum);
         }
-        if function.role != Role::Increment || pair.completion.is_whole {
+        if function.role != Role::Increment || pair.completion.has_single_value {
             continue;
         }
         let argument = number(pair.invocation.value);
         let is_subtraction = function.name == "subtract";
         let delta = argument.unwrap_or(1) * if is_subtraction { -1 } else { 1 };
-        let spelling = transcript.cells.named(pair.invocation.function);
+        let spelling = transcript.cells.interned(pair.invocation.function);
         answer_count += 1;
         has_distinct_answer |=
             argument != Some(sum) || !transcript.field(pair.completion, Field::Answer).is_absent();
         has_answer_below_delta |= delta > 0 && sum < initial.saturating_add(delta);
-        is_increment |= !spelling.eq_ignore_ascii_case(function.name);
+        has_incr_like_name |= !spelling.eq_ignore_ascii_case(function.name);
         (least_answer, largest_answer) = (least_answer.min(sum), largest_answer.max(sum));
     }
     let sum = match has_answer_below_delta && !has_subtractions {
@@ -384,7 +391,7 @@ fn returned_sum(
         // Jepsen's clients echo the argument. Such echoes are recognized by a read that exceeds every
         // increment's response.
         None => {
-            let is_sum = is_increment && largest_read <= largest_answer;
+            let is_sum = has_incr_like_name && largest_read <= largest_answer;
             notes.extend((is_sum && answer_count > 1).then(|| ASSUMED_SUMS_NOTE.to_owned()));
             is_sum
         }

@@ -121,7 +121,7 @@ fn find(
     let cells = &transcript.cells;
     let pairs = || pairing.pairs(transcript);
     let is_query = |pair: &Pair<'_>| matches!(pair.role, Role::Query | Role::Lock);
-    let is_invoked_query = |pair: &Pair<'_>| is_query(pair) && !pair.invocation.is_whole;
+    let is_invoked_query = |pair: &Pair<'_>| is_query(pair) && !pair.invocation.has_single_value;
     let is_empty = |cell| cells.as_seq(cell).is_some_and(<[Cell]>::is_empty);
     if pairs().all(|pair| {
         cells.as_seq(pair.invocation.value).is_some()

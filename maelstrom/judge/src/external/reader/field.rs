@@ -83,7 +83,7 @@ pub(super) struct ResolvedField {
 impl ResolvedField {
     /// Looks up an interned field name in the dialect.
     pub fn of(name: u32, dialect: &Dialect, cells: &Cells) -> ResolvedField {
-        let text = cells.named(name);
+        let text = cells.interned(name);
         let meaning = dialect.meaning(text);
         let field = meaning.map_or(Field::Other, |it| it.field);
         let is_time = matches!(

@@ -43,7 +43,7 @@ impl Transcript {
         let has_numbers_as_keys = self.is_json && self.has_numeric_log_keys();
         let mut history = History::default();
         for entry in &self.entries {
-            let f = function(self.cells.named(entry.function));
+            let f = function(self.cells.interned(entry.function));
             // If the file has a separate answer field, `apply_answers` has swapped the two, so the
             // answer field now holds the original `value`.
             let answer_field = self.field(entry, Field::Answer);
@@ -67,7 +67,7 @@ impl Transcript {
                     Field::Answer if uses_answers || entry.kind != Some(Kind::Invoke) => continue,
                     _ => self.cells.value(field.value),
                 };
-                match &**self.cells.named(field.name) {
+                match &**self.cells.interned(field.name) {
                     "error" => operation.error = Some(Box::new(value)),
                     "exception" => operation.exception = Some(Box::new(value)),
                     name => operation.extra.push((Cow::Owned(name.to_owned()), value)),
@@ -122,7 +122,7 @@ impl Transcript {
             extra: self.add_extra(extra.into_iter()),
             number: 0,
             kind: Some(operation.kind),
-            is_whole: false,
+            has_single_value: false,
             found_nothing: false,
         };
         self.entries.push(entry);

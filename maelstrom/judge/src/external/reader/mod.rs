@@ -108,7 +108,7 @@ pub(crate) struct Entry {
     pub kind: Option<Kind>,
     /// Whether the file has a single value for the whole operation, which may be the argument or
     /// the response.
-    pub is_whole: bool,
+    pub has_single_value: bool,
     /// Whether a field marks the operation as having found nothing, regardless of `value`.
     pub found_nothing: bool,
 }
@@ -180,7 +180,7 @@ impl Transcript {
     pub(crate) fn name_of(&self, entry: &Entry, field: Field) -> Option<&str> {
         Some(
             self.cells
-                .named(self.extra[self.position_of(entry, field)?].name),
+                .interned(self.extra[self.position_of(entry, field)?].name),
         )
     }
 

@@ -113,7 +113,7 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
 }
 
 /// Always returns `None`. On aarch64, Go's `runtime.futex` has no stack frame, so it cannot call a fast path.
-pub fn shortcut(_code: &[u8], _end: u64) -> Option<(u64, Vec<u8>)> {
+pub fn fast_path_patch(_code: &[u8], _end: u64) -> Option<(u64, Vec<u8>)> {
     None
 }
 

@@ -15,8 +15,8 @@ mod atomics;
 pub use atomics::points_around_atomics;
 pub use native::{
     CALL_AND_TRAP, CAN_ALWAYS_TRAP_COUNTER, FSTATAT, HIDDEN_HWCAP2, RANDOM_FUNCTION, Registers,
-    SECCOMP_ARCH, SHARED_ADDRESS, TRAP, UNTRACED, VDSO_FUNCTIONS, jump_to_shared, old_call,
-    shortcut,
+    SECCOMP_ARCH, SHARED_ADDRESS, TRAP, UNTRACED, VDSO_FUNCTIONS, fast_path_patch, jump_to_shared,
+    old_call,
 };
 
 /// A legacy system call that only some architectures have, and whose successor takes different structures.
@@ -31,7 +31,7 @@ pub enum OldCall {
     SetTimes(usize),
 }
 
-/// The number of code bytes that [`shortcut`] needs to recognize a call site.
+/// The number of code bytes that [`fast_path_patch`] needs to recognize a call site.
 pub const CALL_SITE_SIZE: usize = 16;
 
 /// The distance between the functions of [`shared_code`], in bytes.

@@ -152,7 +152,7 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
 /// Returns the address and the bytes of a patch that calls a fast path, if `code` is a known call site.
 /// `code` ends at the address `end`. Returns `None` for position-independent programs, which are loaded
 /// too far away for a relative call.
-pub fn shortcut(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
+pub fn fast_path_patch(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
     let index = GO_CALL_SITES.iter().position(|site| code.ends_with(site))?;
     let target = SHARED_ADDRESS as usize + (VDSO_FUNCTIONS.len() + index) * FUNCTION_SIZE;
     let syscall = end - 2;

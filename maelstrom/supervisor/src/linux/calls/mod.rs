@@ -34,7 +34,7 @@ impl Guest {
             return self.refuse("a call with an unknown number");
         };
         if matches!(call, futex | nanosleep) {
-            self.install_shortcut(id)?;
+            self.install_fast_path(id)?;
         }
         let [first, second, ..] = registers.arguments();
         match call {

@@ -1,8 +1,8 @@
 //! Fast paths that let Go's runtime wake a thread or sleep very briefly without a ptrace stop.
 //!
 //! For each message, Go's monitor thread is woken, sleeps twice for 20 µs, and then wakes another
-//! thread to run the handler. Those four calls cause half of a Go node's ptrace stops. The first time that
-//! the runtime makes one of them, the supervisor redirects it to code in the shared memory.
+//! thread to run the handler. Those four calls cause half of a Go node's ptrace stops. The first time that the runtime
+//! makes one of them, the supervisor redirects it to code in the shared memory.
 
 use std::io;
 
@@ -29,7 +29,7 @@ const FREE_SLEEPS: i64 = 2;
 
 impl Guest {
     /// Redirects the thread's current system call instruction if it is in Go's `runtime.futex` or `runtime.usleep`.
-    pub(in crate::platform) fn install_shortcut(&mut self, id: Id) -> io::Result<()> {
+    pub(in crate::platform) fn install_fast_path(&mut self, id: Id) -> io::Result<()> {
         let thread = &self.threads[&id];
         let end = thread.registers.instruction_pointer();
         let process = self.processes.get_mut(&thread.process);
@@ -41,7 +41,7 @@ impl Guest {
             .tracee
             .read(end - code.len() as u64, &mut code)
             .is_ok()
-            && let Some((address, patch)) = arch::shortcut(&code, end)
+            && let Some((address, patch)) = arch::fast_path_patch(&code, end)
         {
             thread.tracee.patch(address, &patch)?;
         }
@@ -50,7 +50,7 @@ impl Guest {
 
     /// Resets the fast paths at the start of a thread's turn. A sleep can be skipped only if no other thread could run
     /// during it, and never while the poller is in use, because the monitor must then stay asleep.
-    pub(in crate::platform) fn allow_shortcuts(&self, is_alone: bool) {
+    pub(in crate::platform) fn reset_fast_paths(&self, is_alone: bool) {
         let may_skip = is_alone && self.poller.is_none();
         let sleeps = if may_skip { FREE_SLEEPS } else { 0 };
         self.clock.memory.store(SLEEPS_LEFT, sleeps);
@@ -67,6 +67,6 @@ impl Guest {
             let address = self.clock.memory.load(WAKES + 8 * index) as u64;
             self.wake_futex(process, address, u32::MAX, 1);
         }
-        self.allow_shortcuts(false);
+        self.reset_fast_paths(false);
     }
 }

@@ -107,16 +107,17 @@ fn describe_order_conflict<'a>(
         elements: diverging,
     });
     let [x, y] = [(x, diverging[0]), (y, diverging[1])].map(|(list, at)| excerpt(list, Some(at)));
-    let events = [(first, &x, Tone::Holds), (second, &y, Tone::Wrong)].map(|(read, list, tone)| {
-        let action =
-            records.describe_action(read, &format!("read [{list}] from key {name}"), " on ");
-        draft.operation(
-            read,
-            read.time,
-            tone,
-            [format!("read {list}"), action + "."],
-        )
-    });
+    let events =
+        [(first, &x, Tone::Established), (second, &y, Tone::Wrong)].map(|(read, list, tone)| {
+            let action =
+                records.describe_action(read, &format!("read [{list}] from key {name}"), " on ");
+            draft.operation(
+                read,
+                read.time,
+                tone,
+                [format!("read {list}"), action + "."],
+            )
+        });
     draft.clash(events[0], events[1]);
     let are_nodes_known = records.knows_nodes(&[first, second]);
     let [a, b] = [first, second].map(|read| records.node(read));

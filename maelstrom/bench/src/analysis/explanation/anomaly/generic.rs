@@ -186,7 +186,12 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
     ] {
         let event = draft.add_operation(to, Tone::Wrong);
         let (label, time) = (format!("leads, term {term}"), (from.time, Some(to.time)));
-        draft.mark((event, Tone::Holds, &label), Shape::Span, [node; 2], time);
+        draft.mark(
+            (event, Tone::Established, &label),
+            Shape::Span,
+            [node; 2],
+            time,
+        );
     }
     let from = a_first.time.max(b_first.time);
     let mut faults = records.faults.iter();

@@ -254,7 +254,7 @@ impl<'a> Subject<'a> {
         let is_skipped = self.offsets.contains(&offset) && view.spans(offset);
         let tone = match message {
             Some((_, message)) if !self.contradiction.values.contains(message) => Tone::Plain,
-            Some(_) if view.is_send => Tone::Holds,
+            Some(_) if view.is_send => Tone::Established,
             Some(_) => Tone::Wrong,
             None if is_skipped => Tone::Missing,
             None => return Cell::default(),

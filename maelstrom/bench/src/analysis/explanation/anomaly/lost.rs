@@ -55,7 +55,7 @@ fn example<'a>(
     let add_event = draft.add_operation(add, Tone::Plain);
     let read_with_value = read_with_value.or_else(|| records.history.get(lost.last_present?));
     let correct_event = read_with_value.map_or(add_event, |read_with_value| {
-        draft.add_operation(read_with_value, Tone::Holds)
+        draft.add_operation(read_with_value, Tone::Established)
     });
     let wrong_event = draft.add_operation(read, Tone::Wrong);
     draft.clash(correct_event, wrong_event);

@@ -154,11 +154,11 @@ impl<'a> Register<'a> {
                 })
             });
         let witness = pattern.witness.map(|witness| {
-            let event = draft.add_operation(witness.invocation, Tone::Holds);
+            let event = draft.add_operation(witness.invocation, Tone::Established);
             let value = witness.value_after().unwrap_or(&Value::Nil).words();
             let label = format!("has {value}");
             let node = records.node(witness.invocation);
-            draft.note(event, Shape::Span, Tone::Holds, &label, &node);
+            draft.mark_on_lane(event, Shape::Span, Tone::Established, &label, &node);
             event
         });
         let wrong = draft.add_operation(offender.invocation, Tone::Wrong);

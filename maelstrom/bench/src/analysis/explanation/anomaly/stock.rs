@@ -41,7 +41,11 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
                 format!("{node} restocked {quantity} of {product}: {stock_phrase}."),
             ],
         };
-        let tone = if stock < 0 { Tone::Wrong } else { Tone::Holds };
+        let tone = if stock < 0 {
+            Tone::Wrong
+        } else {
+            Tone::Established
+        };
         let event = draft.operation(operation, operation.time, tone, words);
         sales.extend(movement.order.as_ref().map(|_| (event, operation)));
     }

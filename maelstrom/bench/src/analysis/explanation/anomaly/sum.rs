@@ -49,7 +49,7 @@ fn example<'a>(
         errors.all(|error| error.index != read.index)
             && records.node(read) != records.node(wrong_read)
     });
-    let correct_event = correct.map(|read| draft.add_operation(read, Tone::Holds));
+    let correct_event = correct.map(|read| draft.add_operation(read, Tone::Established));
     let event = draft.add_operation(wrong_read, Tone::Wrong);
     if let Some(correct_event) = correct_event {
         draft.clash(correct_event, event);

@@ -14,7 +14,7 @@ use super::anomaly::{Anomaly, Symptom};
 use super::cause::Cause;
 use super::records::Records;
 use crate::net::Fate;
-use crate::values::{Facts, ValueFields, element};
+use crate::values::{ValueFields, ValueKind, element};
 
 /// If a run has at most this many dropped messages or faults, as a shrunk run does, each is tested by a replay.
 const SUSPECTS_MAX: usize = 2;
@@ -28,8 +28,14 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
     });
     let missing: Vec<String> = missing.collect();
     // `fields` and `merge` each take a pass over all messages, so they are computed once for all examples.
-    let find_fields =
-        || ValueFields::learn(records.history, records.table, Facts::Elements, &missing);
+    let find_fields = || {
+        ValueFields::learn(
+            records.history,
+            records.table,
+            ValueKind::Elements,
+            &missing,
+        )
+    };
     let fields = (!missing.is_empty())
         .then(find_fields)
         .flatten()

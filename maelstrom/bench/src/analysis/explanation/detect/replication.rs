@@ -11,7 +11,7 @@ use crate::explanation::cause::{Cause, Decision, Row};
 use crate::explanation::records::{Records, time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, role};
-use crate::values::{Facts, ValueFields, entry};
+use crate::values::{ValueFields, ValueKind, entry};
 
 pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Vec<Option<Cause>> {
     let operations = [missed_write.first, missed_write.second];
@@ -124,7 +124,7 @@ fn update_in_transit(
     let MissedWrite { key, old, new, .. } = missed_write;
     let table = records.table;
     let entries = [entry(key, old.unwrap_or(new))?, entry(key, new)?];
-    let fields = ValueFields::learn(records.history, table, Facts::Entries, &entries)?;
+    let fields = ValueFields::learn(records.history, table, ValueKind::Entries, &entries)?;
     let [with_old, with_new] = entries.map(|entry| {
         let mut rows = fields.rows_with(&entry);
         rows.retain(|&row| {
@@ -181,7 +181,7 @@ pub(super) fn crossed_updates(
     [x, y]: [&Value; 2],
 ) -> Option<Cause> {
     let entries = [entry(key, x)?, entry(key, y)?];
-    let fields = ValueFields::learn(records.history, records.table, Facts::Entries, &entries)?;
+    let fields = ValueFields::learn(records.history, records.table, ValueKind::Entries, &entries)?;
     let [spread_x, spread_y] = [fields.spread(&entries[0])?, fields.spread(&entries[1])?];
     let nodes = [
         decision(records, reads[0])?.node,

@@ -65,7 +65,7 @@ pub(super) fn counted_twice(draft: &mut Draft<'_>, amount: i128, first: Row, aga
             "the network duplicated an addition of {amount} from {from}, and {to} counted both copies"
         );
     }
-    draft.delivery(&table.rows[first], Tone::Holds, &value, &value);
+    draft.delivery(&table.rows[first], Tone::Established, &value, &value);
     let retry_label = format!("{value} again");
     draft.delivery(&table.rows[again], Tone::Wrong, &retry_label, &retry_label);
     let reply = table.rows[first].answer.map(|row| &table.rows[row]);
@@ -73,7 +73,7 @@ pub(super) fn counted_twice(draft: &mut Draft<'_>, amount: i128, first: Row, aga
         return format!("{from} sent an addition of {amount} twice, and {to} counted both copies");
     };
     draft.delivery(dropped, Tone::Wrong, "ack", "its acknowledgement");
-    draft.culprit(dropped);
+    draft.add_fault_that_dropped(dropped);
     format!(
         "the acknowledgement of an addition of {amount} was dropped, {from} retried, and {to} counted both copies"
     )
@@ -83,7 +83,7 @@ pub(super) fn dropped(draft: &mut Draft<'_>, amount: i128, message: Row, count: 
     let table = draft.records.table;
     let (message, value) = (&table.rows[message], amount.to_string());
     draft.delivery(message, Tone::Wrong, &value, &value);
-    draft.culprit(message);
+    draft.add_fault_that_dropped(message);
     let [from, to] = table.ends(message);
     let text = format!(
         "{from} sent {to} an addition of {amount}, and {}",

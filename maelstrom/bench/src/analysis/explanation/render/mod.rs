@@ -119,7 +119,9 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             decision,
         } => {
             let message = &table.rows[*message];
-            let tone = message.received_us.map_or(Tone::Wrong, |_| Tone::Holds);
+            let tone = message
+                .received_us
+                .map_or(Tone::Wrong, |_| Tone::Established);
             draft.delivery(message, tone, &value.words(), &entry(key, value));
             let (answer, [from, _]) = (local_answer(draft, decision), table.ends(message));
             if let Some(at) = message.received_us {
@@ -128,7 +130,7 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
                     "{answer}, and the message with value {value} from {from} arrived {delay} later"
                 )
             } else {
-                draft.culprit(message);
+                draft.add_fault_that_dropped(message);
                 format!(
                     "{answer}; {from} had sent it value {value}, but {}",
                     table.fate(message)
@@ -175,7 +177,7 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
         }
         Cause::PollFromWrongOffset { poll } => polls::start(draft, poll),
         Cause::PollOvertookSend { poll, send } => {
-            draft.add_operation_by_index(*send, Tone::Holds);
+            draft.add_operation_by_index(*send, Tone::Established);
             format!(
                 "{}, while the send of an earlier offset was still in progress",
                 polls::start(draft, poll)
@@ -208,7 +210,7 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             let message = &table.rows[*message];
             let (kind, [from, to]) = (&table.kinds[message.kind], table.ends(message));
             draft.delivery(message, Tone::Wrong, kind, kind);
-            draft.culprit(message);
+            draft.add_fault_that_dropped(message);
             format!("{from} sent {kind} to {to}, and {}", table.fate(message))
         }
         Cause::NeededFault { fault } => {
@@ -275,7 +277,7 @@ fn premature_error(draft: &mut Draft<'_>, operation: usize, message: Row, error:
     let (message, error) = (&table.rows[message], &table.rows[error]);
     let ([from, to], f) = (table.ends(message), &records.operation(operation).f);
     let text = format!("{to} received the {f} from {from}.");
-    draft.message(message, Tone::Holds, f, text);
+    draft.message(message, Tone::Established, f, text);
     let code = table.body(error).parse::<Json>().unwrap_or_default()["code"].take();
     format!(
         "{from} had already passed the {f} on to {to} when it returned the definite error {code}"

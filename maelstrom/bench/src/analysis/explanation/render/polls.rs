@@ -45,7 +45,7 @@ pub(super) fn out_of_order(draft: &Draft<'_>, poll: usize, order: PollOrder) -> 
 }
 
 pub(super) fn skipped_in_flight_send(draft: &mut Draft<'_>, send: usize, offset: i64) -> String {
-    draft.add_operation_by_index(send, Tone::Holds);
+    draft.add_operation_by_index(send, Tone::Established);
     let node = draft.records.node(draft.records.operation(send));
     format!("the poll skipped offset {offset} while its send on {node} was still in progress")
 }

@@ -74,7 +74,7 @@ pub(super) fn lost_update(
         .is_some();
     let read = add_access(draft, read, Tone::Past);
     let (lost, write) = (
-        add_access(draft, lost, Tone::Holds),
+        add_access(draft, lost, Tone::Established),
         add_access(draft, write, Tone::Wrong),
     );
     let (a, b, service, old) = (
@@ -105,7 +105,7 @@ pub(super) fn unchecked_write(
     expected: &Value,
 ) -> String {
     let (held, write) = (
-        add_access(draft, held, Tone::Holds),
+        add_access(draft, held, Tone::Established),
         add_access(draft, write, Tone::Wrong),
     );
     let held_value = match &held.value {
@@ -140,7 +140,7 @@ pub(super) fn overwrote_after_restart(
     kill: usize,
 ) -> String {
     let (old, new) = (
-        add_access(draft, old, Tone::Holds),
+        add_access(draft, old, Tone::Established),
         add_access(draft, new, Tone::Wrong),
     );
     draft.fault(&draft.records.faults[kill], Some([new.node; 2]));
@@ -153,7 +153,7 @@ pub(super) fn overwrote_after_restart(
 
 pub(super) fn stored_twice(draft: &mut Draft<'_>, add: usize, first: Row, again: Row) -> String {
     draft.add_operation_by_index(add, Tone::Plain);
-    add_access(draft, first, Tone::Holds);
+    add_access(draft, first, Tone::Established);
     let AccessSummary { node, service, .. } = add_access(draft, again, Tone::Wrong);
     let amount = &draft.records.operation(add).value;
     format!("{node} added {amount} to {service} again, although its first write had succeeded")
@@ -161,7 +161,7 @@ pub(super) fn stored_twice(draft: &mut Draft<'_>, add: usize, first: Row, again:
 
 pub(super) fn stale_read(draft: &mut Draft<'_>, newer: Row, read: Row) -> String {
     let (newer, read) = (
-        add_access(draft, newer, Tone::Holds),
+        add_access(draft, newer, Tone::Established),
         add_access(draft, read, Tone::Wrong),
     );
     format!(

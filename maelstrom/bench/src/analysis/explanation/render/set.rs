@@ -29,7 +29,7 @@ pub(super) fn render(
             draft,
             add_event,
             &records.node(missing.add),
-            Tone::Holds,
+            Tone::Established,
             &value,
         );
         add_messages(draft, rows, &value).unwrap_or(add_event)
@@ -53,7 +53,7 @@ pub(super) fn render(
             add_path(draft, &path.rows);
             let kill = &records.faults[*kill];
             draft.fault(kill, Some([&node, &node]));
-            draft.end_states(&node, kill.from);
+            draft.close_spans(&node, kill.from);
             (
                 "lost",
                 format!(
@@ -65,7 +65,7 @@ pub(super) fn render(
         Cause::SetReplaced { path, message } => {
             add_path(draft, &path.rows);
             let (message, set) = (&table.rows[*message], format!("a set without {value}"));
-            draft.end_states(&node, time(message.received_us.unwrap_or_default()));
+            draft.close_spans(&node, time(message.received_us.unwrap_or_default()));
             draft.delivery(message, Tone::Wrong, &format!("no {value}"), &set);
             let [from, _] = table.ends(message);
             (
@@ -79,7 +79,7 @@ pub(super) fn render(
             was_shown,
         } => {
             add_path(draft, &path.rows);
-            draft.end_states(&node, read_at);
+            draft.close_spans(&node, read_at);
             let text = match path.rows.last() {
                 None => "it had acknowledged it to a client".to_owned(),
                 Some(&row) => {
@@ -100,7 +100,7 @@ pub(super) fn render(
         } => {
             let event = add_path(draft, &path.rows);
             draft.add_to(event, &format!(", but {neighbor} never sent it to {node}"));
-            draft.note(
+            draft.mark_on_lane(
                 event,
                 Shape::Note,
                 Tone::Wrong,
@@ -108,7 +108,7 @@ pub(super) fn render(
                 neighbor,
             );
             mark(draft, event, &node, Tone::Missing, &value);
-            draft.add_operation_by_index(*shown_by, Tone::Holds);
+            draft.add_operation_by_index(*shown_by, Tone::Established);
             (
                 "never got",
                 format!("{neighbor} had it, and did not pass it on to {node}"),
@@ -120,12 +120,12 @@ pub(super) fn render(
             add_messages(draft, &attempts[1.max(attempts.len() - 1)..], &value);
             let last = &table.rows[*attempts.last()?];
             let [sender, _] = table.ends(last);
-            if let Some(fault) = draft.culprit(last)
+            if let Some(fault) = draft.add_fault_that_dropped(last)
                 && let Some(repair) = fault.repair.filter(|_| fault.to < read_at)
             {
                 let text = format!("the fault ended, and no node sent {value} to {node} again.");
                 let event = draft.event(fault.to, sender, text, Record::Fault(repair));
-                draft.note(
+                draft.mark_on_lane(
                     event,
                     Shape::Note,
                     Tone::Wrong,
@@ -147,12 +147,12 @@ pub(super) fn render(
 
 /// Marks that a node has the value, or should have it, starting at `event`.
 fn mark(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str) {
-    let verb = if tone == Tone::Holds {
+    let verb = if tone == Tone::Established {
         "has"
     } else {
         "should have"
     };
-    draft.note(event, Shape::Span, tone, &format!("{verb} {value}"), node);
+    draft.mark_on_lane(event, Shape::Span, tone, &format!("{verb} {value}"), node);
 }
 
 /// Adds the last few of these messages, which carry the value, and marks their receivers. Returns the last event.
@@ -162,7 +162,7 @@ fn add_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usiz
     for &row in &rows[rows.len().saturating_sub(PATH_MESSAGES_MAX)..] {
         let message = &table.rows[row];
         let [tone, state] = match message.received_us {
-            Some(_) => [Tone::Holds; 2],
+            Some(_) => [Tone::Established; 2],
             None => [Tone::Wrong, Tone::Missing],
         };
         let event = draft.delivery(message, tone, value, value);

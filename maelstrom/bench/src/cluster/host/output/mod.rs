@@ -19,7 +19,7 @@ use anyhow::{Context, Result, bail};
 
 use super::{RecentOutput, StderrLine, file_names};
 use crate::limits::{BACKLOG_BYTES, LINE_BYTES, Quota, STDERR_LINE_BYTES};
-use crate::stderr::say;
+use crate::stderr::eprint_line;
 use crate::text::cut_off;
 use lines::Lines;
 use log::{NodeLog, keep_last_lines};
@@ -223,7 +223,7 @@ impl Outputs {
         log.append(lines);
         for line in lines {
             if self.echoes_stderr {
-                say(format_args!("{name}: {line}"));
+                eprint_line(format_args!("{name}: {line}"));
             }
             if self.pending_stderr_quota.admit(line.len()) {
                 let text = line.clone();

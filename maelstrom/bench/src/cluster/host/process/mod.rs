@@ -348,7 +348,7 @@ impl ProcessHost {
 
 impl Host for ProcessHost {
     fn now(&self) -> Duration {
-        self.clock.shown_at(self.origin.elapsed())
+        self.clock.reading_at(self.origin.elapsed())
     }
 
     fn is_real_time(&self) -> bool {
@@ -442,7 +442,7 @@ impl Host for ProcessHost {
     }
 
     fn continue_after_interrupt(&mut self) {
-        self.interrupts.meet();
+        self.interrupts.mark_handled();
     }
 
     fn recent_output(&self, node: usize) -> RecentOutput {

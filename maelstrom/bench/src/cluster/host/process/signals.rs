@@ -71,13 +71,13 @@ impl Interrupts {
     }
 
     /// Sets a callback that runs just before a second request terminates this process.
-    pub fn before_the_end(&self, hook: impl FnOnce() + Send + 'static) {
+    pub fn set_exit_hook(&self, hook: impl FnOnce() + Send + 'static) {
         self.0.state().exit_hook = Some(Box::new(hook));
     }
 
     /// Runs `work` without letting a second request interrupt it. Removes the callback that was set with
-    /// [`before_the_end`](Interrupts::before_the_end).
-    pub fn undisturbed<T>(&self, work: impl FnOnce() -> T) -> T {
+    /// [`set_exit_hook`](Interrupts::set_exit_hook).
+    pub fn run_uninterrupted<T>(&self, work: impl FnOnce() -> T) -> T {
         let mut state = self.0.state();
         state.exit_hook = None;
         work()
@@ -85,7 +85,7 @@ impl Interrupts {
 
     /// Marks the pending request as handled, so that the process continues. The next signal counts as a first request
     /// again.
-    pub fn meet(&self) {
+    pub fn mark_handled(&self) {
         let mut state = self.0.state();
         state.is_handled = true;
         self.0.arrived.store(false, Ordering::SeqCst);

@@ -9,7 +9,7 @@ pub enum Tone {
     #[default]
     Plain,
     /// An established fact that the anomaly contradicts.
-    Holds,
+    Established,
     /// A fact that is no longer true.
     Past,
     /// An incorrect result.

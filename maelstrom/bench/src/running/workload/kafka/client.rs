@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::step;
+use super::micro_op_value;
 use crate::edn::Value;
 use crate::generator::Invocation;
 use crate::workload::{Client, Fields, Malformed, Step};
@@ -48,7 +48,7 @@ impl Client for KafkaClient {
                 fields.end()?;
                 let (key, message) = sent(invocation);
                 let sent = Value::Vector([offset, message.clone()].into());
-                Ok(Step::Ok(step("send", [key.into(), sent])))
+                Ok(Step::Ok(micro_op_value("send", [key.into(), sent])))
             }
             ("poll", None) => self.take_messages(body),
             ("poll", Some(polled)) => {
@@ -135,7 +135,7 @@ fn polled(logs: &[(&String, Log<'_>)]) -> Value {
         let log = log.iter().map(pair).collect();
         (Value::from(key.as_str()), Value::Vector(log))
     });
-    step("poll", [Value::Map(logs.collect())])
+    micro_op_value("poll", [Value::Map(logs.collect())])
 }
 
 fn offset(value: &Json) -> Result<i64, Malformed> {
@@ -146,8 +146,11 @@ fn offset(value: &Json) -> Result<i64, Malformed> {
 
 /// Returns the key and the message of a send, `[[:send key message]]`.
 fn sent(invocation: &Invocation) -> (&str, &Value) {
-    let step = invocation.value.as_seq().and_then(|steps| steps.first());
-    match step.and_then(Value::as_seq) {
+    let micro_op = invocation
+        .value
+        .as_seq()
+        .and_then(|micro_ops| micro_ops.first());
+    match micro_op.and_then(Value::as_seq) {
         Some([_, Value::Str(key), message]) => (key, message),
         _ => panic!("a send must have a key and a message: {}", invocation.value),
     }

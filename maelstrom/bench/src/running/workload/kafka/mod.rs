@@ -72,7 +72,7 @@ impl Workload for Kafka {
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
         let (key, message) = (request.get("key")?.as_str()?, request.get("msg")?);
         let sent = [key.into(), Value::from_json(message)];
-        (request["type"] == "send").then(|| Invocation::new("send", step("send", sent)))
+        (request["type"] == "send").then(|| Invocation::new("send", micro_op_value("send", sent)))
     }
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
@@ -117,20 +117,20 @@ impl Workload for Kafka {
 }
 
 /// Returns the value of an operation with a single micro-operation.
-fn step(f: &str, fields: impl IntoIterator<Item = Value>) -> Value {
-    let step = [Value::keyword(f)].into_iter().chain(fields);
-    Value::Vector([Value::Vector(step.collect())].into())
+fn micro_op_value(f: &str, fields: impl IntoIterator<Item = Value>) -> Value {
+    let micro_op = [Value::keyword(f)].into_iter().chain(fields);
+    Value::Vector([Value::Vector(micro_op.collect())].into())
 }
 
 fn send(key: u64, message: u64) -> Invocation {
     Invocation::new(
         "send",
-        step("send", [key.to_string().into(), message.into()]),
+        micro_op_value("send", [key.to_string().into(), message.into()]),
     )
 }
 
 fn poll() -> Invocation {
-    Invocation::new("poll", step("poll", []))
+    Invocation::new("poll", micro_op_value("poll", []))
 }
 
 fn crash() -> Invocation {

@@ -59,16 +59,16 @@ pub(super) fn highest_offsets(operation: &Operation, f: &str) -> Vec<(Key, i64)>
     if operation.kind != Kind::Ok || operation.f != f {
         return Vec::new();
     }
-    let steps = operation.value.as_seq().unwrap_or_default().iter();
-    let steps = steps.filter_map(Value::as_seq);
-    steps.flat_map(highest_offsets_in_step).collect()
+    let micro_ops = operation.value.as_seq().unwrap_or_default().iter();
+    let micro_ops = micro_ops.filter_map(Value::as_seq);
+    micro_ops.flat_map(highest_offsets_in_micro_op).collect()
 }
 
 /// Returns the keys and highest offsets of a micro-operation. Both `[:send "7" [5 9]]` and `[:poll {"7" [[5 9]]}]`
 /// yield key 7 and offset 5.
-fn highest_offsets_in_step(step: &[Value]) -> Vec<(Key, i64)> {
+fn highest_offsets_in_micro_op(micro_op: &[Value]) -> Vec<(Key, i64)> {
     let offset = |pair: &Value| pair.as_seq()?.first()?.as_int();
-    match step {
+    match micro_op {
         [_, key, pair] => key_of(key).zip(offset(pair)).into_iter().collect(),
         [_, Value::Map(logs)] => {
             let log = |(key, log): (&Value, &Value)| {

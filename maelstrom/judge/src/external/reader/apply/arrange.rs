@@ -172,7 +172,7 @@ impl Transcript {
         let functions = self.functions.iter().map(|(_, function)| *function);
         let functions: BTreeSet<u32> = functions.collect();
         for &function in &functions {
-            let name = self.cells.named(function).clone();
+            let name = self.cells.interned(function).clone();
             let lower = self.cells.text(&name.to_lowercase());
             let is_uppercase = !name.contains(char::is_lowercase);
             if lower != function && (is_uppercase || functions.contains(&lower)) {

@@ -107,11 +107,11 @@ impl Draft {
             self.join_keys(&mut transcript.cells);
         }
         let kind = self.kind(transcript)?;
-        let is_whole = self.is_whole_operation(kind, self.has_invocations);
-        if !is_whole && self.has_invocations {
+        let is_single_entry = self.is_single_entry_operation(kind, self.has_invocations);
+        if !is_single_entry && self.has_invocations {
             self.single_time(kind);
         }
-        let is_header = kind.is_none() && (!is_whole || self.at(Field::Value).is_absent());
+        let is_header = kind.is_none() && (!is_single_entry || self.at(Field::Value).is_absent());
         if is_header && !self.is_operation() {
             self.skip_non_operation(transcript);
             return Ok(());
@@ -119,11 +119,11 @@ impl Draft {
         let (process, function) = (self.take(Field::Process), self.take(Field::Function));
         transcript.has_arguments |= self.resolved_field(Field::Value).is_argument;
         let value = self.value(function, &mut transcript.cells);
-        let (began, ended) = match is_whole {
+        let (began, ended) = match is_single_entry {
             true => self.span(transcript)?,
             false => (self.moment(transcript)?, None),
         };
-        let index = transcript.cells.whole(self.take(Field::Index));
+        let index = transcript.cells.as_integer(self.take(Field::Index));
         let entry = Entry {
             process,
             value,
@@ -135,10 +135,10 @@ impl Draft {
             extra: transcript.add_extra(self.extra()),
             number: transcript.entries.len() as u32,
             kind,
-            is_whole,
+            has_single_value: is_single_entry,
             found_nothing: false,
         };
-        if !is_whole {
+        if !is_single_entry {
             transcript.entries.push(entry);
             return Ok(());
         }
@@ -316,7 +316,10 @@ impl Draft {
         if transcript.entries.is_empty() && transcript.nested.is_none() {
             transcript.nested = self.fields.iter().find_map(|(resolved, cell)| {
                 let path = path_to_entries(&transcript.cells.value(*cell))?;
-                Some(format!(".{}{path}", transcript.cells.named(resolved.name)))
+                Some(format!(
+                    ".{}{path}",
+                    transcript.cells.interned(resolved.name)
+                ))
             });
         }
     }

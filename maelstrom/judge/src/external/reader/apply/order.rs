@@ -77,8 +77,8 @@ impl Transcript {
     /// Returns the line of the first whole operation that ends before it begins.
     fn ends_before_it_begins(&self) -> Option<u32> {
         let mut has_begun = vec![false; self.entries.len()];
-        let mut whole_entries = self.entries.iter().filter(|entry| entry.is_whole);
-        let inverted = whole_entries.find(|entry| {
+        let mut single_entries = self.entries.iter().filter(|entry| entry.has_single_value);
+        let inverted = single_entries.find(|entry| {
             let has_begun = &mut has_begun[entry.number as usize];
             *has_begun |= entry.kind == Some(Kind::Invoke);
             !*has_begun

@@ -90,7 +90,7 @@ impl Transcript {
                 continue;
             }
             let is_status =
-                || (self.dialect).has_status_in_answer(self.cells.named(entry.function));
+                || (self.dialect).has_status_in_answer(self.cells.interned(entry.function));
             if *are_statuses.entry(entry.function).or_insert_with(is_status) {
                 self.extra[at].field = Field::Status;
                 self.meanings[Field::Status as usize] = true;
@@ -99,8 +99,8 @@ impl Transcript {
             } else {
                 self.entries[position].value = self.extra[at].value;
                 self.extra[at].value = entry.value.or(Cell::NIL);
-                self.entries[position].is_whole = false;
-                self.entries[*invocation as usize].is_whole = false;
+                self.entries[position].has_single_value = false;
+                self.entries[*invocation as usize].has_single_value = false;
             }
         }
     }
@@ -139,7 +139,7 @@ impl Transcript {
         }
         for (function, tally) in tallies {
             if let Some(flag) = tally.flag.filter(|_| !tally.has_ok && tally.returned > 2) {
-                let [function, flag] = [function, flag].map(|name| self.cells.named(name));
+                let [function, flag] = [function, flag].map(|name| self.cells.interned(name));
                 let ignore = option("field", "ignore", flag);
                 self.notes.push(format!(
                     "according to the field {flag:?}, no {function} succeeded; if it is not a success flag, use \

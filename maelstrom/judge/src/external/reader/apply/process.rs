@@ -121,7 +121,7 @@ impl Transcript {
         if cell.is_nothing() {
             return Ok(RecordedProcess::Missing);
         }
-        if let Some(number) = self.cells.whole(cell) {
+        if let Some(number) = self.cells.as_integer(cell) {
             if number < 0 && entry.kind == Some(Kind::Info) {
                 return Ok(RecordedProcess::Nemesis);
             }
@@ -188,7 +188,7 @@ impl Transcript {
             return completion.number == invocation.number;
         }
         let [completed, invoked] =
-            [completion, invocation].map(|entry| self.cells.named(entry.function));
+            [completion, invocation].map(|entry| self.cells.interned(entry.function));
         (completion.function == 0 || completed.eq_ignore_ascii_case(invoked))
             && self.can_answer(completion.value, invocation.value)
     }

@@ -8,7 +8,7 @@ use crate::external::reader::parse::Table;
 
 /// Returns the names that were inferred to have this meaning, highest rank first.
 fn inferred_names(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
-    let meaning = |name: &u32| dialect.meaning(table.cells.named(*name));
+    let meaning = |name: &u32| dialect.meaning(table.cells.interned(*name));
     let mut names = table.names();
     names.retain(|name| meaning(name).is_some_and(|it| it.field == field && it.rank < Rank::Given));
     names.sort_by_key(|name| std::cmp::Reverse(meaning(name).map(|it| it.rank)));
@@ -59,9 +59,9 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
         }),
     };
     if is_operation_field {
-        dialect.revise_field(table.cells.named(name), Field::Function);
+        dialect.revise_field(table.cells.interned(name), Field::Function);
         if let Some(other) = function_name {
-            dialect.revise_field(table.cells.named(other), Field::Kind);
+            dialect.revise_field(table.cells.interned(other), Field::Kind);
         }
     }
 }
@@ -75,7 +75,7 @@ pub(super) fn infer_ends(table: &Table, dialect: &mut Dialect) {
         return;
     }
     for name in inferred_names(table, dialect, Field::End) {
-        let name = table.cells.named(name);
+        let name = table.cells.interned(name);
         let is_answer = name.eq_ignore_ascii_case("return");
         dialect.revise_field(
             name,

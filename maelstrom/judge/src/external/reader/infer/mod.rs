@@ -48,7 +48,7 @@ const TYPES: [(Kind, &str); 4] = [
 pub(super) fn fields(table: &Table, user_dialect: &Dialect) -> Dialect {
     let mut dialect = user_dialect.clone();
     for name in table.names() {
-        infer_field(table.cells.named(name), &mut dialect);
+        infer_field(table.cells.interned(name), &mut dialect);
     }
     layout::infer_operation_field(table, &mut dialect);
     infer_requests(table, &mut dialect);
@@ -68,7 +68,7 @@ fn infer_field(name: &str, dialect: &mut Dialect) {
 fn meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
     let field = |name: &u32| {
         dialect
-            .field(table.cells.named(*name))
+            .field(table.cells.interned(*name))
             .unwrap_or(Field::Other)
     };
     table
@@ -83,7 +83,7 @@ fn meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
 fn values(table: &Table, dialect: &Dialect, select: impl Fn(Field, &[Field]) -> bool) -> Vec<Cell> {
     let shapes = meanings(table, dialect);
     values_of(table, |shape, name| {
-        let field = dialect.field(table.cells.named(name));
+        let field = dialect.field(table.cells.interned(name));
         select(field.unwrap_or(Field::Other), &shapes[shape])
     })
 }

@@ -41,8 +41,8 @@ impl Transcript {
     /// already be numbered.
     pub(in crate::external) fn infer_order_by_time(&mut self) {
         let is_order_unset = self.dialect.order().is_none();
-        self.obstacle =
-            (self.unknown_spans()).or_else(|| is_order_unset.then(|| self.unknown_time())?);
+        self.obstacle = (self.missing_start_or_end_hint())
+            .or_else(|| is_order_unset.then(|| self.time_field_hint())?);
         if self.has_spans {
             return self.dialect.infer_order(Order::Time, false);
         }
@@ -58,7 +58,7 @@ impl Transcript {
             self.keep_file_order("times");
         } else {
             self.dialect.infer_order(Order::Time, self.has_indices());
-            let ignore = option("field", "ignore", self.cells.named(self.time_name));
+            let ignore = option("field", "ignore", self.cells.interned(self.time_name));
             self.notes.extend((!is_concatenated).then(|| {
                 format!(
                     "the entries were put into the order of their times; if the clocks of clients differ and the \

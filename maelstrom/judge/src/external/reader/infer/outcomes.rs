@@ -48,7 +48,7 @@ impl Transcript {
             let answer = field.map_or(Cell::ABSENT, |field| field.value);
             let columns = columns.entry(entry.function).or_default();
             columns.name = columns.name.or(field.map(|field| field.name));
-            let is_single_entry = entry.is_whole || invocation.kind != Some(Kind::Invoke);
+            let is_single_entry = entry.has_single_value || invocation.kind != Some(Kind::Invoke);
             let may_be_result = if is_single_entry {
                 !self.has_arguments
             } else {
@@ -58,7 +58,7 @@ impl Transcript {
             if is_single_entry && !columns.has_answers && !answer.is_nothing() {
                 columns.has_answers = !*are_words.entry(answer).or_insert_with(|| {
                     let word = self.cells.as_name(answer).filter(|word| word.len() > 1);
-                    let scope = self.cells.named(columns.name.unwrap_or_default());
+                    let scope = self.cells.interned(columns.name.unwrap_or_default());
                     word.is_some_and(|word| {
                         self.answer_kind_in(scope, &word.into()).is_some()
                             || mentions_outcome(word).is_some()
@@ -71,7 +71,7 @@ impl Transcript {
                 .name
                 .filter(|_| columns.has_values && !columns.has_answers)
             {
-                let [function, name] = [function, name].map(|it| self.cells.named(it));
+                let [function, name] = [function, name].map(|it| self.cells.interned(it));
                 self.dialect.infer_status_in_answer(function, name);
             }
         }
@@ -99,7 +99,10 @@ impl Transcript {
                 if !is_relevant || signals.contains(entry, field) {
                     continue;
                 }
-                let (name, value) = (self.cells.named(field.name), self.cells.value(field.value));
+                let (name, value) = (
+                    self.cells.interned(field.name),
+                    self.cells.value(field.value),
+                );
                 let signal = if field.field == Field::Status {
                     let status = statuses.get(&field.name);
                     let status = status.filter(|it| it.functions.contains(&entry.function));
@@ -164,7 +167,7 @@ impl Transcript {
                     continue;
                 }
                 let status = statuses.entry(field.name).or_insert_with(|| Statuses {
-                    answers: Answers::new(self.cells.named(field.name), Payload::Nothing),
+                    answers: Answers::new(self.cells.interned(field.name), Payload::Nothing),
                     functions: BTreeSet::new(),
                 });
                 status.answers.add(field.value, self);
@@ -174,7 +177,7 @@ impl Transcript {
         for (name, function) in blank {
             // Always record a `nil` status for a compare-and-set. It can be rejected, so `nil` does not
             // prove success if other operations have a status.
-            let may_be_refused = is_swap(self.cells.named(function));
+            let may_be_refused = is_swap(self.cells.interned(function));
             if let Some(status) = statuses
                 .get_mut(&name)
                 .filter(|it| may_be_refused || it.functions.contains(&function))
@@ -191,7 +194,7 @@ impl Transcript {
     fn conditional_functions(&self) -> BTreeSet<u32> {
         let (mut seen, mut conditional) = (BTreeSet::new(), BTreeSet::new());
         let has_conditional_name = |function| {
-            let name = plain(self.cells.named(function));
+            let name = plain(self.cells.interned(function));
             let has = |words: &[&str]| words.iter().any(|word| name.contains(word));
             is_swap(&name) || has(&["acquire", "lock"]) && !has(&["unlock", "release"])
         };

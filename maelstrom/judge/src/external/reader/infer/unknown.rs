@@ -52,7 +52,7 @@ impl Transcript {
             }
         }
         if meaning == Field::Key {
-            copy.dialect.set_key(self.cells.named(name));
+            copy.dialect.set_key(self.cells.interned(name));
         }
         for (entry, original) in copy.entries.iter_mut().zip(&self.entries) {
             let holds_value = meaning == Field::Value
@@ -60,7 +60,7 @@ impl Transcript {
             if holds_value {
                 entry.value = self.named_field(original, name).or(entry.value);
             }
-            entry.is_whole &= meaning != Field::Answer;
+            entry.has_single_value &= meaning != Field::Answer;
         }
         if matches!(meaning, Field::Success | Field::Status) {
             copy.resolve_outcomes();
@@ -76,7 +76,7 @@ impl Transcript {
     /// Returns a message if each entry seems to hold both an invocation and its completion, but the start or end
     /// field is unknown. Without both times, all operations would overlap, and nearly every history
     /// would be valid.
-    pub(in crate::external) fn unknown_spans(&self) -> Option<String> {
+    pub(in crate::external) fn missing_start_or_end_hint(&self) -> Option<String> {
         let advice = "entries for whole operations need both times";
         if self.has_spans && !self.has_ends {
             return Some(format!(
@@ -100,7 +100,7 @@ impl Transcript {
         };
         let mut pairs = names().flat_map(|a| names().map(move |b| [a, b]));
         if let Some(ends) = pairs.find(are_start_and_end) {
-            let [a, b] = ends.map(|name| self.cells.named(name));
+            let [a, b] = ends.map(|name| self.cells.interned(name));
             let [start, end] = [option("field", "start", a), option("field", "end", b)];
             return Some(format!(
                 "{advice}; if they are {a:?} and {b:?}, use {start} {end}"
@@ -113,7 +113,7 @@ impl Transcript {
     /// Returns a message if an unknown field may be the time. That is suspected if the file is
     /// grouped by client or by operation, and the field holds numbers or dates that increase for
     /// each client.
-    pub(in crate::external) fn unknown_time(&self) -> Option<String> {
+    pub(in crate::external) fn time_field_hint(&self) -> Option<String> {
         if !self.has(&[Field::Other]) || self.entries.iter().any(|it| !it.moment.is_none()) {
             return None;
         }
@@ -152,7 +152,7 @@ impl Transcript {
         };
         let name = self
             .cells
-            .named(self.unknown_fields().into_iter().find(is_time)?);
+            .interned(self.unknown_fields().into_iter().find(is_time)?);
         let [time, ignore] = ["time", "ignore"].map(|meaning| option("field", meaning, name));
         Some(format!(
             "the file lists its operations one after the other, and {name:?} may show that they overlapped. If it is \

@@ -21,7 +21,7 @@ impl Draft {
             return Err(format!(
                 ":{} must be one of :invoke :ok :fail :info, not {}; define its meaning with --type, as in --type \
                  ok=WORD",
-                transcript.cells.named(resolved.name),
+                transcript.cells.interned(resolved.name),
                 transcript.cells.value(cell)
             ));
         }

@@ -7,7 +7,11 @@ use crate::history::Kind;
 impl Draft {
     /// Returns whether the entry holds both an invocation and its completion, with their times. In a
     /// file with invocations, a start or an end is ignored if the entry also has a `time`.
-    pub(super) fn is_whole_operation(&self, kind: Option<Kind>, has_invocations: bool) -> bool {
+    pub(super) fn is_single_entry_operation(
+        &self,
+        kind: Option<Kind>,
+        has_invocations: bool,
+    ) -> bool {
         let has = |field| !self.at(field).is_absent();
         if kind == Some(Kind::Invoke) {
             false
@@ -57,7 +61,7 @@ impl Draft {
             if let Some(duration) = self.stamp(Field::Duration, transcript)? {
                 let shifted = |stamp: Stamp, sign| {
                     stamp.shifted(duration, sign).ok_or_else(|| {
-                        let name = transcript.cells.named(name);
+                        let name = transcript.cells.interned(name);
                         format!(
                             "the time and :{name} may have different units: put the unit in both names, such as \
                              start_ms and duration_ms"
@@ -91,7 +95,7 @@ impl Draft {
             .ok_or_else(|| {
                 format!(
                     ":{} needs a number or a date such as 2026-12-23T10:00:00.5Z, not {}",
-                    transcript.cells.named(name),
+                    transcript.cells.interned(name),
                     transcript.cells.value(cell)
                 )
             })
