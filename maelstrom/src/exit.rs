@@ -8,8 +8,8 @@ use crate::results::{RunResult, SuiteResult};
 /// The exit code for bad arguments.
 pub const EXIT_USAGE: u8 = 254;
 
-/// The exit code for a run that aborted: a node crashed or did not start, the user interrupted it, or
-/// Eddy itself failed.
+/// The exit code for an aborted run. A run aborts if a node crashes or does not start, if the user interrupts the run,
+/// or if Eddy itself fails.
 pub const EXIT_CRASH: u8 = 255;
 
 /// An error in the command-line arguments.
@@ -30,7 +30,7 @@ pub fn usage(problem: impl fmt::Display) -> anyhow::Error {
 }
 
 /// Returns the exit code of a command that ran these suites: [`EXIT_CRASH`] if a suite is incomplete, 0 if every suite
-/// passed or is exempt from passing, and 1 otherwise.
+/// passed or failed only because the machine was overloaded, and 1 otherwise.
 pub fn exit_code(results: &[SuiteResult]) -> u8 {
     if results.iter().any(SuiteResult::is_incomplete) {
         EXIT_CRASH
@@ -56,7 +56,7 @@ pub fn maelstrom_exit_code(result: &SuiteResult) -> u8 {
     if is_aborted && worst != Verdict::Invalid {
         EXIT_CRASH
     } else if worst == Verdict::Valid && runs.iter().any(RunResult::has_failed) {
-        // `--deny-warnings` fails valid runs.
+        // With `--deny-warnings`, a valid run fails if it has warnings.
         Verdict::Invalid.exit_code()
     } else {
         worst.exit_code()

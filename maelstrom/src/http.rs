@@ -1,7 +1,7 @@
-//! HTTP for the pages that Eddy serves.
+//! The HTTP server for Eddy's web pages.
 //!
-//! hyper implements the protocol. Each connection has its own thread, which blocks on its [`Socket`], so a slow
-//! response does not delay other connections.
+//! The `hyper` crate implements the protocol. Each connection has its own thread, which blocks on its [`Socket`], so a
+//! slow response does not delay other connections.
 
 mod hosts;
 mod socket;
@@ -35,10 +35,10 @@ pub(crate) use hyper::{Method, Request};
 
 use socket::Socket;
 
-/// The media type of text.
+/// The media type of plain text.
 pub(crate) const TEXT: &str = "text/plain; charset=utf-8";
 
-/// The media type of pages.
+/// The media type of HTML pages.
 pub(crate) const HTML: &str = "text/html; charset=utf-8";
 
 /// The maximum size of a request body, in bytes.
@@ -52,7 +52,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The request handler of a server.
 pub(crate) trait Site: Send + Sync + 'static {
-    /// Checks a request's head, and returns the path to pass to `answer`.
+    /// Validates a request's method, URL and headers, and returns the path to pass to the `answer` method.
     ///
     /// # Errors
     ///
@@ -106,7 +106,7 @@ impl Response {
         refusal.with(LOCATION, &format!("{address}/"))
     }
 
-    /// Returns a 405 response that lists the methods which the URL supports.
+    /// Returns a 405 response that lists the allowed methods.
     pub fn not_allowed(methods: &str) -> Response {
         let reason = format!("This address supports {methods} only.");
         Response::refusal(405, &reason).with(ALLOW, methods)
@@ -142,7 +142,7 @@ impl Response {
 /// A source of server-sent events.
 pub(crate) trait Events {
     /// Returns the text of the next event, or `None` after the last event. If no event is ready, returns `Pending` and
-    /// wakes `waker` when one is.
+    /// wakes `waker` when the next event arrives.
     fn next(&mut self, waker: &Waker) -> Poll<Option<Bytes>>;
 }
 
@@ -179,7 +179,8 @@ impl Server {
                 thread::sleep(RETRY_INTERVAL);
             }
             let site = Arc::clone(&site);
-            // If spawning fails, the connection is closed. Errors from clients that disconnect are ignored.
+            // If the thread cannot be spawned, the connection is closed. Errors caused by disconnecting clients are
+            // ignored.
             let _ = thread::Builder::new().spawn(move || serve(connection, &*site));
         }
     }

@@ -1,26 +1,30 @@
-//! Eddy, a Maelstrom-compatible test harness. It starts a distributed system, gives it work, injects faults, and checks
-//! what its clients saw. This crate contains the `eddy` program and the library behind it.
+//! Eddy, a Maelstrom-compatible test harness. It starts a cluster, runs a workload against it, injects faults, and
+//! checks the history that the clients observed. This crate contains the `eddy` program and the library behind it.
 //!
 //! # Test a node
 //!
-//! [`Test`] runs a workload against a program in any language, or against a [`glomers::Node`] in virtual time. A test
-//! of a node needs only the crate [`eddy_bench`], whose front page has a complete example.
+//! [`Test`] runs a workload against a program in any language, or against a [`glomers::Node`] in virtual time. To test
+//! a node, you need only the [`eddy_bench`] crate, whose documentation begins with a complete example.
 //!
-//! # Extend it
+//! # Extend Eddy
 //!
-//! [`Workbench`] is the whole program with workloads and faults of your own. The guide
-//! `docs/your-own-workload.md` builds one.
+//! [`Workbench`] lets you build the `eddy` program with your own workloads and faults. The guide
+//! `docs/your-own-workload.md` shows how.
 //!
-//! | to add | implement or use | |---|---| | a workload: its operations, client and checker | [`workload::Workload`] |
-//! | operations over time | [`generator::Generator`] and its combinators | | a checker | [`check`], with parts for
-//! sets, counters, logs, transactions and linearizability | | a fault | [`nemesis::Fault`], with the built-in network
-//! faults in [`net::Faults`] | | a chart on the page of a run | [`chart::Chart`] |
+//! | to add | implement or use |
+//! |---|---|
+//! | a workload, with its operations, client and checker | [`workload::Workload`] |
+//! | a schedule of operations | [`generator::Generator`] and its combinators |
+//! | a checker | [`check`], which has building blocks for sets, counters, logs, transactions and linearizability |
+//! | a fault | [`nemesis::Fault`]; the built-in network faults are in [`net::Faults`] |
+//! | a chart in a run's report | [`chart::Chart`] |
 //!
 //! # How a run works
 //!
-//! A workload's [`generator`] decides which operation a client performs next. The client turns it into a message, the
-//! [`net`] may delay or drop the message, and the node replies. Invocations and completions form the [`history`], which
-//! the [`check`] module verifies. Values in histories and results are [`edn`], as in Maelstrom's files.
+//! A workload's [`generator`] decides which operation a client performs next. The client turns the operation into a
+//! message, the simulated network (module [`net`]) may delay or drop the message, and the node replies. Invocations and
+//! completions form the [`history`], which the [`check`] module verifies. Histories and results hold EDN values (module
+//! [`edn`]), as in Maelstrom's files.
 
 #![deny(clippy::print_stderr)]
 
@@ -58,5 +62,5 @@ pub use live::play;
 pub use report::write_report;
 pub use workbench::Workbench;
 
-/// The version of Eddy, with the commit it was built from if that is known.
+/// The version of Eddy, followed by its Git commit if known.
 pub const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), env!("EDDY_COMMIT"));

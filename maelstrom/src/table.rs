@@ -10,13 +10,13 @@ pub const LINE_WIDTH: usize = 100;
 /// The indentation of a note below a row.
 const NOTE_INDENT: &str = "    ";
 
-/// A header and rows of cells. A cell of text may have several lines.
+/// A table with a header row. A text cell may span several lines.
 pub struct Table<Cell = String> {
     header: Vec<String>,
     rows: Vec<Vec<Cell>>,
-    /// The columns that are aligned to the right.
+    /// The columns that hold numbers, which are right-aligned.
     numeric: Range<usize>,
-    /// The minimum widths of the leading columns in the text form.
+    /// The minimum widths of the leading columns in plain-text output.
     widths: Vec<usize>,
 }
 
@@ -65,17 +65,17 @@ impl Table {
         Table { widths, ..self }
     }
 
-    /// Adds a sentence below the last row, for the text form.
+    /// Adds an indented, word-wrapped note below the last row. Notes are meant for plain-text output.
     pub fn note(&mut self, text: &str) {
         self.push([wrapped(text, NOTE_INDENT)]);
     }
 
-    /// Adds a command or a path below the last row. It stays on one line, so that it can be copied.
+    /// Adds a command or a path below the last row. The text is not wrapped, so that it can be copied.
     pub fn literal_note(&mut self, text: &str) {
         self.push([format!("{NOTE_INDENT}{text}")]);
     }
 
-    /// Returns the number of characters in the longest line of the text form, not counting notes.
+    /// Returns the width of the plain-text output in characters, ignoring notes.
     pub fn width(&self) -> usize {
         let rows: Vec<Vec<String>> = self
             .with_header()
@@ -93,7 +93,7 @@ impl Table {
         [&self.header].into_iter().chain(&self.rows)
     }
 
-    /// Returns the table as text, with a line break at the end.
+    /// Returns the table as text, with a trailing newline.
     pub fn to_text(&self) -> String {
         let mut lines = Vec::new();
         for row in self.with_header() {
@@ -136,7 +136,7 @@ impl Table {
     }
 }
 
-/// Returns lines of cells as text in which columns are aligned. Lines may have different numbers of cells.
+/// Formats lines of cells as text with aligned columns. Lines may have different numbers of cells.
 pub fn aligned(lines: &[Vec<String>]) -> String {
     align(lines, &(0..0), &[])
 }
@@ -174,8 +174,8 @@ fn align(lines: &[Vec<String>], numeric: &Range<usize>, min_widths: &[usize]) ->
     text
 }
 
-/// Breaks text into lines of at most [`LINE_WIDTH`] characters, each with this indentation. Long words such as paths
-/// stay whole.
+/// Wraps text at [`LINE_WIDTH`] characters and prefixes each line with `indent`. Long words such as paths are not
+/// split.
 pub fn wrapped(text: &str, indent: &str) -> String {
     let options = textwrap::Options::new(LINE_WIDTH)
         .initial_indent(indent)
@@ -185,7 +185,7 @@ pub fn wrapped(text: &str, indent: &str) -> String {
     textwrap::fill(text, options)
 }
 
-/// Escapes a cell, which may quote what a node wrote.
+/// Escapes Markdown syntax in a cell, because the cell may contain output from a node.
 fn markdown_cell(text: &str) -> String {
     let mut escaped = String::new();
     for c in text.chars() {
@@ -197,7 +197,7 @@ fn markdown_cell(text: &str) -> String {
     escaped.replace('\n', "<br>")
 }
 
-/// Quotes a field if necessary, and prevents spreadsheets from evaluating a student's text as a formula.
+/// Quotes a field if necessary, and prevents spreadsheets from evaluating untrusted text as a formula.
 fn csv_field(text: &str) -> String {
     let is_formula = text.starts_with(['=', '+', '-', '@', '\t', '\r']);
     let guard = if is_formula { "'" } else { "" };

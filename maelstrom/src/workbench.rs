@@ -1,4 +1,4 @@
-//! A custom workbench: Eddy with additional workloads and faults.
+//! Defines `Workbench`, the entry point for extending Eddy with custom workloads and faults.
 
 use std::process::ExitCode;
 
@@ -36,7 +36,7 @@ impl Workbench {
         self
     }
 
-    /// Adds a fault, for `--nemesis`.
+    /// Adds a fault that users can select with `--nemesis`.
     ///
     /// # Panics
     ///

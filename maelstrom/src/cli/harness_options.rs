@@ -46,7 +46,8 @@ impl HarnessOptions {
         }
     }
 
-    /// Returns whether any option is set that has an effect only when a program runs.
+    /// Returns whether the user set `--jobs`, `--topology` or `--init-timeout`. These options matter only if a program
+    /// is actually run.
     pub fn affects_runs(&self) -> bool {
         self.jobs.is_some() || self.topology.is_some() || self.init_timeout.is_some()
     }

@@ -11,7 +11,7 @@ use crate::spec::this_program;
 use crate::workload::Workloads;
 use eddy_bench::names::unknown;
 
-/// The page about the services.
+/// The documentation page for the built-in services.
 const SERVICES: &str = include_str!("../../docs/services.md");
 
 /// The workloads of the official challenges, in challenge order.
@@ -86,8 +86,8 @@ pub(super) fn services(name: Option<&str>) -> Result<u8> {
     Ok(0)
 }
 
-/// Extracts one service's documentation from the services page. This is the service's table row, the sections whose
-/// titles mention it, and their subsections about it.
+/// Extracts one service's documentation from the services page. The result contains the service's table row and every
+/// section whose title mentions the service. Subsections about other services are omitted.
 fn section_of(name: &str) -> String {
     let mut text = format!("# {name}\n");
     let mut is_included = false;

@@ -21,7 +21,7 @@ use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec};
 use eddy_bench::runner::RecordedPrefix;
 
-/// The end of `eddy live --help`.
+/// The text after the options in `eddy live --help`.
 pub(super) const EXAMPLES: &str = "\
 Examples:
   eddy live raft                       # a built-in solution, in virtual time
@@ -109,7 +109,8 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
             "verdict": finished.results.verdict().name(),
             "explanation": finished.results.explanation(),
             "directory": finished.directory,
-            // Send the player's HTML, because Eddy is about to exit and the page cannot open local files.
+            // Send the HTML of the message player inline, because Eddy is about to exit and the browser page cannot
+            // open local files.
             "player": std::fs::read_to_string(finished.directory.join("messages.html")).ok(),
         }),
         Err(failure) => json!({ "verdict": "unknown", "explanation": format!("{failure:#}") }),
@@ -167,8 +168,8 @@ fn resolve_run_path(run: &Path) -> Result<PathBuf> {
         .unwrap_or(absolute))
 }
 
-/// Defaults txn-rw-register to read committed, as challenge 6c requires. No totally available program can satisfy the
-/// default that the workload inherits from Maelstrom.
+/// Makes read committed the default consistency model for `txn-rw-register`, as challenge 6c requires. The workload
+/// normally uses Maelstrom's default model, which no totally available program can satisfy.
 fn with_default_model(mut options: TestConfig) -> TestConfig {
     if options.workload() == "txn-rw-register" {
         let models = options.workload_options.entry(MODELS.to_owned());
@@ -208,14 +209,15 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         .mut_arg("schedule", |schedule| {
             schedule.help("With --simulate, start with the timed commands in this file")
         })
-        // `--bin` is optional with a stored run, which records its program, and with a built-in solution.
+        // `--bin` is optional for a built-in solution, and for a stored run because the run records its program.
         .mut_arg("bin", |bin| {
             bin.required(false).required_unless_present_any(["from", "words", "node_args"])
         })
         .mut_arg("words", |words| {
             words.value_name("SOLUTION").help("A built-in solution, and optionally a step of its lesson")
         })
-        // `mut_arg` moves an argument to the end of the list, and clap needs the arguments after `--` to come last.
+        // `mut_arg` moves an argument to the end of the list. This no-op moves `node_args` back to the end, where clap
+        // requires it to be.
         .mut_arg("node_args", |node_args| node_args)
         .mut_arg("workload", |workload| workload.help("The workload"))
 }

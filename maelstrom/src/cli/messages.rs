@@ -171,8 +171,8 @@ impl MessagesOptions {
         })
     }
 
-    /// Returns a warning for each `--node`, `--type` or `--fate` value that matches no message, which suggests a typo.
-    /// If there are no such values, returns one warning if the combined filters match nothing.
+    /// Returns a warning for each `--node`, `--type` or `--fate` value that matches no message, since such a value is
+    /// probably a typo. If there are no such values, returns one warning if the combined filters match nothing.
     fn unmatched_filter_warnings(&self, table: &MessageTable) -> Vec<String> {
         let fates: BTreeSet<&str> = table.rows.iter().flat_map(fates).collect();
         let filters = [
@@ -265,7 +265,8 @@ impl MessagesOptions {
     }
 }
 
-/// Returns the values of `--fate` that select a message.
+/// Returns the `--fate` values that match a message. A message's fate is its delivery outcome, such as `received` or
+/// `lost`.
 fn fates(row: &MessageRow) -> Vec<&'static str> {
     let duplicated = row.is_duplicated.then_some(Fate::Duplicated.name());
     iter::once(fate(row)).chain(duplicated).collect()

@@ -33,7 +33,7 @@ use crate::table::aligned;
 use eddy_bench::stderr::eprint_line;
 use eddy_bench::terminal;
 
-/// The headings of `eddy --help`, each with its commands. A learner needs only the first group.
+/// The headings of `eddy --help`, each with its commands. Beginners need only the first group.
 const GROUPS: [(&str, &[&str]); 5] = [
     (
         "Solve the challenges",
@@ -175,7 +175,7 @@ fn print_as_maelstrom(command: &mut Command) {
 /// Prints the requested help or the usage error.
 fn print_help_or_error(error: &clap::Error) -> ExitCode {
     if error.use_stderr() {
-        // Print without styles, because the message quotes an argument that must be escaped.
+        // Bypass clap's styled output, because the message quotes user input, which must be escaped.
         eprint_line(error.to_string().trim_end());
         return ExitCode::from(EXIT_USAGE);
     }

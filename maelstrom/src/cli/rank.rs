@@ -140,7 +140,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     Ok(if is_incomplete { EXIT_CRASH } else { 0 })
 }
 
-/// Returns the challenge to rank on, along with any others that run the same test, such as 3d and 3e.
+/// Returns the suite that `name` selects, along with any other suites that run the same test, such as 3d and 3e.
 fn suites(name: &str) -> Result<Vec<Suite>> {
     let mut ranked = Suite::named("all")?;
     ranked.retain(|suite| Reference::for_suite(suite).len() > 1);
@@ -159,7 +159,8 @@ fn suites(name: &str) -> Result<Vec<Suite>> {
     Ok(ranked)
 }
 
-/// Returns how many of the shipped seeds to use for the comparison.
+/// Returns how many seeds to compare. The result is at most the number of seeds in the reference results that ship with
+/// Eddy.
 fn shipped_seeds(options: &RankOptions, shipped: &Reference) -> Result<u64> {
     let available = shipped.runs.len() as u64;
     match &options.harness.seeds {
@@ -171,7 +172,7 @@ fn shipped_seeds(options: &RankOptions, shipped: &Reference) -> Result<u64> {
     }
 }
 
-/// Returns the tasks for the user's programs, followed by the tasks for our steps if `--measure` is set.
+/// Returns the tasks for the user's programs, followed by the tasks for the lesson steps if `--measure` is set.
 fn tasks(
     options: &RankOptions,
     suite: &Suite,

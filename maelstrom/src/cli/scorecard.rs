@@ -101,7 +101,7 @@ fn tasks(
     challenges: &[(Suite, Option<Program>)],
     workbench: &Workbench,
 ) -> Result<Vec<Task>> {
-    // Eddy starts nodes in its own working directory, and Maelstrom in a temporary one.
+    // Eddy starts nodes in the current directory, but Maelstrom starts them in a temporary directory.
     let node_directory = std::env::current_dir()
         .ok()
         .filter(|_| options.bench != Some(Bench::Maelstrom));
@@ -116,7 +116,8 @@ fn tasks(
     options.harness.apply(tasks.collect::<Result<_>>()?)
 }
 
-/// Returns the selected challenges, each with its program if it has one, and reports the executables that are not used.
+/// Returns the selected challenges, each with its program if one was found. Also prints the executables that were not
+/// used.
 fn challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)>> {
     let mut suites = Suite::official();
     let programs = Programs::open(

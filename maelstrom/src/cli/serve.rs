@@ -31,7 +31,8 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     if !store.is_dir() {
         return Err(usage(no_store(store)));
     }
-    // PID 1 of a container ignores signals that have no handler. The handler stays installed after the drop.
+    // PID 1 of a container ignores signals that have no handler. Install a handler, which remains in place after the
+    // guard is dropped.
     drop(Interrupts::watch()?);
     let browser = Browser::open(store)?;
     let server = Server::listen(host, *port)?;

@@ -22,10 +22,10 @@ use crate::spec::TestConfig;
 use crate::suite::{GoalUse, Suite, directory_of_eddy};
 use crate::views::{json, junit, suites};
 
-/// The options that select which lesson step one of our programs runs.
+/// The node options that select a lesson step. Each bundled solution contains the code for every step of its lesson.
 const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
 
-/// The arguments that select our one-file solution.
+/// The node arguments that select the bundled one-file solution.
 const ONE_FILE: [&str; 2] = ["--strategy", "simple"];
 
 const EXAMPLES: &str = "\
@@ -124,8 +124,8 @@ struct ExtraArgs {
 }
 
 impl ExtraArgs {
-    /// Splits the words at the first `--`. An option that selects a step goes to the node regardless of its position,
-    /// so that `make test-NAME ARGS="--strategy star"` works.
+    /// Splits the arguments at the first `--`. An option that selects a lesson step goes to the node regardless of its
+    /// position, so that `make test-NAME ARGS="--strategy star"` works.
     fn parse(words: &[String]) -> ExtraArgs {
         let mut extra_args = ExtraArgs::default();
         let mut words = words.iter().cloned();
@@ -209,7 +209,7 @@ fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
     Ok(results)
 }
 
-/// Returns a task for each selected suite, with its program and the additions from the command line.
+/// Returns a task for each selected suite, with its program and the overrides from the command line.
 fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
     let mut extra_args = ExtraArgs::parse(&options.extra);
     if let Some(step) = &options.strategy {
@@ -285,7 +285,7 @@ fn named_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
     Ok(suites)
 }
 
-/// Returns the directory that the node programs of the suites are relative to.
+/// Returns the base directory for the suites' program paths.
 fn bin_dir(options: &SuiteOptions) -> Result<PathBuf> {
     match (&options.bin_dir, &options.file) {
         (Some(directory), _) => Ok(directory.clone()),
@@ -294,7 +294,7 @@ fn bin_dir(options: &SuiteOptions) -> Result<PathBuf> {
     }
 }
 
-/// Checks that the program of every suite exists, before the first one runs.
+/// Checks up front that every suite's program exists.
 fn check_programs(options: &SuiteOptions, tasks: &[Task]) -> Result<()> {
     if let Some(program) = &options.bin {
         return Command::new(program, Vec::new()).map(drop);

@@ -77,7 +77,7 @@ fn problem(directory: &RunDirectory) -> Option<String> {
             "Fix this first, because it aborted the run: {first_line}"
         ));
     }
-    // Eddy keeps reading a node after a bad line, but Maelstrom does not.
+    // Maelstrom stops reading a node's output after a malformed line, whereas Eddy continues.
     let ignored = directory
         .is_maelstroms()
         .then(|| directory.warnings())?

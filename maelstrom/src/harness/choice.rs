@@ -1,4 +1,4 @@
-//! Chooses the test harness, for every command.
+//! Decides whether tasks run in simulation, in real time, or on Maelstrom.
 
 use anyhow::{Context, Result, bail};
 use eddy_bench::host::SupervisedHost;
@@ -19,7 +19,7 @@ pub struct Request {
     /// The maximum number of concurrent runs, if the user set one.
     pub jobs: Option<u64>,
     /// Whether to default to Maelstrom if the user has set it up. Maelstrom takes minutes where a simulation takes
-    /// seconds, so commands that should be quick leave this off.
+    /// seconds, so commands that must be fast do not set this flag.
     pub prefers_maelstrom: bool,
     /// Whether to abort a simulated run that far exceeds Fly.io's message limit. Such runs are the slowest.
     pub limits_messages: bool,
@@ -27,7 +27,7 @@ pub struct Request {
     pub is_quiet: bool,
 }
 
-/// Tasks that are ready to run, each on its harness.
+/// A set of tasks that have been assigned to harnesses and are ready to run.
 pub struct Harness {
     /// A one-line message that says which harness was chosen and why.
     pub announcement: String,
@@ -75,7 +75,8 @@ impl Harness {
 
 struct Choice {
     benches: Vec<Bench>,
-    /// The harness for the tasks that Maelstrom cannot run, if Maelstrom is only the default.
+    /// The harness for tasks that Maelstrom cannot run. It is set only if Maelstrom was chosen by default rather than
+    /// by the user.
     fallback: Option<Bench>,
     maelstrom: Option<Maelstrom>,
     announcement: String,
@@ -108,8 +109,8 @@ impl Choice {
                 "Maelstrom is not installed (`make maelstrom` installs it)",
             ));
         };
-        // Do not default to a Maelstrom that is merely on the PATH. It may be there for another project, and it takes
-        // minutes where Eddy takes seconds.
+        // Do not default to Maelstrom just because it is on the PATH. The user may have installed it for another
+        // project, and Maelstrom takes minutes where Eddy takes seconds.
         if maelstrom.origin == Origin::Path {
             return Ok(Choice::eddy(
                 "the Maelstrom on the PATH runs only with BENCH=maelstrom or --bench maelstrom",
@@ -186,7 +187,8 @@ impl Choice {
     }
 }
 
-/// Finds Maelstrom and checks its tools for these tasks. The error explains how to install what is missing.
+/// Finds Maelstrom, and checks that the external programs it needs for these tasks are installed. The error explains
+/// how to install what is missing.
 fn required_maelstrom(tasks: &[Task]) -> Result<Maelstrom> {
     let maelstrom = Maelstrom::find()?.with_context(|| {
         format!(

@@ -1,4 +1,4 @@
-//! Defines jobs. A job is a task on one harness, with its seeds.
+//! Defines jobs. A job is a task that has been assigned a harness and a list of seeds.
 
 use std::time::Duration;
 
@@ -17,19 +17,19 @@ use crate::spec::{Seeds, TestConfig, TestSpec, command_line_without_seed};
 use crate::suite::{GoalUse, Suite};
 use crate::workload::Settings;
 
-/// The messages per operation at which a run with a message limit aborts. Fly.io's highest limit is 30. The value is
-/// well above that, so that a program that floods a grid with acknowledgements (56 msgs/op) still finishes and gets its
+/// A run with a message limit aborts when it exceeds this many messages per operation. Fly.io's highest limit is 30.
+/// This value is much higher, so that even flooding a grid with acknowledgements (56 msgs/op) finishes and yields
 /// metrics.
 const ABORT_MSGS_PER_OP: f64 = 100.0;
 
 /// The time after which a simulated swarm stops starting new runs, unless the user specifies the seeds.
 const SWARM_TIME: Duration = Duration::from_secs(60);
 
-/// The corresponding limit in real time. The longest runs take another 30 s, so the search ends after about three
-/// minutes.
+/// The equivalent of [`SWARM_TIME`] for a real-time swarm. The longest runs take another 30 s, so the search ends after
+/// about three minutes.
 const REAL_TIME_SWARM_TIME: Duration = Duration::from_secs(150);
 
-/// A task on one harness.
+/// A task that has been assigned a harness and a list of seeds.
 pub struct Job {
     pub suite: Suite,
     pub spec: TestSpec,
@@ -77,9 +77,9 @@ impl Job {
         if request.limits_messages && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
             spec.message_limit = Some((ABORT_MSGS_PER_OP * operations(&spec.settings)) as u64);
         }
-        // Use several seeds only when looking for bugs. User suites and our non-challenge suites only measure a
-        // program. Our solutions have their own tests with many seeds, so one seed is enough for them unless there are
-        // faults.
+        // Use several seeds only when looking for bugs. Custom suites and built-in suites other than the challenges
+        // only measure performance. The bundled solutions are tested with many seeds elsewhere, so one seed is enough
+        // for them unless there are faults.
         let needs_several_seeds = (suite.challenge.is_some() || suite.goal_use == GoalUse::Waived)
             && !(suite.is_our_solution && spec.config.faults().is_empty());
         let (default, first) = match (purpose, spec.config.seed) {
@@ -96,7 +96,7 @@ impl Job {
             skipped = Some("None of the seeds belongs to this shard (EDDY_SHARD).".to_owned());
         }
         if let Purpose::Assess(_) = purpose {
-            // The scheduler repeats the runs, so clear these options to keep Maelstrom from repeating them too.
+            // The scheduler handles repetition. Clear these options so that Maelstrom does not also repeat the test.
             (spec.config.seeds, spec.config.test_count) = (None, None);
         }
         let mut suite = suite.clone();
@@ -124,7 +124,7 @@ impl Job {
             .take_while(|_| self.skipped.is_none())
     }
 
-    /// Returns the time after which no further seed starts, if the seed list is unbounded.
+    /// Returns the time after which no new run starts, if the seed list is unbounded.
     pub fn time_limit(&self) -> Option<Duration> {
         (self.seeds.count() == u64::MAX).then_some(match self.bench {
             Bench::Simulated => SWARM_TIME,
@@ -132,7 +132,7 @@ impl Job {
         })
     }
 
-    /// Returns whether the job runs a swarm's clusters in real time.
+    /// Returns whether the job is a swarm that runs in real time.
     pub fn is_real_time_swarm(&self) -> bool {
         self.spec.config.swarm && self.bench == Bench::Eddy
     }
@@ -181,7 +181,7 @@ impl Job {
         Some(result)
     }
 
-    /// Replays a run into the store, unless it is there already.
+    /// Replays a simulated run in order to store it, unless it is already stored.
     pub(super) fn store(&self, run: &mut RunResult) {
         if let (Bench::Simulated, Some(seed), None) =
             (self.bench, run.seed.map(Seed), &run.directory)
@@ -190,8 +190,8 @@ impl Job {
         }
     }
 
-    /// Appends the result of a shard to the file that `EDDY_RESULTS` names. An incomplete shard writes nothing, so that
-    /// merging reports it as missing.
+    /// Appends the result of a shard to the file named by `EDDY_RESULTS`. An incomplete shard writes nothing, so that
+    /// the merge step reports the shard as missing.
     pub(super) fn record(&self, result: &SuiteResult, wall_time: Duration) -> Result<()> {
         let Some(shard) = self.seeds.shard.filter(|_| !result.is_incomplete()) else {
             return Ok(());
@@ -221,13 +221,14 @@ impl Job {
         shard.append()
     }
 
-    /// Returns whether the suite is an official challenge whose test the user's options have changed.
+    /// Returns whether the suite is an official challenge, but the user has overridden some of the official options.
     pub fn is_changed(&self) -> bool {
         let is_same = |official: &Suite| official.challenge == self.suite.challenge;
         Suite::official().iter().any(is_same) && !self.spec.challenges().iter().any(is_same)
     }
 
-    /// Returns whether two jobs differ only in their targets, as 3d and 3e do, so that they can share their runs.
+    /// Returns whether two jobs differ only in their targets, as challenges 3d and 3e do. Such jobs can share their
+    /// runs.
     pub fn has_same_runs(&self, other: &Job) -> bool {
         self.bench == other.bench
             && self.seeds == other.seeds
@@ -243,7 +244,7 @@ fn operations(settings: &Settings) -> f64 {
 /// Returns the default number of seeds for assessing a program in simulation.
 ///
 /// Small tests get the most seeds, because they are cheap and their results vary most. Large tests get two, the minimum
-/// for reporting a range, because 20,000 operations take a Go node several seconds.
+/// for reporting a range, because a Go node needs several seconds for 20,000 operations.
 fn default_seeds(settings: &Settings) -> u64 {
     match operations(settings) {
         ..=500.0 => 10,

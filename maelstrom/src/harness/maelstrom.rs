@@ -114,7 +114,8 @@ impl Maelstrom {
         Ok(with_pages(result, &run, spec, &history))
     }
 
-    /// Runs Maelstrom to completion. Forwards interrupts, because only Ctrl-C reaches Maelstrom directly.
+    /// Runs Maelstrom to completion. Terminates Maelstrom if this process is interrupted, because signals other than
+    /// Ctrl-C do not reach the child process.
     fn output_of(&self, mut command: Command) -> Result<Output> {
         let interrupts = Interrupts::watch()?;
         let child = command
@@ -141,7 +142,8 @@ impl Maelstrom {
     }
 }
 
-/// Creates Maelstrom's working directory in a store. A new store is hidden from Git, as it is for Eddy's runs.
+/// Creates Maelstrom's working directory inside the store at `root`. A new store gets a `.gitignore` file, as it does
+/// when Eddy performs the run.
 fn create_store(root: &Path, directory: &Path) -> Result<()> {
     let is_new = !root.exists();
     fs::create_dir_all(directory)
@@ -161,7 +163,7 @@ fn after_last_log_line(output: &str) -> &str {
     last.split_once('\n').map_or(last, |(_, rest)| rest)
 }
 
-/// Writes the pages of a run. Returns its result with Eddy's explanation, if Eddy reaches the same verdict.
+/// Writes the HTML report of a run. Returns `result`, with Eddy's explanation added if Eddy reaches the same verdict.
 fn with_pages(
     result: RunResult,
     run: &RunDirectory,
@@ -204,7 +206,7 @@ pub(super) fn unsupported_feature(options: &TestConfig) -> Option<String> {
     (!unsupported.is_empty()).then(|| format!("Maelstrom has no {}", unsupported.join(", no ")))
 }
 
-/// Returns a message about the first option of the test that only Eddy supports.
+/// Returns an error message if the test uses an option that only Eddy supports. Only the first such option is reported.
 pub(super) fn unsupported_option(options: &TestConfig) -> Option<String> {
     let only_eddy = [
         ("--swarm", options.swarm),

@@ -1,8 +1,8 @@
-//! Performs the runs of every command that tests a program.
+//! Schedules and performs test runs on behalf of all commands.
 //!
-//! A command describes its [`Task`]s, each a configuration with a [`Purpose`]. [`Harness::choose`] decides where each
-//! task runs and with which seeds. [`Harness::run`] is the only loop over runs, and returns a
-//! [`SuiteResult`](crate::results::SuiteResult) for each task.
+//! A command creates [`Task`]s, each of which pairs a test configuration with a [`Purpose`]. [`Harness::choose`]
+//! selects the seeds and the harness for each task. The harness is Eddy in simulation, Eddy in real time, or Maelstrom.
+//! [`Harness::run`] then performs the runs and returns a [`SuiteResult`](crate::results::SuiteResult) for each task.
 
 mod challenge;
 mod choice;

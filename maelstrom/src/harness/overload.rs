@@ -8,18 +8,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// The length of one sample. Each cluster's watcher thread wakes up this often, so much shorter samples would add load.
+/// The duration of one sample. The stall detector of each cluster wakes up once per sample, so much shorter samples
+/// would add load.
 const SAMPLE: Duration = Duration::from_millis(50);
 
 /// The number of samples per capacity check. Several are needed because a single sample often finds a free core by
 /// chance.
 const SAMPLES: u32 = 4;
 
-/// The mean wait above which no further cluster starts. A wait lasts about one time slice of 3 ms for each busy thread
-/// on a core, so a few busy programs stay below this. Much longer waits would distort the latencies of a run.
+/// No new cluster starts while the mean wait for a core exceeds this duration. A wait lasts about one time slice of 3
+/// ms for each busy thread on a core, so a few busy programs stay below this. Much longer waits would distort the
+/// latencies of a run.
 const WAIT_MAX: Duration = Duration::from_millis(20);
 
-/// The longest single wait after which a failed run is still blamed on the program rather than the machine. Clients
+/// If a single wait exceeds this duration, a failed run is attributed to the machine rather than the program. Clients
 /// time out after a second or more, and each request involves several waits.
 const STALL_MAX: Duration = Duration::from_millis(250);
 
@@ -28,7 +30,7 @@ pub(super) fn has_room() -> bool {
     (0..SAMPLES).map(|_| sample()).sum::<Duration>() <= WAIT_MAX * SAMPLES
 }
 
-/// Performs `work`, and also returns whether the machine stalled meanwhile.
+/// Calls `work`, and returns its result and whether the machine stalled during the call.
 pub(super) fn with_stall_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
     let is_done = AtomicBool::new(false);
     thread::scope(|threads| {
@@ -55,7 +57,7 @@ pub(super) fn with_stall_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
 fn sample() -> Duration {
     let began = Instant::now();
     thread::sleep(SAMPLE);
-    // Schedulers prefer a thread that has just woken up. Yielding puts it behind the others.
+    // OS schedulers favor a thread that has just woken up. Yielding moves this thread to the back of the run queue.
     thread::yield_now();
     began.elapsed().saturating_sub(SAMPLE)
 }

@@ -1,4 +1,4 @@
-//! The purpose of a task, which determines how its runs are performed, when they stop, and which are stored.
+//! The purpose of a task, which determines how its runs are performed, when the task stops, and which runs are stored.
 
 use std::collections::BTreeSet;
 
@@ -23,11 +23,11 @@ pub enum Purpose {
     Search(Box<Strategies>),
     /// To count the seeds with each kind of failure, as `eddy test -w NAME --seeds N` does.
     Survey,
-    /// To show one run after the other on the console, as `eddy test -w NAME` does.
+    /// To perform runs one at a time and print each to the console, as `eddy test -w NAME` does.
     Show(Reporting, Workbench),
 }
 
-/// Which simulated runs are written to the store. Runs in real time always are, because they cannot be replayed.
+/// Selects the simulated runs to write to the store. Real-time runs are always stored, because they cannot be replayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Storage {
     /// No runs.
@@ -72,7 +72,7 @@ impl Purpose {
         }
     }
 
-    /// Returns the positions of the failed runs that belong in the store.
+    /// Returns the indices of the failed runs that should be stored.
     pub(super) fn failures_to_store(&self, result: &SuiteResult) -> Vec<usize> {
         let mut seen_kinds = BTreeSet::new();
         let mut has_new_kind = |run: &RunResult| {
@@ -90,8 +90,8 @@ impl Purpose {
     }
 }
 
-/// Replays a simulated run into the store, and adds the directory, logs and explanation to its result. The outcome does
-/// not change, even if the store is not writable or the program is not deterministic.
+/// Replays a simulated run in order to store it, and adds the directory, logs and explanation to `result`. The outcome
+/// does not change, even if the store is not writable or the program is not deterministic.
 pub(super) fn store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
     let stored = match run::stored(spec, seed) {
         Err(error) if error.is::<Interrupted>() => return,

@@ -1,5 +1,5 @@
-//! Produces the reference results that ship with Eddy. Only the test that generates them calls this, because Eddy does
-//! not contain our solutions.
+//! Produces the reference results that ship with Eddy. The solutions are not linked into Eddy, so this module is used
+//! only by the test that generates those results.
 
 use std::path::Path;
 
@@ -23,7 +23,7 @@ fn official(challenge: &str) -> Job {
         .expect("the official options fit together")
 }
 
-/// Returns the seeds that the reference results have for a challenge, such as `3d`.
+/// Returns the seeds of the reference results for a challenge, such as `3d`.
 ///
 /// # Panics
 ///

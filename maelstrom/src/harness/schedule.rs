@@ -1,4 +1,5 @@
-//! The scheduler that every command uses. It performs the runs of all jobs, as many at a time as the machine allows.
+//! The scheduler that every command uses. It performs the runs of all jobs with as much parallelism as the machine
+//! allows.
 
 #![expect(
     clippy::disallowed_methods,
@@ -23,32 +24,35 @@ use super::{Harness, Purpose, overload};
 use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
 
-/// The real-time load assigned to one core, in single-node operations per second. At this value, two cores run either
-/// all broadcast suites or two tests at 1,000 operations per second, without degrading our solutions' metrics.
+/// The real-time load that one core can handle, in operations per second on a single node. With this value, two cores
+/// can run either all broadcast suites or two tests at 1,000 ops/s, without degrading the metrics of the bundled
+/// solutions.
 const OPERATIONS_PER_CORE: f64 = 2000.0;
 
-/// The extra work that each node adds to an operation, since most programs forward operations to their peers.
+/// The extra work per node for each operation, as a fraction of one operation. Work grows with the node count because
+/// most programs forward operations to their peers.
 const WORK_PER_NODE: f64 = 0.2;
 
-/// The minimum share of a core for a real-time run. It bounds the number of processes.
+/// The minimum fraction of a core that is reserved for a real-time run. This bounds the number of processes.
 const CORE_SHARE_MIN: f64 = 0.1;
 
-/// The time that each node of a real-time run gets to start before the next run begins. Interpreters need about this
-/// long, and starting several clusters at once would make them miss the timeout of `init`.
+/// The startup time per node that a real-time run gets before the next run begins. Interpreters need about this long,
+/// and nodes would miss the `init` timeout if several clusters started at once.
 const START_TIME: Duration = Duration::from_millis(40);
 
-/// The number of nodes per core for which the limit of open files is raised. macOS allows only 256 files by default.
+/// The open-file limit is raised to accommodate this many nodes per core. macOS allows only 256 files by default.
 const NODES_PER_CORE: usize = 100;
 
-/// The cap on concurrent nodes. macOS refuses to raise the open-file limit much further than this many nodes need.
+/// The maximum number of concurrent nodes. Many more nodes would need a higher open-file limit than macOS permits.
 const NODES_MAX: usize = 1500;
 
-/// The stack size of a run's thread, the same as a main thread's. Checkers recurse into the values that nodes send.
+/// The stack size of a run's thread, which matches the main thread's stack size. The checkers recurse into nested
+/// values from the nodes.
 const STACK_BYTES: usize = 8 << 20;
 
 impl Harness {
-    /// Performs all runs, and returns a result for each task on each of its harnesses, in order. If the user interrupts
-    /// them, the results have the runs that had finished.
+    /// Performs all runs, and returns one result per job, in job order. After an interrupt, the results contain only
+    /// the runs that had finished.
     ///
     /// # Errors
     ///
@@ -94,7 +98,8 @@ impl Harness {
                 for seed in job.seeds() {
                     let share = core_share(job, seed, cores);
                     pool.wait_for_room(share);
-                    // The share is only an estimate, and a swarm fills the machine, so also measure the actual load.
+                    // The core share is only an estimate, and a swarm saturates the machine, so also measure the actual
+                    // load.
                     while job.is_real_time_swarm()
                         && !pool.running.is_empty()
                         && !overload::has_room()
@@ -146,7 +151,7 @@ impl Harness {
         Ok(results.into_values().collect())
     }
 
-    /// Returns the series in the order in which they run.
+    /// Groups the jobs into series, and returns the series in execution order.
     fn series(&self) -> Vec<Series<'_>> {
         let mut all: Vec<Series<'_>> = Vec::new();
         for (position, job) in self.jobs.iter().enumerate() {
@@ -168,12 +173,13 @@ impl Harness {
     }
 }
 
-/// The runs of a job. Later jobs with the same test reuse them.
+/// The runs of one test. Jobs that differ only in their targets share a series.
 struct Series<'a> {
     job: &'a Job,
-    /// The positions of the jobs that share the runs.
+    /// The indices in `Harness::jobs` of the jobs that share this series.
     positions: Vec<usize>,
-    /// The finished runs in seed order. The stop rule uses this order, so the result does not depend on the core count.
+    /// The finished runs in seed order. [`Purpose::stops_after`] is applied in this order, so the result does not
+    /// depend on the core count.
     runs: Vec<RunResult>,
     /// The runs that finished out of order, by index.
     out_of_order: BTreeMap<usize, RunResult>,
@@ -201,7 +207,7 @@ impl Series<'_> {
     }
 }
 
-/// A run that has ended. Its result is `None` if the user interrupted it.
+/// A run that has ended. The result is `None` if the user interrupted the run.
 struct RunCompletion {
     series: usize,
     run_index: usize,
@@ -213,7 +219,7 @@ struct Pool<'a> {
     harness: &'a Harness,
     series: Vec<Series<'a>>,
     cores: f64,
-    /// The core share of each active run, by series and run index.
+    /// The number of cores reserved for each active run, keyed by series index and run index.
     running: BTreeMap<(usize, usize), f64>,
     receiver: mpsc::Receiver<RunCompletion>,
     bar: ProgressBar,
@@ -237,7 +243,7 @@ impl Pool<'_> {
         self.bar.set_message(message);
     }
 
-    /// Receives results until there is capacity for a run with this core share, or no runs are active.
+    /// Processes completed runs until `share` cores are free for a new run, or until no runs are active.
     fn wait_for_room(&mut self, share: f64) {
         while !self.running.is_empty() {
             let has_room = self.running.values().sum::<f64>() + share <= self.cores
@@ -267,8 +273,8 @@ impl Pool<'_> {
         }
     }
 
-    /// Applies the stop rule to the next runs of a series. When the series ends, stores its failures and reports its
-    /// jobs.
+    /// Appends the completed runs of a series in seed order, until [`Purpose::stops_after`] ends the series. When the
+    /// series ends, stores its failed runs and reports the result of each job.
     fn advance(&mut self, index: usize) {
         let series = &mut self.series[index];
         if series.is_over {
@@ -303,7 +309,7 @@ fn nodes_max(cores: usize) -> usize {
     (cores * NODES_PER_CORE).min(NODES_MAX)
 }
 
-/// Returns the number of cores that the run of a seed is expected to keep busy.
+/// Estimates how many cores the run with `seed` will keep busy.
 fn core_share(job: &Job, seed: Seed, cores: usize) -> f64 {
     match (&job.purpose, job.bench) {
         // The console can show only one run at a time. Maelstrom's JVM uses every core, and its runs all update the

@@ -1,4 +1,5 @@
-//! Selects the seeds of a test. They depend only on its configuration, so they are the same in every command.
+//! Selects the seeds of a test. The selection depends only on the test's configuration, so every command uses the same
+//! seeds.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -16,16 +17,16 @@ const SEEDS_PROBED: u64 = 100;
 pub struct SeedList {
     /// The seeds of all shards, before any are skipped.
     range: RangeInclusive<u64>,
-    /// Whether to skip seeds in which the network is almost never or almost always partitioned. Later seeds replace
-    /// them.
+    /// Whether to skip seeds for which the network is almost never or almost always partitioned. Each skipped seed is
+    /// replaced by a later seed.
     skips_weak_seeds: bool,
     /// This machine's shard. Only tests with `--seeds` are sharded.
     pub shard: Option<Shard>,
 }
 
 impl SeedList {
-    /// Returns the seeds that a test requests, or `default` seeds if it requests none. If only the number of seeds is
-    /// specified, they start at `first`, if given.
+    /// Returns the seeds for a test. If the test specifies no seeds, the number of seeds is `default`. Unless the test
+    /// specifies a range, the seeds start at `first`, which defaults to 1.
     ///
     /// # Errors
     ///
@@ -64,7 +65,8 @@ impl SeedList {
         let seeds = (*self.range.start()..=u64::MAX)
             .map(Seed)
             .filter(|seed| !self.skips_weak_seeds || spec.exercises_partitions(*seed));
-        // Machines may keep the program at different paths, so only the workload decides which shard has a seed.
+        // The program's path may differ between machines, so assign seeds to shards by workload name rather than by
+        // command line.
         let is_in_shard = |number| {
             self.shard
                 .is_none_or(|it| it.has_seed(spec.workload.name(), number))

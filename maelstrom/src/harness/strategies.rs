@@ -1,6 +1,6 @@
-//! The tests that the seeds of `eddy test 3c --swarm` cycle through.
+//! The search strategies of `eddy test 3c --swarm`. Successive seeds cycle through the strategies.
 //!
-//! A strategy sets the bounds of `eddy test -w NAME --swarm`, so every run has an ordinary replay command.
+//! Each strategy is a set of options for `eddy test -w NAME --swarm`, so every run has an ordinary replay command.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,16 +18,16 @@ use crate::seed::Seed;
 use crate::spec::{RunPlan, TestConfig, TestSpec};
 use crate::suite::{Requirements, Strategy};
 
-/// One in this many seeds runs with `--preempt`, in addition to all high-load seeds. Preemption makes a run about twice
-/// as slow.
+/// Every seed that is a multiple of this number runs with `--preempt`, as does every seed of the high-load strategy.
+/// Preemption makes a run about twice as slow.
 const SEEDS_PER_PREEMPTED: u64 = 4;
 
-/// The tests with which a swarm searches for bugs in one program.
+/// The tests that a swarm uses to search one program for bugs.
 #[derive(Clone, Debug)]
 pub struct Strategies {
     /// The strategies and their tests, which successive seeds cycle through.
     rotation: Vec<(Strategy, TestSpec)>,
-    /// The test without faults that shows whether a cluster serves requests at all.
+    /// A fault-free control test, which shows whether the cluster can serve requests at all.
     control: TestSpec,
     /// Set when the search is over, to cancel the remaining real-time runs.
     is_over: Arc<AtomicBool>,
@@ -46,7 +46,7 @@ impl Task {
         mut overrides: TestConfig,
         workbench: &Workbench,
     ) -> Result<Task> {
-        // Some faults exist only in simulation. The job checks them again once the harness is chosen.
+        // Some faults exist only in simulation. `Job::new` validates the faults again once the harness is chosen.
         let simulated = TestConfig {
             simulate: true,
             ..TestConfig::default()
@@ -74,8 +74,8 @@ impl Task {
                 resolve(overrides.clone().over(requirements.config(strategy)))?,
             ));
         }
-        // In the control run, the strategy's options override the user's, whose rate and time limit may be too low for
-        // a verdict.
+        // In the control run, the strategy's options take precedence, because the user's rate and time limit may be too
+        // low to reach a verdict.
         let control = resolve(TestConfig {
             swarm: false,
             ..requirements.config(Strategy::NoFaults).over(overrides)
@@ -96,7 +96,7 @@ impl Task {
 }
 
 impl Strategies {
-    /// Makes all tests run on this harness.
+    /// Configures all tests for the given harness.
     pub(super) fn prepare(&mut self, bench: Bench) {
         let tests = self.rotation.iter_mut().map(|(_, spec)| spec);
         for spec in tests.chain([&mut self.control]) {
@@ -118,9 +118,9 @@ impl Strategies {
         (strategy, spec)
     }
 
-    /// Performs the run of a seed. Faults can keep correct nodes from answering, so a run without a verdict is only
-    /// inconclusive. Such a run is repeated without faults. If the cluster fails then too, it is broken, and the
-    /// fault-free run is returned.
+    /// Performs the run for `seed`. Faults can keep correct nodes from answering, so a run without a verdict is only
+    /// inconclusive. Such a run is repeated without faults. If the fault-free run also fails, the program is broken,
+    /// and that run is returned instead.
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         let result = self.run(spec, seed)?;
         if result.is_discarded() || !matches!(result.outcome(), Outcome::Inconclusive(_)) {
@@ -146,8 +146,7 @@ impl Strategies {
         Ok(control_run)
     }
 
-    /// Performs one run. A run in real time cannot be replayed into the store, so it is stored at once if it shows a
-    /// bug.
+    /// Performs one run. A real-time run cannot be replayed later, so it is stored immediately if it reveals a bug.
     fn run(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         let in_swarm = |result| RunResult {
             may_lack_verdict: spec.config.swarm,

@@ -10,18 +10,18 @@ use crate::results::Metric;
 use crate::spec::TestConfig;
 use crate::suite::Suite;
 
-/// A suite with the program that it tests.
+/// A suite together with the program under test.
 #[derive(Clone, Debug)]
 pub struct Task {
-    /// The suite, for its name and its targets.
+    /// The suite, which provides the name and the targets.
     pub suite: Suite,
-    /// The test.
+    /// The test configuration.
     pub config: TestConfig,
     pub purpose: Purpose,
 }
 
 impl Task {
-    /// Parses the options of a suite.
+    /// Creates a task by parsing the options of `suite`.
     ///
     /// # Errors
     ///
@@ -40,7 +40,7 @@ impl Task {
 
     /// Returns the task with `overrides` applied to the suite's options.
     pub fn with(mut self, overrides: TestConfig) -> Task {
-        // A node that is killed or paused cannot answer, so the suite's availability would fail every program.
+        // A node that is killed or paused cannot answer, so no program could meet the suite's availability requirement.
         if overrides.stops_nodes() && !self.config.stops_nodes() {
             self.config.availability = None;
             self.suite.limits.remove(&Metric::Ok);

@@ -1,6 +1,6 @@
-//! The output of Eddy when it is started through a link named `maelstrom`.
+//! Imitates Maelstrom's output when Eddy is started through a link named `maelstrom`.
 //!
-//! Scripts written for Maelstrom read its log and its results map from standard output.
+//! Scripts written for Maelstrom expect to read the log and the results map from standard output.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -16,7 +16,7 @@ pub fn is_name(program: &OsStr) -> bool {
     Path::new(program).file_name() == Some(OsStr::new("maelstrom"))
 }
 
-/// Switches this process to Maelstrom's output.
+/// Switches this process to Maelstrom's output format.
 pub fn enable() {
     IS_ENABLED.store(true, Ordering::Relaxed);
 }

@@ -1,7 +1,7 @@
 //! Detects when a change to the program has only hidden a bug instead of fixing it.
 //!
-//! A change as small as a debug print shifts the program's random numbers and the order of its threads, so a seed that
-//! failed may pass although the bug is still there.
+//! A change as small as a debug print alters the program's random numbers and thread scheduling, so a seed that failed
+//! may pass although the bug is still there.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -18,7 +18,8 @@ use crate::seed::Seed;
 use crate::simulation::{Reduction, on_all_cores};
 use crate::spec::{TestSpec, command_line, stamp};
 
-/// The number of variations to try. This finds a failure that occurs in one run in ten with 99% probability.
+/// The number of variations to try. A variation repeats a run with different random numbers for the nodes. If a bug
+/// affects one run in ten, this many variations find it with 99% probability.
 const VARIATIONS: u64 = 50;
 
 /// The number of recent stored runs to search for an earlier failure.
@@ -81,8 +82,8 @@ fn variation(spec: &TestSpec, number: u64) -> TestSpec {
     varied
 }
 
-/// Finds the newest run of this seed or its variations with another build of the program. Returns the directory of that
-/// run if it failed.
+/// Finds the newest stored run that used this seed, or a variation of it, with a different build of the program.
+/// Returns the directory of that run if it failed.
 fn earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
     if !spec.config.is_simulated() || spec.config.seed.is_none() {
         return None;

@@ -23,7 +23,7 @@ use eddy_bench::trace::Faults;
 use indicatif::ProgressBar;
 use jiff::ZonedDateTime;
 
-/// The number of entries above which a history takes seconds to check and write.
+/// A history with at least this many entries takes seconds to check and write.
 const LARGE_HISTORY: usize = 200_000;
 
 /// Returns the error message for a missing store, with advice.
@@ -48,14 +48,15 @@ pub fn conclusion(results: &Results) -> String {
     format!("{results:#}\n\n\n{}", verdict_line(results.verdict()))
 }
 
-/// Reports the progress of a run on standard error, as log lines or a progress bar, and in `eddy.log`.
+/// Reports the progress of a run on standard error, as log lines or a progress bar. Also writes the log lines to
+/// `eddy.log`.
 pub struct Console {
     /// `None` if the file could not be created.
     log: Option<LineStream<String>>,
     /// The total size of the messages submitted to the log, including any beyond its limit.
     logged_bytes: Cell<usize>,
     bar: Option<ProgressBar>,
-    /// The second of the run that the bar shows.
+    /// The elapsed time that the progress bar currently shows, in seconds.
     shown_second: Option<u64>,
     shows_progress: bool,
     verbosity: Verbosity,
@@ -72,7 +73,7 @@ impl Console {
             logged_bytes: Cell::new(0),
             bar: None,
             shown_second: None,
-            // Maelstrom's log of every operation takes the place of a progress bar.
+            // When imitating Maelstrom, Eddy logs every operation instead of showing a progress bar.
             shows_progress: verbosity != Verbosity::Quiet
                 && !as_maelstrom::is_enabled()
                 && io::stderr().is_terminal(),
@@ -83,12 +84,12 @@ impl Console {
         }
     }
 
-    /// Writes a line on the console and in the log.
+    /// Writes a line to the console and the log.
     pub fn info(&mut self, text: &str) {
         self.emit("INFO", text, self.verbosity == Verbosity::Log);
     }
 
-    /// Reports that the analysis of a history with this many entries has begun.
+    /// Reports that the analysis has begun. `entries` is the length of the history.
     pub fn begin_analysis(&mut self, entries: usize) {
         self.info("Analyzing...");
         self.spin_if_long("Analyzing", entries);
@@ -150,7 +151,7 @@ impl Console {
         self.log("INFO", &conclusion(results));
     }
 
-    /// Writes a line in the log only.
+    /// Writes a line to the log only.
     pub fn log(&self, level: &str, text: &str) {
         if let Some(log) = &self.log {
             log.push(format!("{} {level}\t{text}", timestamp()));

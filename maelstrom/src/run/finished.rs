@@ -1,4 +1,4 @@
-//! Explains a checked run and writes its output files.
+//! Explains the verdict of a run and writes the run's output files.
 
 use std::path::PathBuf;
 use std::thread;
@@ -12,15 +12,15 @@ use eddy_bench::explanation::Replay;
 use eddy_bench::host::Interrupts;
 use eddy_bench::runner::{Recovery, Warning, WarningKind};
 
-/// The message count above which an interrupted run skips reading its messages back. Reading and rendering this many
-/// takes about half a second, and a node that floods the network sends twenty times as many.
+/// If an interrupted run has more messages than this, its message log is not read back for the report. Reading and
+/// rendering this many takes about half a second, and a node that floods the network sends twenty times as many.
 const MAX_MESSAGES_AFTER_INTERRUPT: u64 = 100_000;
 
 /// A run that has been checked.
 pub struct Finished {
     /// The results of the checkers.
     pub results: Results,
-    /// The operations of the clients.
+    /// The history of client operations.
     pub history: History,
     /// The parameters of the run.
     pub record: RunRecord,
@@ -28,7 +28,7 @@ pub struct Finished {
     pub warnings: Vec<Warning>,
     /// The result of the recovery check, if there is one.
     pub recovery: Option<Recovery>,
-    /// The files that could not be written, and why.
+    /// An error message for each file that could not be written.
     pub unwritten: Vec<String>,
     /// The directory of the run.
     pub directory: PathBuf,
@@ -42,7 +42,7 @@ pub struct Finished {
 }
 
 impl Finished {
-    /// Returns the path of the run's page; `None` if it could not be written.
+    /// Returns the path of the run's HTML report, or `None` if the report could not be written.
     pub fn page(&self) -> Option<PathBuf> {
         let page = self.directory.join("index.html");
         (self.has_pending_pages || page.is_file()).then_some(page)
@@ -75,7 +75,7 @@ pub struct CheckedRun {
     pub(super) finished: Finished,
     pub(super) directory: RunDirectory,
     pub(super) journal: Journal,
-    /// The messages of the run, if they were read.
+    /// The messages of the run, if they have been read back from the log.
     pub(super) messages: Option<MessageTable>,
     pub(super) interrupts: Interrupts,
     pub(super) console: Console,
@@ -87,7 +87,8 @@ impl CheckedRun {
         &self.finished
     }
 
-    /// Uses replays to test the cause of a simulated run's anomaly, unless the run turned out to be nondeterministic.
+    /// Replays a simulated run with modified faults to identify the cause of its anomaly. Does nothing if the run
+    /// turned out to be nondeterministic.
     pub fn test_cause(&mut self, replay: Replay<'_>) {
         let Finished {
             results,
@@ -113,8 +114,8 @@ impl CheckedRun {
         }
     }
 
-    /// Searches the messages for the cause if the verdict is not valid. Then finishes the files that scripts read after
-    /// the verdict: the results, the log and the `latest` links.
+    /// If the run is not valid, searches its messages for the cause. Then writes the files that scripts expect as soon
+    /// as the verdict is printed: the results, the log and the `latest` links.
     pub fn explain(&mut self) {
         let skips_messages = self.skips_messages();
         let CheckedRun {
@@ -156,7 +157,7 @@ impl CheckedRun {
             && self.journal.all().sent > MAX_MESSAGES_AFTER_INTERRUPT
     }
 
-    /// Writes all other files, on two threads.
+    /// Writes the remaining files, using two threads.
     pub fn write_files(self) -> Finished {
         let skips_messages = self.skips_messages();
         let CheckedRun {

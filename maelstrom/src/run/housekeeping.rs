@@ -1,4 +1,5 @@
-//! Tracks the runs that this process adds to `store/`, to replace them under `--watch` and to warn about a large store.
+//! Tracks the runs that this process adds to `store/`, so that `--watch` can delete outdated runs and Eddy can warn
+//! about a large store.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -44,12 +45,13 @@ pub fn note_run(directory: &Path) {
     HAS_GROWN.store(true, Ordering::Relaxed);
 }
 
-/// The most recent runs that a test stored under `--watch`.
+/// The directories of the runs that the previous `--watch` iteration stored.
 #[derive(Default)]
 pub struct OwnRuns(Vec<PathBuf>);
 
 impl OwnRuns {
-    /// Deletes these runs if this process has stored newer ones, and remembers the newer ones instead.
+    /// If this process has stored new runs since the last call, deletes the previous runs and tracks the new runs
+    /// instead.
     pub fn replace(&mut self) {
         let newer = std::mem::take(&mut *NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner));
         if newer.is_empty() {
@@ -68,7 +70,7 @@ impl OwnRuns {
     }
 }
 
-/// Prints a line if this process has added a run to a store of more than 1 GB, at most once.
+/// Prints a notice if this process has added a run and the store exceeds 1 GB. The notice is printed at most once.
 pub fn mention_large_store() {
     if IS_NOTICE_PRINTED.load(Ordering::Relaxed) || !HAS_GROWN.swap(false, Ordering::Relaxed) {
         return;

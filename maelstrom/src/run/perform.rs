@@ -1,4 +1,4 @@
-//! Performs one stored run of a node program, in real or virtual time, from creating its directory to the verdict.
+//! Performs one run of a node program in real or virtual time, checks it, and writes it to the store.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -18,18 +18,18 @@ use crate::steering::Person;
 use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 
-/// The connection between a live run and the users who watch and steer it.
+/// The connection between a live run and the users who watch and control it.
 pub struct LiveSession<'a> {
     /// The server that shows the run.
     pub live: &'a Live,
     /// The source of the users' commands.
     pub commands: Person,
-    /// If this run continues from a point in an earlier run: the recorded prefix, and the command that continues from
-    /// that point again.
+    /// Set if this run resumes an earlier run. Holds the recorded events up to the resume point, and the shell command
+    /// that resumes from the same point.
     pub prefix: Option<(RecordedPrefix, String)>,
 }
 
-/// The error of a run in which a node crashed or did not start.
+/// The error that is returned if a node crashed or did not start.
 #[derive(Debug)]
 pub struct Crashed {
     /// The cause of the crash.
@@ -66,8 +66,8 @@ pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<Fini
     run_and_check(spec, seed, verbosity, Output::Summary, None).map(CheckedRun::write_files)
 }
 
-/// Performs one run, optionally with live viewers, and checks it. On return, the store has the verdict, the operations
-/// and the messages. A failure to write a file does not affect the verdict; see [`Finished::unwritten`].
+/// Performs one run, optionally with live viewers, and checks it. On return, the store contains the verdict, the
+/// operations and the messages. A failure to write a file does not affect the verdict; see [`Finished::unwritten`].
 ///
 /// Ctrl-C and SIGTERM end the run, and the history so far is checked. The first signal does not stop the analysis. A
 /// second signal ends this process and prints an unknown verdict in the `output` format.

@@ -1,4 +1,4 @@
-//! Distinguishes a node that fails because of the simulator from a node that is broken.
+//! Distinguishes failures caused by the simulator from bugs in the node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,11 +11,12 @@ use crate::seed::Seed;
 use crate::simulation::{Run, WarningKind};
 use crate::spec::{RunPlan, TestSpec};
 
-/// The maximum length of the check's main phase. It is short because users with a broken node have to wait for it, and
-/// a node that the simulator cannot run fails immediately.
+/// The time limit of the real-time check. It is short because every user with a broken node has to wait for the check.
+/// A short check is enough, because a node that is incompatible with the simulator fails immediately.
 const TIME_LIMIT: Duration = Duration::from_secs(3);
 
-/// Returns an explanation if the run crashed or stalled, and a short test shows that this happens only in simulation.
+/// If the run crashed or stalled, checks with a short test whether the failure occurs only in simulation. If so,
+/// returns an explanation for the user.
 ///
 /// A single real-time run could also pass because a real bug is rare. The short test must therefore first fail in
 /// simulation with two seeds.

@@ -16,7 +16,7 @@ use crate::steering::{Command, ScheduledCommand};
 use eddy_bench::runner::Observer;
 use eddy_bench::trace::{LogLine, NodeState, StateReport};
 
-/// The file in a run's directory that records the steering commands.
+/// The file in a run's directory that records the timed commands, such as the faults that a live viewer injects.
 pub const SCHEDULE_FILE: &str = "schedule.jsonl";
 
 /// Adds a message to `unwritten` if writing a file failed.
@@ -30,14 +30,14 @@ fn created_or_reported<T>(unwritten: &mut Vec<String>, file: Result<T>) -> Optio
         .ok()
 }
 
-/// Records a run on the console and in the store.
+/// Writes the events of a run to the console and the store.
 pub struct Recorder {
     pub console: Console,
     /// `None` if the file could not be created.
     history: Option<LineStream<Operation>>,
     /// `None` if the file could not be created, or after the runner has taken it.
     pub messages: Option<MessageLog>,
-    /// `None` if the run follows no commands, or the file could not be created.
+    /// `None` if the run has no timed commands, or if the file could not be created.
     commands: Option<LineStream<ScheduledCommand>>,
     /// The directory of the run.
     directory: PathBuf,
@@ -91,7 +91,7 @@ impl Recorder {
         [&mut self.console as _].into_iter().chain(reporter)
     }
 
-    /// Closes the history, and returns the console.
+    /// Closes the files, and returns the console.
     pub fn finish(self, unwritten: &mut Vec<String>) -> Console {
         let written = [
             self.history.map(LineStream::finish),

@@ -10,11 +10,12 @@ use crate::spec::{RunPlan, TestSpec};
 use eddy_bench::host::Interrupted;
 use eddy_bench::runner::Observer;
 
-/// A message that lists the likely causes of a replay that differs from the first run.
+/// A message that lists the likely reasons why a replay differs from the original run.
 pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the seed does not control, such as a \
      file outside $EDDY_DATA_DIR and $TMPDIR, an environment variable, or the CPU's random number generator, so the replay command may give another result.";
 
-/// Replays a seed whose first run logged `messages`. Returns the first message that differs, if any does.
+/// Replays a seed and compares its messages with `messages`, the log of the original run. Returns the first difference,
+/// if any.
 ///
 /// # Errors
 ///
@@ -28,7 +29,8 @@ pub fn check_replay(spec: &TestSpec, seed: Seed, messages: &[u8]) -> Result<Opti
     first_differing_message(messages, &replayed)
 }
 
-/// Replays a stored run. If the replay differs or fails, warns on the console and returns the same warning for the results.
+/// Replays a stored run. If the replay differs or fails, prints a warning and also returns it, so that the caller can
+/// add it to the results.
 pub fn note_replay(
     spec: &TestSpec,
     seed: Seed,

@@ -42,7 +42,7 @@ pub fn in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     Ok(result_of(spec, seed, &spec.simulate(seed)?))
 }
 
-/// Simulates a run as [`in_memory`] does. If it fails, replays it and warns if the replay differs.
+/// Simulates a run as [`in_memory`] does. A failed run is then replayed, and a warning is added if the replay differs.
 ///
 /// # Errors
 ///
@@ -57,8 +57,8 @@ pub fn in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     Ok(result)
 }
 
-/// Returns the result of a run that ended with an error instead of a verdict. That is the program's fault only if a
-/// node crashed or the file cannot be executed.
+/// Returns the result of a run that ended with an error instead of a verdict. The error is attributed to the node
+/// program only if a node crashed or the program cannot be executed.
 pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
     let crashed = error.downcast_ref::<Crashed>();
     let cause = crashed.map_or_else(|| format!("{error:#}"), |crashed| crashed.cause.clone());
@@ -96,7 +96,7 @@ impl Finished {
     }
 }
 
-/// Writes a run that was performed in memory to the store. Returns its directory.
+/// Writes an in-memory run to the store, and returns the run's directory.
 ///
 /// # Errors
 ///
@@ -108,7 +108,7 @@ pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
     Ok(page)
 }
 
-/// Returns the result of a run that was performed in memory.
+/// Returns the result of an in-memory run.
 pub fn result_of(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
     let mut results = run.results().clone();
     let result = if let Some(failure) = run.failure() {

@@ -1,4 +1,4 @@
-//! Performs a run of `eddy test -w`, with its log and its summary on the console.
+//! Performs a run for `eddy test -w`, and prints its log and summary to the console.
 
 use anyhow::Result;
 use eddy_bench::host::Interrupts;
@@ -20,7 +20,7 @@ use crate::spec::{Reporting, TestSpec};
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`run_and_check`], except that a node crash is a result.
+/// Returns the same errors as [`run_and_check`], except that a node crash is returned as an aborted [`RunResult`].
 pub fn run_and_print(
     spec: &TestSpec,
     seed: Seed,

@@ -22,10 +22,11 @@ const LINES_MAX: usize = 25;
 /// The maximum length of an explanation line, in characters. The report page has the full text.
 const LINE_CHARS_MAX: usize = 600;
 
-/// The beginning of the line about a bug that the verdict does not reflect.
+/// The prefix of the line that reports a bug if the verdict does not reflect that bug.
 const NOT_SOLVED: &str = "NOT SOLVED";
 
-/// The maximum number of adversary moves in a summary. The report page has all of them.
+/// The maximum number of adversary moves (faults that the adversary injected) in a summary. The report page has all of
+/// them.
 const MOVES_MAX: usize = 7;
 
 /// The maximum number of warnings in a summary.
@@ -38,9 +39,9 @@ pub struct Summary<'a> {
     pub results: &'a Results,
     /// The warnings, which are independent of the verdict.
     pub warnings: &'a [Warning],
-    /// What else went wrong, such as files that could not be written.
+    /// Other problems, such as files that could not be written.
     pub problems: &'a [String],
-    /// The page of the run, if there is one.
+    /// The path of the run's HTML report, if there is one.
     pub page: Option<PathBuf>,
     /// The directory of the run, if there is one.
     pub directory: Option<&'a Path>,
@@ -89,7 +90,7 @@ impl Summary<'_> {
                 return print(&format!("{:#}", json()));
             }
             Output::Verbose if as_maelstrom::is_enabled() => {
-                // Drop the last line, so that Maelstrom's verdict appears only once.
+                // Drop the verdict line, because the Maelstrom-style output below prints it again.
                 let mut lines = self.lines();
                 lines.pop();
                 eprint_line(lines.join("\n"));
@@ -122,7 +123,7 @@ impl Summary<'_> {
         lines
     }
 
-    /// Returns what follows the cause: warnings, the next step, and Maelstrom's last line.
+    /// Returns the lines after the explanation: the warnings, the suggested next step, and Maelstrom's verdict line.
     fn tail(&self, verdict: Verdict) -> Vec<String> {
         let warnings = [
             by_kind(self.warnings),
@@ -165,14 +166,14 @@ impl Summary<'_> {
         lines
     }
 
-    /// Returns the line about a warning that proves a bug, unless the verdict is already invalid.
+    /// If a warning proves a bug but the verdict is not `Invalid`, returns a line that reports the bug.
     fn bug_line(&self) -> Option<String> {
         let bug = self.warnings.iter().find(|it| it.kind.proves_bug())?;
         (self.results.verdict() != Verdict::Invalid).then(|| bug_line(bug))
     }
 
-    /// Returns why the verdict is not `valid`, in at most `room` lines: the explanation, and then what the
-    /// checkers report.
+    /// Explains why the run is not valid, in at most `lines_left` lines. Eddy's explanation comes first, followed by
+    /// the checkers' findings.
     fn cause(&self, lines_left: usize) -> Vec<String> {
         let explanation = self.results.explained().into_iter();
         let explanation_lines = explanation.flat_map(|explanation| {
@@ -194,7 +195,7 @@ impl Summary<'_> {
         lines
     }
 
-    /// Returns the last moves of the adversary before the end of the explanation, under a heading.
+    /// Returns a heading and the adversary's most recent moves, up to the last event in the explanation.
     fn last_moves(&self) -> Vec<String> {
         let events = self
             .results
@@ -219,7 +220,7 @@ impl Summary<'_> {
         let at = |path| value_at(&edn, path)?.as_number();
         if let Some(ok) = at("availability ok-fraction") {
             text += &format!(", {}% ok", rounded(100.0 * ok));
-            // Kafka's clients crash on purpose, so their crashes do not reflect on the nodes.
+            // Kafka's clients crash on purpose, so these crashes do not indicate a problem in the nodes.
             let crashes = self.results.stats().by_f.get("crash");
             let crashes = crashes.map_or(0, |crashes| crashes.total());
             if crashes > 0 && crashes == stats.total() - stats.ok {
@@ -258,7 +259,7 @@ impl Summary<'_> {
     }
 }
 
-/// Returns the line that warns the reader not to trust Maelstrom's verdict line, which follows it.
+/// Returns a line to print above Maelstrom's verdict line. It warns that the verdict does not account for `bug`.
 pub fn bug_line(bug: &Warning) -> String {
     format!(
         "{NOT_SOLVED}: the warning about {} proves a bug. The verdict below is Maelstrom's, which does not check this.",
@@ -266,7 +267,7 @@ pub fn bug_line(bug: &Warning) -> String {
     )
 }
 
-/// Returns Maelstrom's last line, which scripts search for.
+/// Returns the last line of Maelstrom's output, which scripts search for.
 pub fn verdict_line(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Valid => "Everything looks good! ヽ(‘ー`)ノ",

@@ -7,8 +7,8 @@ use eddy_bench::runner::{Warning, WarningKind};
 /// The maximum number of nodes listed in a warning.
 const NODES_MAX: usize = 3;
 
-/// Returns a line for each kind of warning, with its count over all nodes and the first example. Kinds
-/// that prove a bug or violate the protocol come first: they may be the cause of what the checkers found.
+/// Returns a line for each kind of warning, with its count over all nodes and the first example. Warnings that prove a
+/// bug or a protocol violation come first, because they may explain the anomalies that the checkers found.
 pub(super) fn by_kind(warnings: &[Warning]) -> Vec<String> {
     let mut kinds: BTreeMap<(bool, WarningKind), Vec<&Warning>> = BTreeMap::new();
     for warning in warnings {

@@ -83,7 +83,7 @@ impl TestConfig {
     }
 }
 
-/// Returns the first paragraph of clap's message. The rest is about the usage of `eddy test`.
+/// Returns the first paragraph of clap's message. The remaining paragraphs only show the usage of `eddy test`.
 fn problem_of(error: &clap::Error) -> String {
     let text = error.to_string();
     let lines = text.trim_start_matches("error: ").lines().map(str::trim);
@@ -97,8 +97,8 @@ fn problem_of(error: &clap::Error) -> String {
     }
 }
 
-/// Adds the options of all workloads to a command, without duplicates. As in Maelstrom, every workload accepts the
-/// options of the others and ignores them.
+/// Adds the options of all workloads to a command, without duplicates. As in Maelstrom, every workload accepts and
+/// ignores the options of other workloads.
 pub fn with_options(command: Command, workloads: &Workloads) -> Command {
     let options = all_options(workloads).into_values();
     options.fold(command, |command, (spec, workload_names)| {

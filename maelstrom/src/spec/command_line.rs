@@ -26,7 +26,7 @@ pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
     format!("{} test {bench}{}", this_program(), config.to_shell())
 }
 
-/// Returns the shell command for `spec` without a seed. It is the same on every machine that runs the test.
+/// Returns the shell command for `spec` without a seed. The command is the same on every machine that runs the test.
 pub fn command_line_without_seed(spec: &TestSpec) -> String {
     format!("eddy test {}", spec.canonical().to_shell())
 }
@@ -72,7 +72,8 @@ impl TestConfig {
             .map(|(name, _)| name.to_owned())
             .collect();
         let mut add = |name: &str, value: Option<String>| match value {
-            // Join the value with `=`. As a separate argument, it would be parsed as an option or as a node argument.
+            // Use the form `name=value`. As a separate argument, this value would be parsed as an option or as a node
+            // argument.
             Some(value) if value.starts_with('-') || value.parse::<bool>().is_ok() => {
                 words.push(format!("{name}={value}"));
             }
@@ -147,7 +148,7 @@ impl TestSpec {
             latency: config.latency.filter(|latency| *latency > 0),
             latency_dist: non_default(Distribution::Constant, self.latency.distribution()),
             nemesis_interval: non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval()),
-            // In a swarm, an empty list means no faults and a missing one means all.
+            // In a swarm, an empty list means no faults, but omitting `--nemesis` means all faults.
             nemesis: config
                 .nemesis
                 .filter(|list| config.swarm || !list.is_empty()),

@@ -212,17 +212,18 @@ impl TestConfig {
         self.simulate || self.preempt || self.shrunk.is_some()
     }
 
-    /// Returns the node program. Only `eddy live NAME` has none.
+    /// Returns the path of the node program. The path is empty only for `eddy live NAME`, which runs a built-in
+    /// solution.
     pub fn program(&self) -> &Path {
         self.bin.as_deref().unwrap_or(Path::new(""))
     }
 
-    /// Returns the name of the workload. The default is Maelstrom's.
+    /// Returns the name of the workload. As in Maelstrom, the default is `lin-kv`.
     pub fn workload(&self) -> &str {
         self.workload.as_deref().unwrap_or("lin-kv")
     }
 
-    /// Returns the options of the services.
+    /// Returns the options for the built-in services, such as `lww-kv`.
     pub fn services(&self) -> ServiceOptions {
         let lww_kv = match self.lww_kv.as_deref() {
             Some("merging") => Merges::Kept,
@@ -231,7 +232,7 @@ impl TestConfig {
         ServiceOptions { lww_kv }
     }
 
-    /// Returns the seed that was given, or else a random one.
+    /// Returns the value of `--seed`, or a random seed if the option is not set.
     pub fn first_seed(&self) -> Seed {
         self.seed.map_or_else(Seed::from_entropy, Seed)
     }
@@ -241,7 +242,7 @@ impl TestConfig {
         self.nemesis.clone().unwrap_or_default()
     }
 
-    /// Returns whether `--nemesis` names this fault.
+    /// Returns whether `--nemesis` includes this fault.
     pub fn has_fault(&self, name: &str) -> bool {
         self.nemesis.iter().flatten().any(|fault| fault == name)
     }
@@ -256,7 +257,8 @@ impl TestConfig {
         self.nemesis_interval.unwrap_or(DEFAULT_NEMESIS_INTERVAL)
     }
 
-    /// Returns the adversary, if it is among the faults. If `kill` is too, the adversary performs the kills.
+    /// Returns the adversary if `--nemesis` includes it. If the list also includes `kill`, the adversary is responsible
+    /// for killing nodes.
     pub fn adversary(&self) -> Option<Adversary> {
         let adversary = self.has_fault(Adversary::NAME).then(Adversary::new)?;
         Some(if self.has_fault(KILL) {
@@ -266,7 +268,8 @@ impl TestConfig {
         })
     }
 
-    /// Returns the names of the faults that start and stop on a timer: all but the adversary and its kills.
+    /// Returns the names of the faults that start and stop on a timer. This excludes the adversary, and also `kill` if
+    /// the adversary kills the nodes.
     pub fn timed_faults(&self) -> Vec<String> {
         let mut faults = self.faults();
         if self.adversary().is_some() {

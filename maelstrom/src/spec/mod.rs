@@ -1,4 +1,4 @@
-//! Describes a test, from its command line to the plan of each run.
+//! Turns the command line of a test into a plan for each run.
 //!
 //! Arguments are parsed once, into a [`TestConfig`]. Configurations are merged and then resolved into a [`TestSpec`]. A
 //! [`RunPlan`] applies one seed to that specification.
@@ -40,27 +40,27 @@ use crate::workload::{AnyWorkload, Settings};
 use node_names::node_names;
 use values::{Concurrency, reject_typographic_dashes};
 
-/// The time limit of a live cluster that runs until it is stopped: one day.
+/// The time limit (one day) for a live cluster, which normally runs until the user stops it.
 pub const ENDLESS_TIME_LIMIT: Duration = Duration::from_secs(86_400);
 
-/// A test that is ready to run: its options, resolved and checked.
+/// A test whose options have been resolved and validated.
 #[derive(Clone, Debug)]
 pub struct TestSpec {
-    /// The options that were given.
+    /// The options as specified, without defaults.
     pub config: TestConfig,
     /// The workload.
     pub workload: AnyWorkload,
-    /// The faults that exist for this workload.
+    /// The faults that are available for this workload.
     pub faults: Faults,
     /// The settings of the workload.
     pub settings: Settings,
     /// The latency between servers.
     pub latency: Latency,
-    /// The commands that the run follows, if there are any.
+    /// The timed commands to execute during the run, such as the contents of the `--schedule` file.
     pub commands: Option<steering::Schedule>,
-    /// The challenges that this test matches, if the run summary should show Fly.io's limits.
+    /// The official challenges that match this test. The run summary shows Fly.io's limits for each of them.
     pub official: Vec<Suite>,
-    /// The number of messages from all nodes after which a simulated run aborts.
+    /// A simulated run aborts once the nodes have sent this many messages in total.
     pub message_limit: Option<u64>,
 }
 
@@ -78,7 +78,7 @@ impl TestSpec {
         config.resolve(workbench).map_err(anyhow::Error::msg)
     }
 
-    /// Returns a warning for each given option that has no effect on this test.
+    /// Returns a warning for each specified option that has no effect on this test.
     pub fn ineffective_options(&self) -> Vec<String> {
         let config = &self.config;
         let declared = self.workload.options();
@@ -109,7 +109,7 @@ impl TestSpec {
 }
 
 impl TestConfig {
-    /// Resolves and checks the options.
+    /// Fills in the defaults and validates the options.
     ///
     /// # Errors
     ///
@@ -197,7 +197,7 @@ impl TestConfig {
     }
 }
 
-/// Reads a schedule of commands for a cluster.
+/// Reads the timed commands in a `--schedule` file.
 fn read_commands(path: &Path, settings: &Settings) -> Result<steering::Schedule, String> {
     let with_path = |problem: String| format!("--schedule {}: {problem}", path.display());
     let text = read_text(path).map_err(|error| with_path(format!("{error:#}")))?;

@@ -1,4 +1,4 @@
-//! Resolves node names from the options that list or count the nodes.
+//! Derives the node names from the command-line options.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use eddy_bench::limits::NODES;
 const NAME_BYTES_MAX: usize = 64;
 
 /// Returns the nodes of a test, from `--node-count` or from `--node`, `--nodes` and `--nodes-file`. The default is `n1`
-/// to `n5`. A count overrides names, as in Maelstrom.
+/// to `n5`. As in Maelstrom, `--node-count` overrides the other options.
 ///
 /// # Errors
 ///
@@ -60,8 +60,8 @@ fn explicit_names(config: &TestConfig) -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-/// Returns the names in a nodes file. Maelstrom expects one name per line. Eddy also accepts quotes, and spaces, commas
-/// or semicolons as separators. A line that begins with # is a comment.
+/// Returns the names in a nodes file. Maelstrom expects one name per line. Eddy also accepts quoted names, and names
+/// separated by spaces, commas or semicolons. A line that begins with `#` is a comment.
 fn names_in_file(text: &str) -> impl Iterator<Item = &str> {
     let lines = text
         .lines()
@@ -72,8 +72,8 @@ fn names_in_file(text: &str) -> impl Iterator<Item = &str> {
     names.filter(|name| !name.is_empty())
 }
 
-/// Rejects invalid names. The node's log and data directory are named after it, so a name must not escape the run
-/// directory.
+/// Rejects invalid names. A node's name is used in the paths of its log and its data directory, so the name must not
+/// escape the run directory.
 fn validate_name(name: &str) -> Result<(), String> {
     let is_allowed = |c: char| c.is_alphanumeric() || "-_.".contains(c);
     let problem = if name.is_empty() {

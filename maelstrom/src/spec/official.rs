@@ -14,7 +14,7 @@ use crate::workload::Workloads;
 /// The only option that Fly.io lets the user choose freely.
 const FREE_OPTION: &str = "topology";
 
-/// The test of one of Fly.io's challenges.
+/// The official test for one of Fly.io's challenges.
 #[derive(Clone, Debug)]
 pub struct OfficialTest {
     /// The suite.
@@ -23,7 +23,7 @@ pub struct OfficialTest {
     pub conditions: Conditions,
 }
 
-/// Returns the tests of Fly.io's challenges, in their order.
+/// Returns the official tests, in challenge order.
 pub fn official_tests() -> &'static [OfficialTest] {
     static TESTS: LazyLock<Vec<OfficialTest>> = LazyLock::new(parse_official_tests);
     &TESTS
@@ -61,8 +61,8 @@ impl TestSpec {
 
     /// Returns the challenges whose official test matches this test, regardless of the node program.
     pub fn challenges(&self) -> Vec<Suite> {
-        // A steered or preempted run is not official. Preemption pauses threads, which inflates the latencies that a
-        // challenge limits.
+        // A run with timed commands or preemption is not official. Preemption pauses threads, which inflates the
+        // latencies that a challenge limits.
         if self.commands.is_some() || self.config.preempt {
             return Vec::new();
         }
@@ -80,8 +80,8 @@ pub struct Conditions {
 }
 
 impl Conditions {
-    /// Returns the conditions of a run of Eddy or of Maelstrom, or `None` if the record does not describe
-    /// the run fully, because it was steered, sampled, preempted or shrunk.
+    /// Returns the conditions of an Eddy or Maelstrom run. Returns `None` if the record does not fully describe the
+    /// run, which is the case for a run with `--schedule`, `--from`, `--swarm`, `--preempt` or `--shrunk`.
     pub fn of(record: &RunRecord) -> Option<Conditions> {
         let words = shlex::split(record.command.as_deref().unwrap_or_default())?;
         let mut options = words.iter().take_while(|word| *word != "--");
@@ -136,7 +136,8 @@ impl Conditions {
     }
 }
 
-/// Returns the options of a run's workload. Maelstrom records every workload's options, and omits some defaults.
+/// Returns the recorded options that apply to the run's workload, with defaults filled in. This is needed because
+/// Maelstrom records the options of all workloads and omits some defaults.
 pub fn applicable_options(record: &RunRecord) -> BTreeMap<String, String> {
     let Ok(workload) = Workloads::default().find(&record.workload) else {
         return record.options.clone();

@@ -5,7 +5,7 @@ use super::{RunPlan, stamp};
 use eddy_bench::host::Command;
 use eddy_bench::store::RunRecord;
 
-/// Returns the record of a run that starts now.
+/// Builds the record for a run, with the current time as its start time.
 pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
     let (spec, seed) = (run.test, run.seed);
     let config = &spec.config;

@@ -45,13 +45,13 @@ impl Reporting {
         }
     }
 
-    /// Returns the form in which results are printed.
+    /// Returns the output format for the results.
     pub fn output(&self) -> Output {
         Output::of(self.json, self.verbose)
     }
 }
 
-/// The form in which results are printed.
+/// The output format for the results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Output {
     /// A summary that fits on a screen.
@@ -63,7 +63,7 @@ pub enum Output {
 }
 
 impl Output {
-    /// Returns the form that `--json` and `--verbose` select.
+    /// Returns the format that `--json` and `--verbose` select.
     pub fn of(json: bool, verbose: bool) -> Output {
         match (json, verbose) {
             (true, _) => Output::Json,

@@ -1,4 +1,5 @@
-//! Plans one run of a test by applying its seed and its reduction to the options.
+//! Plans one run of a test by applying a seed and an optional [`Reduction`] to the test's options. A reduction
+//! describes the smaller run that shrinking found.
 //!
 //! Stored runs and in-memory runs both start from [`RunPlan::for_runner`], so they behave identically.
 
@@ -26,8 +27,9 @@ use eddy_bench::host::{
 use eddy_bench::runner::Plan;
 use eddy_bench::text::counted;
 
-/// The fraction of a run that must be partitioned for the run to test both the partition and recovery. In a 20 s test,
-/// the lower bound covers ten broadcasts of 3c. The upper bound leaves five seconds for writes to replicate.
+/// A run tests both partitions and recovery only if the network is partitioned for a fraction of the time in this
+/// range. In a 20 s test, the lower bound is long enough for ten broadcasts in challenge 3c. The upper bound leaves
+/// five seconds for writes to replicate.
 const PARTITIONED_SHARES: RangeInclusive<f64> = 0.1..=0.75;
 
 /// The highest rate, in operations per second, at which real-time nodes are asked to report their state. At higher
@@ -40,11 +42,11 @@ pub struct RunPlan<'a> {
     pub seed: Seed,
     pub settings: Settings,
     pub latency: Latency,
-    /// Whether the seed pauses the threads of simulated nodes at locks and writes.
+    /// Whether the simulator may preempt a node's threads at locks and writes. The seed decides when.
     pub preempt: bool,
     fault_free_tail: Duration,
     commands: Option<steering::Schedule>,
-    /// The configuration that the seed chose, if the test is a swarm.
+    /// The configuration that was sampled from the seed, if the test is a swarm.
     sampled: Option<Configuration>,
 }
 
@@ -67,7 +69,8 @@ impl TestSpec {
         run.simulate(run.for_runner())
     }
 
-    /// Returns whether the run of a seed exercises both partitions and recovery. Always true without partitions.
+    /// Returns whether the run with `seed` exercises both partitions and recovery. Always returns true for a test
+    /// without partitions.
     pub fn exercises_partitions(&self, seed: Seed) -> bool {
         let Settings {
             nodes, time_limit, ..
@@ -75,7 +78,7 @@ impl TestSpec {
         if nodes.len() < 2 || !self.config.has_fault("partition") {
             return true;
         }
-        // An invalid plan reports its error later, when it is run.
+        // Ignore an invalid plan here. The error is reported when the seed runs.
         RunPlan::new(self, seed).ok().is_none_or(|run| {
             let partitioned =
                 Nemesis::new(run.schedules()).time_partitioned(nodes, seed, *time_limit);
@@ -85,7 +88,7 @@ impl TestSpec {
 }
 
 impl RunPlan<'_> {
-    /// Returns the run of a seed.
+    /// Plans the run of `test` with `seed`.
     ///
     /// # Errors
     ///
@@ -136,8 +139,8 @@ impl RunPlan<'_> {
             .try_for_each(|operation| self.validate(operation))
     }
 
-    /// Checks that a pinned operation belongs to the workload. Clients panic on values that the generator never
-    /// produces.
+    /// Checks that a pinned operation (an operation with a fixed time and client thread) is valid for the workload.
+    /// Clients panic on values that the generator never produces.
     fn validate(&self, operation: &PinnedOperation) -> Result<(), String> {
         let (workload, invocation) = (&self.test.workload, operation.invocation());
         let invoke = AssertUnwindSafe(|| workload.client(&self.settings).invoke(&invocation));
@@ -167,7 +170,7 @@ impl RunPlan<'_> {
             services: config.services(),
             // Skip the recovery check when shrinking, which performs hundreds of runs and needs only the verdict.
             checks_convergence: config.shrunk.is_none(),
-            // In a swarm, a run passes if its values were late but not lost.
+            // In a swarm, a run passes even if some values become visible late, as long as none is lost.
             awaits_late_values: self.sampled.is_some(),
             outages: self.outages(),
             ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
@@ -189,8 +192,8 @@ impl RunPlan<'_> {
         }
     }
 
-    /// Returns the outages that a swarm injects into the idle cluster after the run. They are limited to the kinds of
-    /// fault that the test already requires the nodes to survive.
+    /// Returns the outages that a swarm injects into the idle cluster after the run. The outages use only fault kinds
+    /// that the nodes must already tolerate in this test.
     fn outages(&self) -> Vec<Outage> {
         let kinds = self.test.swarm_kinds();
         let has_adversary = self.test.config.adversary().is_some();
@@ -243,13 +246,14 @@ impl RunPlan<'_> {
         Command::new(config.program(), config.node_args.clone())
     }
 
-    /// Returns the seed of the nodes' random numbers and thread order.
+    /// Returns the seed for the nodes' random numbers and thread scheduling.
     pub fn seed_of_nodes(&self) -> Seed {
         let reduction = self.test.config.shrunk.as_ref();
         reduction.map_or(self.seed, |reduction| reduction.seed_of_nodes(self.seed))
     }
 
-    /// Returns the suites whose official targets apply. A run that differs from the test's options has none.
+    /// Returns the suites whose official targets apply. No targets apply to a swarm run or a shrunk run, because such
+    /// runs deviate from the test's options.
     pub fn official(&self) -> &[Suite] {
         let is_varied = self.sampled.is_some() || self.test.config.shrunk.is_some();
         if is_varied { &[] } else { &self.test.official }
@@ -310,7 +314,7 @@ impl RunPlan<'_> {
         )
     }
 
-    /// Returns the names of the faults. In a swarm they include the severity and the times that the seed chose.
+    /// Returns the names of the faults. In a swarm, each name includes the sampled severity and timing.
     pub fn fault_names(&self) -> Vec<String> {
         if self.sampled.is_some() {
             self.schedules().iter().map(Schedule::to_string).collect()
@@ -319,7 +323,7 @@ impl RunPlan<'_> {
         }
     }
 
-    /// Describes the faults and the schedule.
+    /// Describes the run's faults and its timed commands.
     fn disturbances(&self) -> Vec<String> {
         let config = &self.test.config;
         let mut disturbances = self.fault_names();

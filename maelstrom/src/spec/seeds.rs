@@ -14,7 +14,7 @@ pub enum Seeds {
 }
 
 impl Seeds {
-    /// Returns the seeds. A count starts at `first`, or at 1.
+    /// Returns the range of seeds. For [`Seeds::Count`], the range starts at `first`, which defaults to 1.
     ///
     /// # Errors
     ///

@@ -1,17 +1,17 @@
-//! Detects when a node program has been rebuilt.
+//! Detects when a node program has been rebuilt. The stamp of a file consists of its size and modification time.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::TestConfig;
 
-/// Returns the [`stamps`] of a test's files in one line.
+/// Returns the [`stamps`] of a test's files, joined into one line.
 pub fn stamp(config: &TestConfig) -> String {
     Vec::from_iter(stamps(config).into_iter().flatten()).join(" ")
 }
 
-/// Returns the size and modification time of the node program, and then of each argument that names a file, such as the
-/// script of an interpreter. Files that the program loads by itself are not covered.
+/// Returns the stamp of the node program, followed by one entry per node argument. An argument has a stamp only if it
+/// is the path of a file, such as a script for an interpreter. Files that the program loads by itself are not covered.
 pub fn stamps(config: &TestConfig) -> Vec<Option<String>> {
     let stamp = |path: &Path| {
         let file = path.metadata().ok().filter(|file| file.is_file())?;

@@ -1,14 +1,17 @@
-//! Derives the swarm of a `--swarm` test. The test's options are upper bounds on what each seed may choose.
+//! Builds the [`Swarm`] for a `--swarm` test. In a swarm, each seed samples its own cluster size, load and faults, and
+//! the test's options are the upper bounds.
 
 use super::TestSpec;
 use crate::simulation::{FaultKind, Swarm};
 use crate::workload::Settings;
 
-/// The fraction of a swarm's seeds that use the adversary, if `--nemesis` lists both it and random network faults.
+/// The fraction of a swarm's seeds that use the adversary, if `--nemesis` lists random network faults as well as the
+/// adversary.
 const ADVERSARY_SHARE: f64 = 0.5;
 
 impl TestSpec {
-    /// Returns the kinds of fault that a swarm chooses from: those of `--nemesis`, or all that the host can inject.
+    /// Returns the fault kinds that a swarm samples from. These are the kinds listed in `--nemesis`, or by default
+    /// every kind that the host can inject.
     pub(super) fn swarm_kinds(&self) -> Vec<FaultKind> {
         let is_allowed = |kind: &FaultKind| {
             let is_possible = self.config.is_simulated() || *kind != FaultKind::ClockSkew;
@@ -38,15 +41,15 @@ impl TestSpec {
             .unwrap_or_else(|| with_clients(self.clients_per_node()))
     }
 
-    /// Returns the swarm whose upper bounds are the test's options.
+    /// Builds a swarm that uses the test's options as upper bounds.
     pub(super) fn swarm(&self) -> Swarm {
         let nodes_max = self.settings.nodes.len();
         let can_run = |count: &usize| {
             let settings = self.settings_for(*count, self.clients_per_node());
             self.workload.validate(&settings).is_ok()
         };
-        // Start at two nodes. A single node replicates nothing, and a solution designed for a cluster may not work on
-        // it.
+        // Start at two nodes. A single node replicates nothing, and a solution designed for a cluster might not work
+        // with only one node.
         let nodes_min = (2..nodes_max).find(can_run).unwrap_or(nodes_max);
         let allowed = self.swarm_kinds();
         let mut excluded = FaultKind::ALL.to_vec();
@@ -65,7 +68,7 @@ impl TestSpec {
             .nodes(nodes_min..=nodes_max)
             .clients_per_node(1..=self.clients_per_node())
             .rate(rate..=rate)
-            // The same fraction as in `Swarm::of`.
+            // The last third of the run is free of faults, as in `Swarm::of`.
             .time_limit(time_limit, time_limit / 3)
             .adversary(adversary_share)
             .without(&excluded);

@@ -41,7 +41,7 @@ pub fn parse_faults(text: &str) -> Result<FaultNames, String> {
     Ok(names.map(str::to_owned).collect())
 }
 
-/// Parses a value. The error describes what was expected.
+/// Parses a value and validates it with `accepts`. On failure, the error message includes `expected`.
 fn parse<T: FromStr>(
     text: &str,
     accepts: impl FnOnce(&T) -> bool,
@@ -56,7 +56,7 @@ fn positive_up_to(limit: Limit, text: &str) -> Result<u64, String> {
     parse(text, accepts, &format!("a positive integer up to {limit}"))
 }
 
-/// Parses a time in whole seconds, or a number of runs.
+/// Parses a positive integer, which is either a duration in seconds or a number of runs.
 pub fn positive(text: &str) -> Result<u64, String> {
     positive_up_to(SECONDS_OR_RUNS, text)
 }
@@ -66,7 +66,8 @@ pub fn count(text: &str) -> Result<u64, String> {
     positive_up_to(NODES, text)
 }
 
-/// Checks the limit on client threads. The thread count depends on the nodes and the workload.
+/// Checks that the number of client threads is within the limit. This cannot be checked during parsing, because the
+/// number depends on the node count and the workload.
 pub fn check_clients(settings: &Settings) -> Result<(), String> {
     let (clients, nodes) = (settings.concurrency, settings.nodes.len());
     if CLIENTS.is_exceeded_by(clients) {
@@ -126,8 +127,8 @@ pub fn parse_label(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// Rejects arguments that begin with a typographic dash. They are options copied from a web page, and would otherwise
-/// be passed to the node.
+/// Rejects arguments that begin with a typographic dash. Such an argument is usually an option that was copied from a
+/// web page, and it would otherwise be passed to the node.
 pub fn reject_typographic_dashes(arguments: &[String]) -> Result<(), String> {
     const DASHES: [(char, &str); 4] = [
         ('\u{2013}', "an en dash"),

@@ -1,13 +1,13 @@
-//! Suites: the options of a test, and the targets that its metrics must meet.
+//! Defines suites. A suite combines the options of a test with targets for its metrics.
 //!
 //! A suite runs on Eddy, on Maelstrom or on both, with the same program and the same options. The built-in suites are
-//! the challenges with their official options. Users write their own in the same format:
+//! the challenges with their official options. Users can write their own suites in the same format:
 //!
 //! ```toml
 //! [[suite]]
-//! name = "gossip-25"                  # a group is the beginning of several names: gossip
+//! name = "gossip-25"                  # a prefix such as "gossip" selects a group of suites
 //! bin = "my-node"                     # a path, relative to the file or to --bin-dir
-//! args = ["--fanout", "3"]            # the node's arguments: words, or a list of them
+//! args = ["--fanout", "3"]            # the node's arguments, as a string or a list
 //! options = "-w broadcast --node-count 25 --rate 100 --latency 100"
 //! ours = { ok = 1.0, msgs_per_op = 20, max = 600, lost-count = 0 }
 //! ```
@@ -34,10 +34,10 @@ const SUITES: &str = include_str!("../../suites.toml");
 pub struct Suite {
     /// The name, such as `broadcast-3d`.
     pub name: String,
-    /// The number of Fly.io's challenge, such as `3d`, if the suite is one.
+    /// The challenge number, such as `3d`, if the suite is one of Fly.io's challenges.
     #[serde(default)]
     pub challenge: Option<String>,
-    /// The node program, relative to the directory of the programs.
+    /// The path of the node program, relative to the suite file or to `--bin-dir`.
     pub bin: String,
     /// The node's arguments.
     #[serde(default, deserialize_with = "words")]
@@ -48,13 +48,14 @@ pub struct Suite {
     /// The limits that Fly.io sets.
     #[serde(default, rename = "fly")]
     pub limits: BTreeMap<Metric, f64>,
-    /// The goals of the suite's author. Built-in suites have this project's goals for its final solution.
+    /// The goals that the suite's author sets. In built-in suites, these are the goals for this project's final
+    /// solution.
     #[serde(default, rename = "ours")]
     pub goals: BTreeMap<Metric, f64>,
     /// How a missed goal is treated.
     #[serde(skip)]
     pub goal_use: GoalUse,
-    /// Whether the program is the hardened or the one-file solution that comes with Eddy.
+    /// Whether the program is one of the solutions that ship with Eddy (either the hardened or the one-file version).
     #[serde(skip)]
     pub is_our_solution: bool,
 }
@@ -65,8 +66,8 @@ pub enum GoalUse {
     /// A miss fails the suite.
     #[default]
     Enforced,
-    /// A miss fails the suite in simulation. In real time it is treated as [`GoalUse::Shown`], because our own goals
-    /// leave no slack for jitter.
+    /// A miss fails the suite in simulation. In real time, this variant behaves like [`GoalUse::Shown`], because our
+    /// own goals leave no slack for jitter.
     EnforcedInSimulation,
     /// A miss is reported, but does not fail the suite.
     Shown,
@@ -81,7 +82,7 @@ impl GoalUse {
     }
 }
 
-/// Reads arguments: a list, or a string that is split as a shell would split it.
+/// Deserializes arguments from a list, or from a string that is split using shell rules.
 fn words<'de, D: Deserializer<'de>>(arguments: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
@@ -106,7 +107,7 @@ struct File {
 }
 
 impl Suite {
-    /// Returns the built-in suites called `name`; see [`Suite::select`].
+    /// Returns the built-in suites that match `name`; see [`Suite::select`].
     ///
     /// # Errors
     ///
@@ -115,7 +116,7 @@ impl Suite {
         Suite::select(Suite::parse(SUITES).context("suites.toml")?, name)
     }
 
-    /// Returns the suites of Fly.io's challenges, in their order.
+    /// Returns the suites for Fly.io's challenges, in challenge order.
     pub fn official() -> Vec<Suite> {
         Suite::for_any_program(Suite::named("all").expect("the built-in suites are well-formed"))
     }
@@ -188,7 +189,7 @@ impl Suite {
                 .any(|it| it.eq_ignore_ascii_case(name))
     }
 
-    /// Returns the number of the challenge without its letter: `3` for 3d.
+    /// Returns the challenge number without its letter, such as `3` for `3d`.
     pub fn challenge_group(&self) -> Option<&str> {
         let challenge = self.challenge.as_deref()?;
         Some(challenge.trim_end_matches(char::is_alphabetic))
@@ -205,8 +206,8 @@ impl Suite {
         suites
     }
 
-    /// Adapts this built-in suite to another program, which gets `args` instead of our arguments and need not meet our
-    /// goals.
+    /// Adapts this built-in suite to a different program. The program receives `args` instead of the suite's arguments,
+    /// and the suite's goals are waived.
     pub fn for_program_with(&self, args: &[String]) -> Suite {
         Suite {
             args: args.to_vec(),
@@ -215,17 +216,17 @@ impl Suite {
         }
     }
 
-    /// Returns the number of the challenge, or else the name of the suite.
+    /// Returns the challenge number if there is one, and the suite's name otherwise.
     pub fn short_name(&self) -> &str {
         self.challenge.as_deref().unwrap_or(&self.name)
     }
 
-    /// Returns the path of the lesson of a built-in suite, relative to the project's root.
+    /// Returns the path of a built-in suite's lesson, relative to the project root.
     pub fn lesson(&self) -> String {
         format!("challenges/{}/README.md", self.bin)
     }
 
-    /// Returns the value that a metric must reach: the strictest of the targets that apply.
+    /// Returns the strictest target that applies to a metric.
     pub fn target(&self, metric: &Metric) -> Option<f64> {
         let goal = self
             .goals

@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-/// Returns the directory of this executable. Release archives and builds both put our solutions there too.
+/// Returns the directory of this executable. In both release archives and local builds, this directory also contains
+/// the bundled solutions.
 pub fn directory_of_eddy() -> Result<PathBuf> {
-    // Resolve links, because the `eddy` on the PATH may be a link into the unpacked archive.
+    // Resolve symlinks, because the `eddy` on the PATH may be a symlink into the unpacked archive.
     let mut path = std::env::current_exe()
         .and_then(std::fs::canonicalize)
         .context("the path of eddy itself")?;

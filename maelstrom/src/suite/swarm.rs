@@ -1,4 +1,4 @@
-//! The strategies with which `eddy test NAME --swarm` searches for bugs in a solution of a suite.
+//! The strategies that `eddy test NAME --swarm` uses to search a solution for bugs.
 
 use super::Suite;
 use crate::nemesis::Adversary;
@@ -15,13 +15,13 @@ const SLOW_NETWORK: &str = "delay";
 /// A way of searching for bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Strategy {
-    /// Finds the bugs that need several events in a row.
+    /// Finds bugs that require a specific sequence of events.
     Adversary,
     /// Finds shallow bugs sooner, and uses all of the workload's operations.
     RandomFaults,
-    /// Finds races between the requests to one node.
+    /// Finds races between concurrent requests within a node.
     HighLoad,
-    /// Checks whether a cluster that had no verdict under faults also has none without faults.
+    /// Serves as a control after an inconclusive run, by checking whether the cluster works without faults.
     NoFaults,
 }
 
@@ -66,7 +66,8 @@ impl Requirements {
         self.has_partitions || self.faults.iter().any(loses)
     }
 
-    /// Returns the options of a strategy. Sizes and latencies are upper bounds, below which the seed chooses.
+    /// Returns the options of a strategy. Sizes and latencies are upper bounds, and each seed samples its own values
+    /// within them.
     pub fn config(&self, strategy: Strategy) -> TestConfig {
         let scale = self.scale;
         let nodes = if self.nodes == 1 {
@@ -96,7 +97,8 @@ impl Requirements {
         };
         let Scale { rate, seconds, .. } = scale;
         match strategy {
-            // Double the time limit, so that even a cluster with slow elections gets about ten adversary rounds.
+            // Double the time limit, so that even a cluster with slow elections faces about ten attacks by the
+            // adversary.
             Strategy::Adversary if scale.has_leader => sized(nodes, 2, rate / 2, 2 * seconds),
             Strategy::Adversary => sized(nodes, 2, rate / 2, seconds),
             Strategy::RandomFaults => sized(nodes, 4, rate, seconds),

@@ -94,7 +94,7 @@ impl Input {
         })
     }
 
-    /// Returns the run's stored warnings, plus any other kinds of warning that an audit of the history finds.
+    /// Returns the run's stored warnings, plus any warnings of other kinds that can be derived from the history.
     pub fn warnings(&self, history: &History) -> Vec<Warning> {
         let stored = self
             .run

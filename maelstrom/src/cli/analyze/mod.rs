@@ -157,7 +157,7 @@ fn copy_records(run: Option<&RunDirectory>, reports: &RunDirectory) -> Vec<Strin
     let files = run.into_iter().flat_map(|run| {
         [MESSAGES_FILE, STATES_FILE, LOGS_FILE].map(|name| (run.file(name), reports.file(name)))
     });
-    // The reports may be written into the run's own directory.
+    // Skip existing files, because the report directory may be the run's own directory.
     let missing = files.filter(|(from, to)| from.is_file() && !to.exists());
     let problems = missing.filter_map(|(from, to)| {
         let error = fs::copy(&from, &to).err()?;

@@ -159,7 +159,7 @@ impl FormatOptions {
         }
     }
 
-    /// Returns the options that depend on the model, and so are not part of a [`Dialect`].
+    /// Returns the format options that depend on the model. The other format options are applied through a [`Dialect`].
     pub fn options(&self) -> Options<'static> {
         let mut options = Options::default();
         options.keys = self.keys.map(|keys| match keys {

@@ -1,4 +1,4 @@
-//! The arguments of `eddy check`, and its help.
+//! The arguments and help text of `eddy check`.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Checks files on another thread, so that `--timeout` can report what was decided in time.
+//! Checks files on another thread, so that `--timeout` can report partial results.
 
 #![allow(
     clippy::disallowed_methods,
@@ -46,7 +46,7 @@ pub(super) struct FileOutcome {
 impl CheckOptions {
     fn run(&self, reports: &Sender<(usize, Report)>) {
         for (number, file) in self.files.iter().enumerate() {
-            // Sending fails after the timeout, when the receiver is gone.
+            // Ignore a failed send. The receiver is dropped after the timeout.
             let report = |report| drop(reports.send((number, report)));
             let on_key = |key: &Value, verdict| report(Report::Key(key.to_string(), verdict));
             let on_search = || report(Report::Searching);
@@ -67,7 +67,7 @@ impl CheckOptions {
         options.on_key = Some(on_key);
         options.on_search = Some(on_search);
         let analysis = self.model.check_transcript(transcript, &options);
-        // The key of a single register is internal, so hide it from the user.
+        // A history with a single register uses a synthetic key, so hide that key from the user.
         let explanation = analysis
             .explanation()
             .map(|text| text.replace("key :register", "the register"));

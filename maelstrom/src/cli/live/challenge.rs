@@ -1,7 +1,7 @@
 //! `eddy live NAME`: runs one of this project's solutions as an interactive cluster in virtual time.
 //!
 //! The solutions are not linked into Eddy. They are in the program `glomers-book`, which is installed next to `eddy`.
-//! It reads one simulation request per line and writes one response per line.
+//! That program reads one simulation request per line and writes one response per line.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -16,8 +16,8 @@ use crate::spec::TestConfig;
 
 const PROGRAM: &str = "glomers-book";
 
-/// The default latency in milliseconds. It is long enough for a message in flight to be visible on a time scale of
-/// seconds.
+/// The default latency in milliseconds. It is long enough to make in-flight messages visible on a timeline that spans
+/// several seconds.
 const LATENCY_MS: u64 = 50;
 
 /// Aliases that map an algorithm's name to the challenge that demonstrates it.

@@ -11,7 +11,7 @@ use crate::simulation::Reduction;
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestSpec};
 use eddy_bench::host::{Interrupts, SupervisedHost};
 
-/// Shows the cluster until Ctrl-C, then stores the last run that the page requested. Returns that run's exit code.
+/// Shows the cluster until Ctrl-C, then stores the last run that the browser requested. Returns that run's exit code.
 pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u8> {
     SupervisedHost::check_available()?;
     let interrupts = Interrupts::watch()?;
@@ -37,7 +37,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
         first_request,
         |parameters| test_of(spec, parameters).simulate(seed_of(parameters)),
     )?;
-    // The Ctrl-C that closed the page must not also interrupt the final run.
+    // The Ctrl-C that ended the live session must not also interrupt the final run.
     interrupts.mark_handled();
     let finished = perform(
         &test_of(spec, &last_parameters),
@@ -48,7 +48,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
     Ok(finished.results.verdict().exit_code())
 }
 
-/// Returns the test with the commands and the time limit that the page requested.
+/// Returns the test with the commands and the time limit that the browser requested.
 fn test_of(spec: &TestSpec, parameters: &RunParameters) -> TestSpec {
     let mut test = spec.clone();
     test.commands = Some(parameters.commands.clone());

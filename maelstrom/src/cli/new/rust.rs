@@ -1,4 +1,4 @@
-//! Generates the Rust starter, a crate with a node, a simulated test and a suite.
+//! Generates the Rust starter, which is a crate that contains a node, a simulation test and a suite file.
 
 use std::path::{Path, PathBuf};
 
@@ -53,7 +53,7 @@ impl Source {
         format!("{key} = {}", toml::Value::String(location))
     }
 
-    /// Returns instructions for opening the documentation of `eddy-bench`. A plain `cargo doc` does not build it,
+    /// Returns instructions for opening the documentation of `eddy-bench`. A plain `cargo doc` skips that crate,
     /// because it is only a dev-dependency.
     fn documentation(&self) -> String {
         let command = "cargo doc --open -p eddy-bench --no-deps";
@@ -66,7 +66,7 @@ impl Source {
     }
 }
 
-/// Returns the starter for a crate that is named after its directory.
+/// Returns the Rust starter. The crate is named after `directory`.
 pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
     let name = crate_name(directory);
     let fill_template = |text: &str| {

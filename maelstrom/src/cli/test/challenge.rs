@@ -27,7 +27,7 @@ use crate::views::scorecard::{Attempt, Card, Line};
 use crate::views::swarm::SwarmScreen;
 use crate::views::{junit, seeds};
 
-/// Removes the first positional argument and returns its challenge, if it names one.
+/// If the first positional argument names a challenge, removes the argument and returns the challenge.
 ///
 /// Maelstrom passes positional arguments to the node, so with `-w` only the argument right after `test` can be a
 /// challenge.
@@ -116,7 +116,7 @@ pub(super) fn run(
     }
     let (start_time, stopwatch) = (ZonedDateTime::now(), Instant::now());
     let results = harness.run()?;
-    // With several challenges, focus on the first unsolved one.
+    // If there are several challenges, show details for the first unsolved challenge.
     let focus = results
         .iter()
         .position(|it| !it.is_met())

@@ -1,4 +1,4 @@
-//! `eddy test`: a challenge with its official options, or a workload with any options.
+//! `eddy test`: runs a challenge with its official options, or a workload with custom options.
 
 mod challenge;
 mod watch;
@@ -15,18 +15,18 @@ use crate::results::Bench;
 use crate::simulation::shrink_budget;
 use crate::spec::TestArgs;
 
-/// The first line of `eddy test --help`.
+/// The usage lines of `eddy test --help`.
 pub(super) const USAGE: &str = "\
 eddy test <CHALLENGE> --bin <FILE> [OPTIONS] [-- <ARGS>...]
        eddy test -w <NAME> --bin <FILE> [OPTIONS] [-- <ARGS>...]";
 
-/// The end of `eddy test -h`.
+/// The text after the options in `eddy test -h`.
 pub(super) const SHORT_HELP: &str = "\
 Examples:
   eddy test 3c --bin ./my-node --watch
   eddy test 4 --bin /usr/bin/python3 -- node.py";
 
-/// The end of `eddy test --help`.
+/// The text after the options in `eddy test --help`.
 pub(super) const LONG_HELP: &str = "\
 A challenge sets the workload, the nodes, the load, the latency and the faults. Your options replace its own.
 Without a challenge, the workload is lin-kv unless -w names another.

@@ -15,8 +15,8 @@ use crate::spec::{TestConfig, stamps};
 /// partially written program does not run.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Runs a test, and reruns it whenever its program changes, until the user interrupts it. Returns the exit code of the
-/// last test. The stored runs of each completed test replace the previous test's runs.
+/// Runs a test, and reruns it whenever its program changes, until the user interrupts this process. Returns the exit
+/// code of the last test. The stored runs of each completed test replace the previous test's runs.
 ///
 /// # Errors
 ///
@@ -27,8 +27,8 @@ pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Resu
     let mut tested_stamps = stamps(config);
     let mut code = test()?;
     let mut own_runs = OwnRuns::default();
-    // Assume that the node itself writes any file that changes during the first test, or during two tests in a row. A
-    // change during just one later test is treated as an edit by the user.
+    // If a file changes during the first test, or during two tests in a row, assume that the node itself writes to it.
+    // A change during a single later test is treated as an edit by the user.
     let mut changed_before = vec![true; config.node_args.len()];
     while !interrupts.arrived() {
         own_runs.replace();

@@ -1,4 +1,4 @@
-//! `eddy test -w NAME`: a workload with any options, with Maelstrom's verdict and exit codes.
+//! `eddy test -w NAME`: runs a workload with custom options, and reports the verdict with Maelstrom's exit codes.
 
 #![expect(
     clippy::disallowed_methods,
@@ -82,7 +82,7 @@ pub(super) fn run(
     // Handle signals from the first run until the last report is written.
     let _interrupts = Interrupts::watch()?;
     let (job, start_time, stopwatch) = (&harness.jobs[0], ZonedDateTime::now(), Instant::now());
-    // The report includes an error case for the missing runs, so that CI fails if Eddy is killed.
+    // Until all runs have finished, the JUnit report includes a placeholder error, so that CI fails if Eddy is killed.
     let write_junit = |runs: &[RunResult], is_incomplete: bool| {
         let missing = Case::aborted(
             &job.seeds.to_string(),

@@ -1,11 +1,11 @@
-//! Estimates the time that the remaining runs on Maelstrom take.
+//! Estimates how long the remaining Maelstrom runs will take.
 
 use std::time::{Duration, Instant};
 
 use crate::harness::job::Job;
 
-/// The time that a run takes beyond its time limit: the start of the JVM, the final reads and the analysis. It is the
-/// mean of the eight broadcast suites on two idle cores.
+/// The time that a run needs in addition to its time limit, for JVM startup, the final reads and the analysis. This is
+/// the mean over the eight broadcast suites, measured on two idle cores.
 const OVERHEAD: Duration = Duration::from_secs(20);
 
 /// Tracks the progress of sequential runs.
@@ -31,7 +31,8 @@ impl Estimate {
         self.advance(run_s, total_s - run_s * run_index as f64, now)
     }
 
-    /// Scales the expected duration of the remaining runs by the speed of the finished ones.
+    /// Returns the remaining time as text. The estimate is scaled by the ratio of actual to expected duration in the
+    /// finished runs.
     fn advance(&mut self, run_s: f64, remaining_s: f64, now: Instant) -> String {
         let slowdown = self.start_time.map_or(1.0, |start_time| {
             (now - start_time).as_secs_f64() / self.started_s

@@ -1,4 +1,4 @@
-//! Finds Maelstrom, and checks that the programs that it runs are installed.
+//! Finds Maelstrom, and checks that its external dependencies are installed.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,14 +15,16 @@ const INSTALLED: &str = "maelstrom/upstream/maelstrom/maelstrom";
 pub const ADVICE: &str = "Install it with `make maelstrom`, name its launcher or its maelstrom.jar with MAELSTROM=FILE, \
      or use Eddy instead with BENCH=eddy or --bench eddy";
 
-/// The variable that disables the tool check, for a launcher that provides its own tools, such as a container.
+/// The environment variable that disables the check for required tools. It is meant for launchers that provide their
+/// own tools, for example in a container.
 const SKIP_CHECKS: &str = "MAELSTROM_SKIP_CHECKS";
 
-/// A program that Maelstrom runs.
+/// An external program that Maelstrom depends on.
 #[derive(Debug)]
 pub struct Tool {
     program: &'static str,
-    /// The flag that prints the tool's version. The tool has to be run, because macOS has java and git stubs that fail.
+    /// The flag that prints the tool's version. Finding the executable is not enough, because macOS ships `java` and
+    /// `git` stubs that fail when run.
     version_flag: &'static str,
     debian: &'static str,
     homebrew: &'static str,
@@ -70,12 +72,12 @@ impl Tool {
     }
 }
 
-/// The tools that Maelstrom needs and that do not run here. There is at least one.
+/// A nonempty list of required tools that are missing or broken on this machine.
 #[derive(Debug)]
 pub struct MissingTools(Vec<&'static Tool>);
 
 impl MissingTools {
-    /// Returns the cause as part of a sentence.
+    /// Describes the problem in a clause that can be embedded in a sentence.
     pub fn cause(&self) -> String {
         let programs = list(self.0.iter().map(|tool| tool.program.to_owned()));
         let verb = if self.0.len() == 1 { "does" } else { "do" };
@@ -97,7 +99,7 @@ impl MissingTools {
     }
 }
 
-/// How a Maelstrom was found.
+/// How a Maelstrom installation was found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
     /// The `MAELSTROM` variable points to it.
@@ -108,10 +110,10 @@ pub enum Origin {
     Path,
 }
 
-/// An installed Maelstrom.
+/// A Maelstrom installation.
 #[derive(Clone, Debug)]
 pub struct Maelstrom {
-    /// A program, or a JAR file.
+    /// The executable or JAR file that starts Maelstrom.
     pub(super) launcher: PathBuf,
     pub origin: Origin,
 }
@@ -150,7 +152,7 @@ impl Maelstrom {
         Ok(found(Some(launcher.canonicalize()?), Origin::Named))
     }
 
-    /// Checks that the tools which Maelstrom needs for these workloads run here.
+    /// Checks that this machine has the tools that Maelstrom needs for these workloads.
     ///
     /// # Errors
     ///
@@ -162,7 +164,7 @@ impl Maelstrom {
         if std::env::var_os(SKIP_CHECKS).is_some_and(|value| !value.is_empty()) {
             return Ok(());
         }
-        // The launcher of a release runs the java on the PATH. Any other launcher may have a JVM of its own.
+        // The launcher in a Maelstrom release uses the `java` on the PATH. Any other launcher may bundle its own JVM.
         let is_release = self.launcher.with_file_name("lib/maelstrom.jar").is_file();
         let needs_java = self.is_jar() || is_release || self.origin == Origin::Installed;
         let needs_dot = workloads

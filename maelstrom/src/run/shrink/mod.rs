@@ -1,7 +1,7 @@
-//! Implements `eddy test --shrink`, which searches for the smallest test that a node program still fails.
+//! Implements `eddy test --shrink`, which searches for the smallest test that still reproduces a failure.
 //!
-//! A simulated run replays exactly, so individual operations and faults can be removed. A real-time run does not, so
-//! only the test's options are reduced.
+//! A simulated run replays exactly, so individual operations and faults can be removed. A real-time run cannot be
+//! replayed, so only the test's options are reduced.
 
 #![expect(
     clippy::disallowed_methods,

@@ -1,11 +1,12 @@
 //! Shrinks a test that runs in real time.
 //!
 //! Runs on real processes do not replay exactly, so a smaller test counts as failing if it fails in the same way in
-//! [`REQUIRED_FAILURES`] of [`TRIALS`] runs. The search is greedy. It changes one option of the smallest test so far:
-//! fewer faults, nodes or clients, a shorter time, a lower rate or no latency. It restarts from each candidate that
-//! fails. Finally, the smallest test runs with fresh seeds to bound its failure rate ([`lower_bound`]). If it passes
-//! all of these runs, the previous candidate replaces it. The search does not start a run that would probably exceed
-//! `--shrink-for`, judging by the duration of the smallest test so far.
+//! [`REQUIRED_FAILURES`] of [`TRIALS`] runs. The search is greedy. Each candidate changes one option of the smallest
+//! test so far: fewer faults, nodes or clients, a shorter time limit, a lower rate or no latency. Whenever a candidate
+//! fails, the search continues from that candidate. Finally, the smallest test runs with fresh seeds to bound its
+//! failure rate ([`lower_bound`]). If all of these runs pass, the search falls back to the previous candidate. The
+//! search does not start a run that would probably exceed `--shrink-for`, judging by the duration of the smallest test
+//! so far.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -22,21 +23,23 @@ use crate::spec::{TestConfig, TestSpec, Verbosity};
 use eddy_bench::host::Interrupted;
 use eddy_bench::text::counted;
 
-/// The number of runs per candidate, and how many of them must fail.
+/// The maximum number of runs per candidate.
 const TRIALS: u64 = 3;
+
+/// The number of runs that must fail for a candidate to be kept.
 const REQUIRED_FAILURES: u64 = 2;
 
-/// The number of runs of the smallest test that are used to compute the confidence bound.
+/// How many times the smallest test is run to compute the confidence bound.
 const FINAL_TRIALS: u64 = 5;
 
-/// The confidence of the bound that is printed.
+/// The confidence level of the printed bound.
 const CONFIDENCE: f64 = 0.95;
 
-/// The time limit of the search unless `--shrink-for` sets one, in seconds.
+/// The default for `--shrink-for`, the time limit of the search, in seconds.
 const DEFAULT_SECONDS: u64 = 300;
 
-/// Searches for the smallest test that fails in the same way as `finished`, the run of `seed`. Prints the outcome.
-/// Returns the last failed run of the smaller test, if one was found.
+/// Searches for the smallest test that fails in the same way as `finished`, which is the original run with `seed`.
+/// Prints the outcome. If a smaller test was found, returns its last failed run.
 pub fn by_trials(
     spec: &TestSpec,
     seed: Seed,
@@ -61,7 +64,7 @@ pub fn by_trials(
          in {REQUIRED_FAILURES} of {TRIALS} runs",
         Vec::from_iter(search.target_failures.iter().cloned()).join(", "),
     ));
-    // The tests that failed often enough, each smaller than the one before.
+    // The candidates that failed often enough, from largest to smallest.
     let mut kept: Vec<Candidate> = Vec::new();
     'search: loop {
         for (change, options) in smaller_tests(kept.last().map_or(spec, |last| &last.spec)) {
@@ -103,14 +106,15 @@ pub fn by_trials(
     }
 }
 
-/// A smaller test, with the runs that qualified it.
+/// A smaller test, with the runs in which it reproduced the failure.
 struct Candidate {
     spec: TestSpec,
     trials: Trials,
 }
 
-/// Returns the last candidate that fresh runs do not refute, with those runs. The search tries many tests, so some
-/// qualify by luck. A candidate that passes all its fresh runs is dropped in favor of the previous one.
+/// Reruns the candidates with fresh seeds, smallest first, and returns the first candidate that is not ruled out,
+/// together with its new runs. A candidate is ruled out if all of its new runs pass. This step is needed because the
+/// search tries many tests, so some of them fail by chance.
 fn confirm<T>(candidates: Vec<T>, mut measure: impl FnMut(&T) -> Trials) -> Option<(T, Trials)> {
     candidates.into_iter().rev().find_map(|candidate| {
         let trials = measure(&candidate);
@@ -130,11 +134,12 @@ fn faults_of(finished: &Finished) -> BTreeSet<String> {
     })
 }
 
-/// The search for the smallest test.
+/// The state of the search for the smallest test.
 struct Search {
-    /// The failures of the first run.
+    /// The kinds of failure in the original run.
     target_failures: BTreeSet<String>,
-    /// The kinds of fault in the explanation of the first run. A failure caused by another kind is a different failure.
+    /// The kinds of fault that explain the original failure. A failure that is caused by another kind of fault does not
+    /// count as a reproduction.
     faults: BTreeSet<String>,
     seed: Seed,
     deadline: Instant,
@@ -144,7 +149,7 @@ struct Search {
     runs: u64,
 }
 
-/// Several runs of one test.
+/// The results of running one test several times.
 #[derive(Default)]
 struct Trials {
     count: u64,
@@ -175,7 +180,8 @@ impl Search {
         !self.is_interrupted && Instant::now() + self.run_duration * runs <= self.deadline
     }
 
-    /// Runs a candidate until it has failed often enough, or until too few trials remain for that.
+    /// Runs a candidate until it has failed often enough, or until the remaining trials can no longer reach
+    /// [`REQUIRED_FAILURES`].
     fn run_trials(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         while !self.is_interrupted
@@ -188,7 +194,8 @@ impl Search {
         trials
     }
 
-    /// Runs the smallest test with seeds that the search did not use, as often as time permits.
+    /// Runs the smallest test with seeds that the search did not use, up to [`FINAL_TRIALS`] times if the deadline
+    /// permits.
     fn measure(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         if self.has_time_for(1) {
@@ -261,7 +268,8 @@ impl Search {
     }
 }
 
-/// Returns tests that are smaller in one option, largest steps first, each with a description of the change.
+/// Returns variants of the test that each reduce one option, with a description of the change. Larger reductions come
+/// first.
 fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     let (options, settings) = (&spec.config, &spec.settings);
     let mut candidates = Vec::new();
@@ -311,7 +319,7 @@ fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     candidates
 }
 
-/// Returns the smaller values to try for a number: half of it, and one less.
+/// Returns the smaller values to try, which are `number / 2` and `number - 1`, excluding zero.
 fn steps(number: u64) -> Vec<u64> {
     let mut steps = vec![number / 2, number - 1];
     steps.dedup();

@@ -17,7 +17,8 @@ use eddy_bench::host::{Interrupted, Interrupts};
 use eddy_bench::text::counted;
 use eddy_bench::trace::fault_intervals;
 
-/// Shrinks the failing run of a seed, then stores and prints the smallest run. Returns whether a smaller run was found.
+/// Shrinks the failing run for `seed`, then stores and prints the smallest run. Returns whether a smaller run was
+/// found.
 ///
 /// # Errors
 ///
@@ -87,14 +88,14 @@ pub fn by_replay(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<b
     ));
     match perform(&smallest, seed, Verbosity::Quiet) {
         Ok(finished) => finished.print(reporting.output()),
-        // The failure that was shrunk is a crash.
+        // An error is expected here if the original failure was a node crash.
         Err(failure) => print(&format!("{failure:#}")),
     }
     Ok(true)
 }
 
-/// Returns the reduction from which the search starts. It lists the commands of the schedule, so that they can be left
-/// out.
+/// Returns the initial reduction for the search. It lists each timed command explicitly, so that the shrinker can
+/// remove commands one by one.
 fn start(spec: &TestSpec) -> Reduction {
     let mut start = spec.config.shrunk.clone().unwrap_or_default();
     if let (Kept::All, Some(commands)) = (&start.commands, &spec.commands) {

@@ -16,7 +16,7 @@ fn parse(line: &str) -> TestConfig {
         .0
 }
 
-/// Words that a shell or a parser of options could misread.
+/// Generates arguments that a shell or an option parser could misinterpret.
 fn word() -> impl Strategy<Value = String> {
     prop_oneof![
         "[-a-z0-9'\"$=*é]([-a-z '\"$=]{0,4}[a-z])?",
@@ -70,7 +70,7 @@ prop_compose! {
         seed in maybe(any::<u64>()),
         runs in 0..5,
     ) -> TestConfig {
-        // These options exclude each other.
+        // These options are mutually exclusive.
         let seeds = [(1, Seeds::Count(3)), (2, Seeds::Range(4..=9))].into_iter().find(|it| it.0 == runs);
         TestConfig {
             seeds: seeds.map(|it| it.1),
