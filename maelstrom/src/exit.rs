@@ -38,7 +38,7 @@ pub fn exit_code(results: &[SuiteResult]) -> u8 {
         u8::from(
             !results
                 .iter()
-                .all(|it| it.is_met() || it.is_excused_by_overload()),
+                .all(|result| result.is_met() || result.is_excused_by_overload()),
         )
     }
 }
@@ -47,18 +47,18 @@ pub fn exit_code(results: &[SuiteResult]) -> u8 {
 /// over an aborted run.
 pub fn maelstrom_exit_code(result: &SuiteResult) -> u8 {
     let runs = &result.runs;
-    let worst = runs
+    let worst_verdict = runs
         .iter()
         .filter_map(RunResult::verdict)
         .max()
         .unwrap_or_default();
     let is_aborted = result.is_interrupted || runs.iter().any(|run| run.verdict().is_none());
-    if is_aborted && worst != Verdict::Invalid {
+    if is_aborted && worst_verdict != Verdict::Invalid {
         EXIT_CRASH
-    } else if worst == Verdict::Valid && runs.iter().any(RunResult::has_failed) {
+    } else if worst_verdict == Verdict::Valid && runs.iter().any(RunResult::has_failed) {
         // With `--deny-warnings`, a valid run fails if it has warnings.
         Verdict::Invalid.exit_code()
     } else {
-        worst.exit_code()
+        worst_verdict.exit_code()
     }
 }

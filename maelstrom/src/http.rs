@@ -102,8 +102,8 @@ impl Response {
 
     /// Redirects to the same address with a trailing slash, so that relative links work.
     pub fn with_slash(address: &str) -> Response {
-        let refusal = Response::refusal(301, "The address must end with a slash.");
-        refusal.with(LOCATION, &format!("{address}/"))
+        let response = Response::refusal(301, "The address must end with a slash.");
+        response.with(LOCATION, &format!("{address}/"))
     }
 
     /// Returns a 405 response that lists the allowed methods.
@@ -188,9 +188,9 @@ impl Server {
 
 /// Returns how many connections may be open. Half of the file descriptors are reserved for request handlers.
 fn connections_max() -> u64 {
-    let files = getrlimit(Resource::Nofile).current;
-    files.map_or(CONNECTIONS_MAX, |files| {
-        (files / 2).clamp(1, CONNECTIONS_MAX)
+    let file_limit = getrlimit(Resource::Nofile).current;
+    file_limit.map_or(CONNECTIONS_MAX, |file_limit| {
+        (file_limit / 2).clamp(1, CONNECTIONS_MAX)
     })
 }
 
@@ -214,11 +214,13 @@ async fn respond(
 ) -> Result<hyper::Response<Body>, Infallible> {
     let (head, body) = request.into_parts();
     let head = Request::from_parts(head, ());
-    let answer = match site.admit(&head) {
-        Ok(path) => read(body).await.map(|body| site.answer(path, &head, &body)),
-        Err(refusal) => Err(refusal),
+    let response = match site.admit(&head) {
+        Ok(path) => read_body(body)
+            .await
+            .map(|body| site.answer(path, &head, &body)),
+        Err(rejection) => Err(rejection),
     };
-    Ok(answer.unwrap_or_else(|refusal| refusal).0)
+    Ok(response.unwrap_or_else(|rejection| rejection).0)
 }
 
 /// Reads the body of a request.
@@ -226,7 +228,7 @@ async fn respond(
 /// # Errors
 ///
 /// Returns an error response if the body is too long or truncated.
-async fn read(mut body: Incoming) -> Result<Vec<u8>, Response> {
+async fn read_body(mut body: Incoming) -> Result<Vec<u8>, Response> {
     let too_long = || Response::problem(413, "The body is longer than a megabyte.");
     if body.size_hint().lower() > BODY_BYTES_MAX as u64 {
         return Err(too_long());

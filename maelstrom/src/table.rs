@@ -15,9 +15,9 @@ pub struct Table<Cell = String> {
     header: Vec<String>,
     rows: Vec<Vec<Cell>>,
     /// The columns that hold numbers, which are right-aligned.
-    numeric: Range<usize>,
+    numeric_columns: Range<usize>,
     /// The minimum widths of the leading columns in plain-text output.
-    widths: Vec<usize>,
+    min_widths: Vec<usize>,
 }
 
 impl<Cell> Table<Cell> {
@@ -26,14 +26,17 @@ impl<Cell> Table<Cell> {
         Table {
             header: header.into_iter().map(Into::into).collect(),
             rows: Vec::new(),
-            numeric: 0..0,
-            widths: Vec::new(),
+            numeric_columns: 0..0,
+            min_widths: Vec::new(),
         }
     }
 
     /// Marks the columns that hold numbers.
-    pub fn with_numbers_in(self, numeric: Range<usize>) -> Table<Cell> {
-        Table { numeric, ..self }
+    pub fn with_numbers_in(self, numeric_columns: Range<usize>) -> Table<Cell> {
+        Table {
+            numeric_columns,
+            ..self
+        }
     }
 
     /// Adds a row.
@@ -45,7 +48,7 @@ impl<Cell> Table<Cell> {
 impl<Cell: Render> Table<Cell> {
     /// Returns the table as HTML. The first cell of a row is its heading.
     pub fn to_html(&self) -> Markup {
-        let class = |column: usize| self.numeric.contains(&column).then_some("n");
+        let class = |column: usize| self.numeric_columns.contains(&column).then_some("n");
         html! {
             div.scroll { table {
                 thead { tr { @for (column, name) in self.header.iter().enumerate() {
@@ -61,8 +64,8 @@ impl<Cell: Render> Table<Cell> {
 
 impl Table {
     /// Sets the minimum width of each column, so that consecutive tables line up.
-    pub fn with_widths(self, widths: Vec<usize>) -> Table {
-        Table { widths, ..self }
+    pub fn with_widths(self, min_widths: Vec<usize>) -> Table {
+        Table { min_widths, ..self }
     }
 
     /// Adds an indented, word-wrapped note below the last row. Notes are meant for plain-text output.
@@ -78,7 +81,7 @@ impl Table {
     /// Returns the width of the plain-text output in characters, ignoring notes.
     pub fn width(&self) -> usize {
         let rows: Vec<Vec<String>> = self
-            .with_header()
+            .header_and_rows()
             .filter(|row| row.len() > 1)
             .cloned()
             .collect();
@@ -89,14 +92,14 @@ impl Table {
             .unwrap_or(0)
     }
 
-    fn with_header(&self) -> impl Iterator<Item = &Vec<String>> {
+    fn header_and_rows(&self) -> impl Iterator<Item = &Vec<String>> {
         [&self.header].into_iter().chain(&self.rows)
     }
 
     /// Returns the table as text, with a trailing newline.
     pub fn to_text(&self) -> String {
         let mut lines = Vec::new();
-        for row in self.with_header() {
+        for row in self.header_and_rows() {
             let height = row.iter().map(|cell| cell.lines().count()).max();
             lines.extend((0..height.unwrap_or(1)).map(|line| {
                 row.iter()
@@ -104,44 +107,48 @@ impl Table {
                     .collect()
             }));
         }
-        align(&lines, &self.numeric, &self.widths)
+        align_with_options(&lines, &self.numeric_columns, &self.min_widths)
     }
 
     /// Returns the table as Markdown.
     pub fn to_markdown(&self) -> String {
-        let line = |row: &Vec<String>| {
-            let cells: Vec<String> = row.iter().map(|cell| markdown_cell(cell)).collect();
+        let format_row = |row: &Vec<String>| {
+            let cells: Vec<String> = row.iter().map(|cell| escape_markdown(cell)).collect();
             format!("| {} |\n", cells.join(" | "))
         };
-        let rule: String = (0..self.header.len())
+        let separator: String = (0..self.header.len())
             .map(|column| {
-                if self.numeric.contains(&column) {
+                if self.numeric_columns.contains(&column) {
                     "--:|"
                 } else {
                     "---|"
                 }
             })
             .collect();
-        let rows: String = self.rows.iter().map(line).collect();
-        format!("{}|{rule}\n{rows}", line(&self.header))
+        let rows: String = self.rows.iter().map(format_row).collect();
+        format!("{}|{separator}\n{rows}", format_row(&self.header))
     }
 
     /// Returns the table as CSV.
     pub fn to_csv(&self) -> String {
-        let line = |row: &Vec<String>| {
-            let fields: Vec<String> = row.iter().map(|cell| csv_field(cell)).collect();
+        let format_row = |row: &Vec<String>| {
+            let fields: Vec<String> = row.iter().map(|cell| escape_csv(cell)).collect();
             fields.join(",") + "\r\n"
         };
-        self.with_header().map(line).collect()
+        self.header_and_rows().map(format_row).collect()
     }
 }
 
 /// Formats lines of cells as text with aligned columns. Lines may have different numbers of cells.
 pub fn aligned(lines: &[Vec<String>]) -> String {
-    align(lines, &(0..0), &[])
+    align_with_options(lines, &(0..0), &[])
 }
 
-fn align(lines: &[Vec<String>], numeric: &Range<usize>, min_widths: &[usize]) -> String {
+fn align_with_options(
+    lines: &[Vec<String>],
+    numeric_columns: &Range<usize>,
+    min_widths: &[usize],
+) -> String {
     let columns = lines.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column: usize| {
         lines
@@ -162,7 +169,7 @@ fn align(lines: &[Vec<String>], numeric: &Range<usize>, min_widths: &[usize]) ->
             .zip(&widths)
             .enumerate()
             .map(|(column, (cell, &width))| {
-                if numeric.contains(&column) {
+                if numeric_columns.contains(&column) {
                     format!("{cell:>width$}")
                 } else {
                     format!("{cell:<width$}")
@@ -186,7 +193,7 @@ pub fn wrapped(text: &str, indent: &str) -> String {
 }
 
 /// Escapes Markdown syntax in a cell, because the cell may contain output from a node.
-fn markdown_cell(text: &str) -> String {
+fn escape_markdown(text: &str) -> String {
     let mut escaped = String::new();
     for c in text.chars() {
         if "\\|`*_[]<>&~$".contains(c) {
@@ -198,13 +205,13 @@ fn markdown_cell(text: &str) -> String {
 }
 
 /// Quotes a field if necessary, and prevents spreadsheets from evaluating untrusted text as a formula.
-fn csv_field(text: &str) -> String {
+fn escape_csv(text: &str) -> String {
     let is_formula = text.starts_with(['=', '+', '-', '@', '\t', '\r']);
-    let guard = if is_formula { "'" } else { "" };
+    let prefix = if is_formula { "'" } else { "" };
     if text.contains([',', '"', '\n', '\r']) {
-        format!("\"{guard}{}\"", text.replace('"', "\"\""))
+        format!("\"{prefix}{}\"", text.replace('"', "\"\""))
     } else {
-        format!("{guard}{text}")
+        format!("{prefix}{text}")
     }
 }
 
@@ -213,7 +220,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn special_characters_in_cells_break_no_format() {
+    fn special_characters_are_escaped_in_every_format() {
         let mut table = Table::new(["who", "said"]).with_numbers_in(1..2);
         table.push(["=1+1", "a | <b>\n\"c\", d"].map(str::to_owned));
         assert_eq!(

@@ -26,10 +26,10 @@ pub(super) struct CompareOptions {
 }
 
 pub(super) fn run(options: &CompareOptions) -> Result<u8> {
-    if let [only] = &options.runs[..] {
-        let only = only.display();
+    if let [only_run] = &options.runs[..] {
+        let only_run = only_run.display();
         return Err(usage(format_args!(
-            "expected at least one more run to compare with {only}"
+            "expected at least one more run to compare with {only_run}"
         )));
     }
     for path in &options.runs {
@@ -51,9 +51,10 @@ pub(super) fn run(options: &CompareOptions) -> Result<u8> {
         std::fs::write(path, comparison.to_page())
             .with_context(|| format!("{}", path.display()))?;
     }
-    match options.json {
-        true => print(&format!("{:#}", comparison.to_json())),
-        false => print(comparison.to_text().trim_end()),
+    if options.json {
+        print(&format!("{:#}", comparison.to_json()));
+    } else {
+        print(comparison.to_text().trim_end());
     }
     Ok(0)
 }
@@ -61,14 +62,17 @@ pub(super) fn run(options: &CompareOptions) -> Result<u8> {
 /// Returns the two most recent runs of the workload that ran last, oldest first.
 fn newest_pair(store: &Path) -> Result<Vec<PathBuf>> {
     let runs = find_runs(store);
-    let Some((newest, older)) = runs.split_first() else {
+    let Some((newest, older_runs)) = runs.split_first() else {
         bail!(
             "there are no runs in {}: name two runs to compare",
             store.display()
         );
     };
     let workload = |run: &Path| Some(run.parent()?.file_name()?.to_owned());
-    let Some(previous) = older.iter().find(|run| workload(run) == workload(newest)) else {
+    let Some(previous) = older_runs
+        .iter()
+        .find(|run| workload(run) == workload(newest))
+    else {
         bail!(
             "{} is the only run of its workload: name two runs to compare; `eddy list` shows them",
             newest.display()

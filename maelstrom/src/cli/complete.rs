@@ -9,7 +9,7 @@ use clap_complete::Shell;
 use super::console::print;
 
 /// Prints a script that completes the commands and options of `command`.
-pub(super) fn completions(shell: Shell, mut command: Command) -> Result<u8> {
+pub(super) fn print_completions(shell: Shell, mut command: Command) -> Result<u8> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut command, "eddy", &mut script);
     print(String::from_utf8(script)?.trim_end());
@@ -17,7 +17,7 @@ pub(super) fn completions(shell: Shell, mut command: Command) -> Result<u8> {
 }
 
 /// Prints a manual page that describes `command` and its subcommands.
-pub(super) fn man(mut command: Command) -> Result<u8> {
+pub(super) fn print_man_page(mut command: Command) -> Result<u8> {
     command.build();
     let mut page = Vec::new();
     clap_mangen::Man::new(command.clone()).render(&mut page)?;
@@ -38,15 +38,18 @@ pub(super) fn man(mut command: Command) -> Result<u8> {
         let reference = format!("\neddy\\-{name}(1)\n");
         page = page.replace(&reference, &format!("\neddy {name}\n"));
     }
-    print(escaped(&page).trim_end());
+    print(escape_non_ascii(&page).trim_end());
     Ok(0)
 }
 
 /// Escapes the non-ASCII characters of a manual page, so that troff can read it in any locale.
-fn escaped(page: &str) -> String {
-    let escape = |c: char| match c.is_ascii() {
-        true => c.to_string(),
-        false => format!("\\[u{:04X}]", u32::from(c)),
+fn escape_non_ascii(page: &str) -> String {
+    let escape = |c: char| {
+        if c.is_ascii() {
+            c.to_string()
+        } else {
+            format!("\\[u{:04X}]", u32::from(c))
+        }
     };
     page.chars().map(escape).collect()
 }

@@ -7,7 +7,7 @@ use clap::{Args, ValueEnum};
 use eddy_bench::stderr::eprint_line;
 use eddy_bench::terminal::print_lines;
 
-use super::console::stale_link;
+use super::console::stale_link_warning;
 use super::usage;
 use crate::history::Operation;
 use crate::report::RunDirectory;
@@ -38,7 +38,7 @@ pub(super) fn run(options: &ExportOptions) -> Result<u8> {
             options.run.display()
         )));
     }
-    if let Some(warning) = stale_link(&options.run) {
+    if let Some(warning) = stale_link_warning(&options.run) {
         eprint_line(format_args!("warning: {warning}"));
     }
     match options.record {

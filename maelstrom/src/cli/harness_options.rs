@@ -7,7 +7,7 @@ use clap::Args;
 
 use crate::harness::{Request, Task};
 use crate::results::Bench;
-use crate::spec::values::{parse_interval, positive};
+use crate::spec::values::{parse_interval, parse_positive};
 use crate::spec::{Seeds, TestConfig};
 use crate::workload::Topology;
 
@@ -24,7 +24,7 @@ pub(super) struct HarnessOptions {
     pub seeds: Option<Seeds>,
 
     /// Perform at most N runs at a time [default: as many as the cores have room for]
-    #[arg(long, value_name = "N", value_parser = positive)]
+    #[arg(long, value_name = "N", value_parser = parse_positive)]
     jobs: Option<u64>,
 
     /// The topology that broadcast nodes are given: grid, line, total, tree2, tree3 or tree4 [default: grid]
@@ -63,7 +63,7 @@ impl HarnessOptions {
             self.topology.is_none() || tasks.iter().any(has_topology),
             "--topology applies only to broadcast, which none of these tests runs"
         );
-        let apply = |task: Task| {
+        let apply_to_task = |task: Task| {
             let topology = self.topology.filter(|_| has_topology(&task));
             task.with(TestConfig {
                 simulate: self.simulate,
@@ -76,6 +76,6 @@ impl HarnessOptions {
                 ..TestConfig::default()
             })
         };
-        Ok(tasks.into_iter().map(apply).collect())
+        Ok(tasks.into_iter().map(apply_to_task).collect())
     }
 }

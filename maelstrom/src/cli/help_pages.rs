@@ -12,10 +12,10 @@ use crate::workload::Workloads;
 use eddy_bench::names::unknown;
 
 /// The documentation page for the built-in services.
-const SERVICES: &str = include_str!("../../docs/services.md");
+const SERVICES_PAGE: &str = include_str!("../../docs/services.md");
 
 /// The workloads of the official challenges, in challenge order.
-const CHALLENGES: [&str; 6] = [
+const CHALLENGE_WORKLOADS: [&str; 6] = [
     "echo",
     "unique-ids",
     "broadcast",
@@ -24,23 +24,23 @@ const CHALLENGES: [&str; 6] = [
     "txn-rw-register",
 ];
 
-pub(super) fn anomalies(name: Option<&str>) -> Result<u8> {
+pub(super) fn print_anomalies(name: Option<&str>) -> Result<u8> {
     let text = anomalies::text(name);
     if text.is_empty() {
         let name = name.unwrap_or_default();
-        let nearest = match anomalies::nearest(name)[..] {
+        let suggestion = match anomalies::nearest(name)[..] {
             [] => ";".to_owned(),
             ref names => format!("; did you mean {}?", names.join(" or ")),
         };
         return Err(usage(format_args!(
-            "there is no anomaly {name}{nearest} `eddy anomalies` lists them all"
+            "there is no anomaly {name}{suggestion} `eddy anomalies` lists them all"
         )));
     }
     print(text.trim_end());
     Ok(0)
 }
 
-pub(super) fn workloads(name: Option<&str>, workloads: &Workloads) -> Result<u8> {
+pub(super) fn print_workloads(name: Option<&str>, workloads: &Workloads) -> Result<u8> {
     let Some(name) = name else {
         for workload in workloads.iter() {
             print(&format!("{:<17}{}", workload.name(), workload.summary()));
@@ -49,7 +49,7 @@ pub(super) fn workloads(name: Option<&str>, workloads: &Workloads) -> Result<u8>
             "\n`{} workloads NAME` shows its messages and what its checker requires.\nThe official challenges, in \
              order: {}.",
             this_program(),
-            CHALLENGES.join(", ")
+            CHALLENGE_WORKLOADS.join(", ")
         ));
         return Ok(0);
     };
@@ -64,35 +64,37 @@ pub(super) fn workloads(name: Option<&str>, workloads: &Workloads) -> Result<u8>
 /// Returns pointers to the workload's lesson and to the next challenge, or `None` if the workload is not an official
 /// challenge.
 fn next_steps(workload: &str) -> Option<String> {
-    let challenge_index = CHALLENGES.iter().position(|name| *name == workload)?;
+    let challenge_index = CHALLENGE_WORKLOADS
+        .iter()
+        .position(|name| *name == workload)?;
     let lesson = format!(
         "A solution, explained: `challenges/{workload}/README.md` in the repository of Eddy."
     );
-    let next_challenge = CHALLENGES.get(challenge_index + 1);
+    let next_challenge = CHALLENGE_WORKLOADS.get(challenge_index + 1);
     let next_challenge =
         next_challenge.map(|name| format!(" The next challenge: `eddy workloads {name}`."));
     Some(lesson + &next_challenge.unwrap_or_default())
 }
 
-pub(super) fn services(name: Option<&str>) -> Result<u8> {
+pub(super) fn print_services(name: Option<&str>) -> Result<u8> {
     let Some(name) = name else {
-        print(SERVICES.trim_end());
+        print(SERVICES_PAGE.trim_end());
         return Ok(0);
     };
     if !NAMES.contains(&name) {
         return Err(usage(unknown("service", name, &NAMES)));
     }
-    print(section_of(name).trim_end());
+    print(service_documentation(name).trim_end());
     Ok(0)
 }
 
 /// Extracts one service's documentation from the services page. The result contains the service's table row and every
 /// section whose title mentions the service. Subsections about other services are omitted.
-fn section_of(name: &str) -> String {
+fn service_documentation(name: &str) -> String {
     let mut text = format!("# {name}\n");
     let mut is_included = false;
     let mut is_parent_included = false;
-    for line in SERVICES.lines() {
+    for line in SERVICES_PAGE.lines() {
         if let Some(title) = line.strip_prefix("## ") {
             is_included = title.contains(name);
             is_parent_included = is_included;
@@ -112,13 +114,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_has_a_part_for_every_service() {
+    fn every_service_is_documented() {
         for service in NAMES {
-            let text = section_of(service);
+            let text = service_documentation(service);
             assert!(text.lines().count() > 5, "{text}");
             assert!(text.contains("| request | reply |"), "{text}");
         }
-        assert!(section_of("seq-kv").contains("32 newest states"));
-        assert!(!section_of("lin-kv").contains("32 newest states"));
+        assert!(service_documentation("seq-kv").contains("32 newest states"));
+        assert!(!service_documentation("lin-kv").contains("32 newest states"));
     }
 }

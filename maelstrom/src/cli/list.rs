@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Args;
 
-use super::console::{no_store, print};
+use super::console::{missing_store_message, print};
 use super::usage;
 use crate::report::{RunDirectory, find_runs};
 use crate::results::StoredRun;
@@ -28,16 +28,16 @@ pub(super) struct ListOptions {
 
 pub(super) fn run(options: &ListOptions) -> Result<u8> {
     if !options.store.is_dir() {
-        return Err(usage(no_store(&options.store)));
+        return Err(usage(missing_store_message(&options.store)));
     }
-    let number = match options.number {
+    let limit = match options.number {
         0 => usize::MAX,
         number => number,
     };
     let paths = find_runs(&options.store);
     let runs: Vec<_> = paths
         .iter()
-        .take(number)
+        .take(limit)
         .map(|path| (path, StoredRun::read(&RunDirectory::open(path))))
         .collect();
     print(&if options.json {

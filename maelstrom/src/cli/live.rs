@@ -38,7 +38,7 @@ With --bin or --from, Ctrl-C checks the run and stores it. Your commands are in 
 `eddy test --schedule` replays.";
 
 /// The name of the option that selects the consistency models for transactions.
-const MODELS: &str = "consistency-models";
+const CONSISTENCY_MODELS_OPTION: &str = "consistency-models";
 
 #[derive(Args)]
 pub(super) struct LiveOptions {
@@ -84,12 +84,12 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
         return simulated::run(&spec, &reporting, port);
     }
     let (live, commands) = Live::start(&spec.workload, &spec.settings, port)?;
-    let base = live.address();
+    let base_url = live.address();
     print(&format!(
-        "The cluster runs until Ctrl-C. Watch it at\n\n  {base}/\n\nor ask a node:\n\n  curl {base}/nodes/{} \
+        "The cluster runs until Ctrl-C. Watch it at\n\n  {base_url}/\n\nor ask a node:\n\n  curl {base_url}/nodes/{} \
          -d '{}'\n",
         spec.settings.nodes[0],
-        example(&spec)
+        example_request(&spec)
     ));
     let session = LiveSession {
         live: &live,
@@ -172,7 +172,9 @@ fn resolve_run_path(run: &Path) -> Result<PathBuf> {
 /// normally uses Maelstrom's default model, which no totally available program can satisfy.
 fn with_default_model(mut options: TestConfig) -> TestConfig {
     if options.workload() == "txn-rw-register" {
-        let models = options.workload_options.entry(MODELS.to_owned());
+        let models = options
+            .workload_options
+            .entry(CONSISTENCY_MODELS_OPTION.to_owned());
         models.or_insert_with(|| {
             print("Transactions are checked against read-committed; --consistency-models selects other models.");
             "read-committed".to_owned()
@@ -182,8 +184,8 @@ fn with_default_model(mut options: TestConfig) -> TestConfig {
 }
 
 /// Adapts the options that `eddy live` shares with `eddy test`.
-pub(super) fn adapt(command: clap::Command) -> clap::Command {
-    let unused = [
+pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
+    let unused_options = [
         "test_count",
         "shrink",
         "shrink_for",
@@ -193,7 +195,7 @@ pub(super) fn adapt(command: clap::Command) -> clap::Command {
         "preempt",
         "shrunk",
     ];
-    unused
+    unused_options
         .into_iter()
         .fold(command, |command, name| command.mut_arg(name, |option| option.hide(true)))
         .mut_arg("time_limit", |limit| {
@@ -261,9 +263,11 @@ fn validate_for_live(spec: TestSpec) -> Result<TestSpec, String> {
 }
 
 /// Returns the body of an example request, preferably one without side effects.
-fn example(spec: &TestSpec) -> Body {
+fn example_request(spec: &TestSpec) -> Body {
     let requests = spec.workload.requests();
-    let without_fields = requests.iter().find(|spec| spec.fields.is_empty());
-    let request = without_fields.or(requests.last()).map(|spec| &spec.request);
+    let request_without_fields = requests.iter().find(|spec| spec.fields.is_empty());
+    let request = request_without_fields
+        .or(requests.last())
+        .map(|spec| &spec.request);
     request.map_or_else(|| r#"{"type":"read"}"#.into(), body_text)
 }

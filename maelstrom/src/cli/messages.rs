@@ -11,7 +11,7 @@ use eddy_bench::terminal::print_lines;
 use eddy_bench::text::shortened;
 use eddy_bench::trace::{LogLine, StateLog};
 
-use super::console::stale_link;
+use super::console::stale_link_warning;
 use super::usage;
 use crate::net::Fate;
 use crate::report::{
@@ -95,7 +95,7 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             path.join(MESSAGES_FILE).display()
         )));
     };
-    if let Some(warning) = stale_link(&options.run) {
+    if let Some(warning) = stale_link_warning(&options.run) {
         eprint_line(format_args!("warning: {warning}"));
     }
     if table.is_truncated() {
@@ -105,7 +105,9 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         ));
     }
     let options = &MessagesOptions {
-        operation: options.operation.map(|index| invocation(directory, index)),
+        operation: options
+            .operation
+            .map(|index| invocation_index(directory, index)),
         ..options.clone()
     };
     let (log, states) = (
@@ -122,7 +124,7 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
 
 /// Returns the index of an operation's invocation. Messages refer to the invocation, but explanations cite the
 /// completion.
-fn invocation(directory: &Path, index: usize) -> usize {
+fn invocation_index(directory: &Path, index: usize) -> usize {
     // The history may be missing if the user passed only a message log.
     let history = RunDirectory::open(directory).history().unwrap_or_default();
     let invocation = history
@@ -142,16 +144,16 @@ impl MessagesOptions {
         let mut rows = table
             .rows
             .iter()
-            .filter(|row| self.accepts(table, row))
+            .filter(|row| self.matches_filters(table, row))
             .peekable();
         let mut log = log.iter().peekable();
         let mut states = states
             .states()
             .filter(|state| self.matches_node_and_time(&state.node, state.at_us))
             .peekable();
-        let mut remaining = self.limit.unwrap_or(usize::MAX);
+        let mut messages_left = self.limit.unwrap_or(usize::MAX);
         iter::from_fn(move || {
-            if remaining == 0 {
+            if messages_left == 0 {
                 return None;
             }
             let row = rows.peek();
@@ -165,7 +167,7 @@ impl MessagesOptions {
             } else if line.is_some() {
                 log.next().map(Entry::Log)
             } else {
-                remaining -= 1;
+                messages_left -= 1;
                 rows.next().map(Entry::Message)
             }
         })
@@ -174,7 +176,7 @@ impl MessagesOptions {
     /// Returns a warning for each `--node`, `--type` or `--fate` value that matches no message, since such a value is
     /// probably a typo. If there are no such values, returns one warning if the combined filters match nothing.
     fn unmatched_filter_warnings(&self, table: &MessageTable) -> Vec<String> {
-        let fates: BTreeSet<&str> = table.rows.iter().flat_map(fates).collect();
+        let fates: BTreeSet<&str> = table.rows.iter().flat_map(matching_fates).collect();
         let filters = [
             (
                 "--node",
@@ -189,17 +191,24 @@ impl MessagesOptions {
             ("--fate", &self.fate, fates),
         ];
         let mut warnings = Vec::new();
-        for (option, wanted, known) in filters {
-            let known_values = shortened(
-                &Vec::from_iter(known.iter().copied()).join(", "),
+        for (option, filter_values, known_values) in filters {
+            let known_list = shortened(
+                &Vec::from_iter(known_values.iter().copied()).join(", "),
                 LINE_WIDTH,
             );
-            let missing = wanted.iter().filter(|name| !known.contains(name.as_str()));
-            warnings.extend(missing.map(|name| {
-                format!("no message matches {option} {name}; this run has {known_values}")
+            let unmatched_values = filter_values
+                .iter()
+                .filter(|name| !known_values.contains(name.as_str()));
+            warnings.extend(unmatched_values.map(|name| {
+                format!("no message matches {option} {name}; this run has {known_list}")
             }));
         }
-        if warnings.is_empty() && !table.rows.iter().any(|row| self.accepts(table, row)) {
+        if warnings.is_empty()
+            && !table
+                .rows
+                .iter()
+                .any(|row| self.matches_filters(table, row))
+        {
             warnings.push("no message matches these options".to_owned());
         }
         warnings
@@ -244,15 +253,18 @@ impl MessagesOptions {
         (self.node.is_empty() || self.node.contains(node)) && self.is_in_time_range(at_us)
     }
 
-    fn accepts(&self, table: &MessageTable, row: &MessageRow) -> bool {
-        let matches_any = |wanted: &[String], found: &[&str]| {
-            wanted.is_empty() || wanted.iter().any(|name| found.contains(&name.as_str()))
+    fn matches_filters(&self, table: &MessageTable, row: &MessageRow) -> bool {
+        let matches_any = |filter_values: &[String], message_values: &[&str]| {
+            filter_values.is_empty()
+                || filter_values
+                    .iter()
+                    .any(|name| message_values.contains(&name.as_str()))
         };
         let endpoints = table.ends(row);
         let text = self.text.as_deref().unwrap_or_default();
         matches_any(&self.node, &endpoints)
             && matches_any(&self.kind, &[&table.kinds[row.kind]])
-            && matches_any(&self.fate, &fates(row))
+            && matches_any(&self.fate, &matching_fates(row))
             && (self.operation.is_none() || self.operation == row.operation)
             && self.is_in_time_range(row.sent_us)
             && table.body(row).contains(text)
@@ -260,14 +272,14 @@ impl MessagesOptions {
 
     /// Returns whether a time is in the range given by `--from` and `--to`.
     fn is_in_time_range(&self, at_us: i64) -> bool {
-        let at = seconds(at_us);
-        self.from.is_none_or(|from| at >= from) && self.to.is_none_or(|to| at < to)
+        let time_secs = seconds(at_us);
+        self.from.is_none_or(|from| time_secs >= from) && self.to.is_none_or(|to| time_secs < to)
     }
 }
 
 /// Returns the `--fate` values that match a message. A message's fate is its delivery outcome, such as `received` or
 /// `lost`.
-fn fates(row: &MessageRow) -> Vec<&'static str> {
+fn matching_fates(row: &MessageRow) -> Vec<&'static str> {
     let duplicated = row.is_duplicated.then_some(Fate::Duplicated.name());
     iter::once(fate(row)).chain(duplicated).collect()
 }
@@ -291,24 +303,27 @@ mod tests {
         options: MessagesOptions,
     }
 
-    fn ids(arguments: &str) -> Vec<u64> {
+    fn matching_ids(arguments: &str) -> Vec<u64> {
         let arguments = format!("messages run {arguments}");
         let options = CommandLine::parse_from(arguments.split_whitespace()).options;
         let table = MessageTable::read(LOG.as_bytes()).unwrap();
-        let matching = table.rows.iter().filter(|row| options.accepts(&table, row));
-        matching.map(|row| row.id).collect()
+        let matching_rows = table
+            .rows
+            .iter()
+            .filter(|row| options.matches_filters(&table, row));
+        matching_rows.map(|row| row.id).collect()
     }
 
     #[test]
-    fn messages_that_match_all_filters_are_printed() {
-        assert_eq!(ids(""), [1, 2]);
-        assert_eq!(ids("--node n10 --node c3"), [1, 2]);
-        assert_eq!(ids("--node n10 --type read"), [0; 0]);
-        assert_eq!(ids("--fate partitioned"), [2]);
-        assert_eq!(ids("--operation 12"), [1]);
-        assert_eq!(ids("--text value\":7"), [2]);
-        assert_eq!(ids("--from 0.5 --to 2"), [0; 0]);
-        assert_eq!(ids("--from 0.5 --to 2.1"), [2]);
+    fn message_must_match_all_filters() {
+        assert_eq!(matching_ids(""), [1, 2]);
+        assert_eq!(matching_ids("--node n10 --node c3"), [1, 2]);
+        assert_eq!(matching_ids("--node n10 --type read"), [0; 0]);
+        assert_eq!(matching_ids("--fate partitioned"), [2]);
+        assert_eq!(matching_ids("--operation 12"), [1]);
+        assert_eq!(matching_ids("--text value\":7"), [2]);
+        assert_eq!(matching_ids("--from 0.5 --to 2"), [0; 0]);
+        assert_eq!(matching_ids("--from 0.5 --to 2.1"), [2]);
     }
 
     #[test]
@@ -323,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn log_lines_are_merged_by_the_number_of_the_next_message() {
+    fn log_lines_are_interleaved_by_next_message_id() {
         let table = MessageTable::read(LOG.as_bytes()).unwrap();
         let log =
             [(1204, 2, "reading"), (2_000_000, 3, "sent")].map(|(at_us, next_message, text)| {
@@ -334,7 +349,7 @@ mod tests {
                     text: text.to_owned(),
                 }
             });
-        let printed = |arguments: &str| -> Vec<String> {
+        let printed_entries = |arguments: &str| -> Vec<String> {
             let options = CommandLine::parse_from(arguments.split(' ')).options;
             let states = StateLog::default();
             let entries = options
@@ -346,7 +361,7 @@ mod tests {
                 });
             entries.collect()
         };
-        assert_eq!(printed("messages"), ["1", "reading", "2", "sent"]);
-        assert_eq!(printed("messages --limit 1"), ["1"]);
+        assert_eq!(printed_entries("messages"), ["1", "reading", "2", "sent"]);
+        assert_eq!(printed_entries("messages --limit 1"), ["1"]);
     }
 }

@@ -28,13 +28,13 @@ use clap_complete::Shell;
 use crate::Workbench;
 use crate::exit::{EXIT_CRASH, EXIT_USAGE, Usage, usage};
 use crate::run::{as_maelstrom, console, housekeeping};
-use crate::spec::args::{with_options, workload_option_values};
+use crate::spec::args::{with_workload_options, workload_option_values};
 use crate::table::aligned;
 use eddy_bench::stderr::eprint_line;
 use eddy_bench::terminal;
 
 /// The headings of `eddy --help`, each with its commands. Beginners need only the first group.
-const GROUPS: [(&str, &[&str]); 5] = [
+const COMMAND_GROUPS: [(&str, &[&str]); 5] = [
     (
         "Solve the challenges",
         &["new", "test", "workloads", "scorecard", "serve", "demo"],
@@ -139,11 +139,11 @@ pub(crate) fn run(
     let mut arguments = arguments.into_iter().peekable();
     let is_maelstrom = arguments
         .peek()
-        .is_some_and(|name| as_maelstrom::is_name(name));
+        .is_some_and(|name| as_maelstrom::is_maelstrom_name(name));
     let code = match parse(arguments, workbench) {
         Ok(mut cli) => {
             if is_maelstrom {
-                print_as_maelstrom(&mut cli.command);
+                enable_maelstrom_output(&mut cli.command);
             }
             execute(cli, workbench)
         }
@@ -161,7 +161,7 @@ pub(crate) fn run(
 }
 
 /// Switches `test` and `analyze` to Maelstrom's output format, unless `--json` is set.
-fn print_as_maelstrom(command: &mut Command) {
+fn enable_maelstrom_output(command: &mut Command) {
     match command {
         Command::Test(command) if !command.args.reporting.json => {
             command.args.reporting.verbose = true
@@ -199,15 +199,19 @@ fn execute(cli: Cli, workbench: &Workbench) -> ExitCode {
         Command::Messages(options) => messages::run(&options),
         Command::Export(options) => export::run(&options),
         Command::Demo => demo::run(workbench),
-        Command::Node { name } => return demo::node(name),
-        Command::Workloads { name } => help_pages::workloads(name.as_deref(), &workbench.workloads),
-        Command::Services { name } => help_pages::services(name.as_deref()),
-        Command::Anomalies { name } => help_pages::anomalies(name.as_deref()),
+        Command::Node { name } => return demo::run_as_node(name),
+        Command::Workloads { name } => {
+            help_pages::print_workloads(name.as_deref(), &workbench.workloads)
+        }
+        Command::Services { name } => help_pages::print_services(name.as_deref()),
+        Command::Anomalies { name } => help_pages::print_anomalies(name.as_deref()),
         Command::New(options) => new::run(&options),
-        Command::Completions { shell } => complete::completions(shell, command(workbench)),
-        Command::Man => complete::man(command(workbench)),
+        Command::Completions { shell } => {
+            complete::print_completions(shell, build_command(workbench))
+        }
+        Command::Man => complete::print_man_page(build_command(workbench)),
     };
-    housekeeping::mention_large_store();
+    housekeeping::warn_if_store_is_large();
     match outcome {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
@@ -222,7 +226,7 @@ fn execute(cli: Cli, workbench: &Workbench) -> ExitCode {
 }
 
 /// Builds the command-line definition, including the registered workloads and their options.
-fn command(workbench: &Workbench) -> clap::Command {
+fn build_command(workbench: &Workbench) -> clap::Command {
     let workloads: Vec<&str> = workbench
         .workloads
         .iter()
@@ -236,17 +240,19 @@ fn command(workbench: &Workbench) -> clap::Command {
     let faults: Vec<String> = faults.collect();
     let faults = format!("{}; for jobs also slow", faults.join(", "));
     let commands = ["test", "live", "analyze"].into_iter();
-    let cli = Cli::command().mut_subcommand("live", live::adapt);
+    let cli = Cli::command().mut_subcommand("live", live::adapt_test_options);
     let template = help_template(&cli);
     let cli = cli.help_template(template);
     commands.fold(cli, |command, name| {
         command.mut_subcommand(name, |command| {
-            let command = with_options(command, &workbench.workloads);
+            let command = with_workload_options(command, &workbench.workloads);
             let command = match name {
                 "analyze" => command,
-                _ => command.mut_arg("nemesis", |nemesis| with_names(nemesis, &faults)),
+                _ => command.mut_arg("nemesis", |nemesis| with_accepted_values(nemesis, &faults)),
             };
-            let command = command.mut_arg("workload", |workload| with_names(workload, &workloads));
+            let command = command.mut_arg("workload", |workload| {
+                with_accepted_values(workload, &workloads)
+            });
             match name {
                 "test" => test::with_short_help(command),
                 _ => command,
@@ -259,7 +265,7 @@ fn command(workbench: &Workbench) -> clap::Command {
 /// heading.
 fn help_template(cli: &clap::Command) -> String {
     let mut lines = Vec::new();
-    for (heading, names) in GROUPS {
+    for (heading, names) in COMMAND_GROUPS {
         lines.extend([Vec::new(), vec![format!("{heading}:")]]);
         for name in names {
             let about = cli.find_subcommand(name).and_then(clap::Command::get_about);
@@ -276,7 +282,7 @@ fn help_template(cli: &clap::Command) -> String {
 }
 
 /// Appends an option's accepted values to its help text.
-fn with_names(option: clap::Arg, names: &str) -> clap::Arg {
+fn with_accepted_values(option: clap::Arg, names: &str) -> clap::Arg {
     let help = option.get_help().map(ToString::to_string);
     option.help(format!("{}: {names}", help.unwrap_or_default()))
 }
@@ -286,19 +292,19 @@ fn parse(
     workbench: &Workbench,
 ) -> Result<Cli, clap::Error> {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let matches = command(workbench).try_get_matches_from(&arguments)?;
+    let matches = build_command(workbench).try_get_matches_from(&arguments)?;
     let mut cli = Cli::from_arg_matches(&matches)?;
     let matches = matches
         .subcommand()
         .map_or(&matches, |(_, matches)| matches);
-    let given_workload_options = workload_option_values(matches, &workbench.workloads);
+    let workload_options = workload_option_values(matches, &workbench.workloads);
     match &mut cli.command {
         Command::Test(command) => {
-            command.args.config.workload_options = given_workload_options;
+            command.args.config.workload_options = workload_options;
             command.first_word = arguments.get(2).cloned().unwrap_or_default();
         }
-        Command::Live(options) => options.args.config.workload_options = given_workload_options,
-        Command::Analyze(options) => options.workload_options = given_workload_options,
+        Command::Live(options) => options.args.config.workload_options = workload_options,
+        Command::Analyze(options) => options.workload_options = workload_options,
         _ => {}
     }
     Ok(cli)
@@ -310,11 +316,11 @@ mod tests {
 
     #[test]
     fn every_command_has_consistent_arguments() {
-        command(&Workbench::new()).debug_assert();
+        build_command(&Workbench::new()).debug_assert();
     }
 
     #[test]
-    fn live_takes_a_solution_and_a_step() {
+    fn live_accepts_a_solution_and_a_step() {
         for line in ["raft", "broadcast flood", "--port 1 broadcast flood"] {
             let words = ["eddy", "live"].into_iter().chain(line.split(' '));
             let cli = parse(words.map(OsString::from), &Workbench::new()).unwrap();
@@ -328,16 +334,18 @@ mod tests {
 
     #[test]
     fn help_lists_every_command_once() {
-        let mut grouped: Vec<&str> = GROUPS
+        let mut grouped_names: Vec<&str> = COMMAND_GROUPS
             .iter()
             .flat_map(|(_, names)| *names)
             .copied()
             .collect();
         let cli = Cli::command();
-        let visible = cli.get_subcommands().filter(|it| !it.is_hide_set());
+        let visible = cli
+            .get_subcommands()
+            .filter(|command| !command.is_hide_set());
         let mut visible: Vec<&str> = visible.map(clap::Command::get_name).collect();
-        grouped.sort_unstable();
+        grouped_names.sort_unstable();
         visible.sort_unstable();
-        assert_eq!(grouped, visible);
+        assert_eq!(grouped_names, visible);
     }
 }

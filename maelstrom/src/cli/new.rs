@@ -40,16 +40,16 @@ enum Language {
 }
 
 /// Compiles the Java starter, and writes a wrapper script that runs it from any working directory.
-const JAVA_BUILD: &str = "javac Node.java && printf '#!/bin/sh\\nexec java -cp \"${0%%/*}\" Node\\n' > node && chmod +x node";
+const JAVA_BUILD_COMMAND: &str = "javac Node.java && printf '#!/bin/sh\\nexec java -cp \"${0%%/*}\" Node\\n' > node && chmod +x node";
 
 /// A starter node.
 struct Starter {
     /// The relative path and contents of each file. The node's source file comes first.
     files: Vec<(&'static str, String)>,
     /// The command that builds the node in its directory; `None` for interpreted languages.
-    build: Option<&'static str>,
+    build_command: Option<&'static str>,
     /// The path of the program for `--bin`, relative to the directory.
-    run: String,
+    program_path: String,
     /// Additional commands to suggest, each with a description.
     suggestions: &'static [(&'static str, &'static str)],
 }
@@ -57,7 +57,7 @@ struct Starter {
 impl Language {
     /// Returns the starter for this language, or a message if the options are invalid.
     fn starter(self, options: &NewOptions) -> Result<Starter, String> {
-        let (files, build): (&[(&str, &str)], _) = match self {
+        let (files, build_command): (&[(&str, &str)], _) = match self {
             Language::Rust => {
                 let source = Source::find(options.glomers.as_deref())?;
                 return Ok(rust::starter(&options.directory, &source));
@@ -70,7 +70,7 @@ impl Language {
             ),
             Language::Java => (
                 &files! { "../../starters/java": "Node.java"; },
-                Some(JAVA_BUILD),
+                Some(JAVA_BUILD_COMMAND),
             ),
             Language::Cpp => (
                 &files! { "../../starters/cpp": "node.cpp"; },
@@ -85,8 +85,8 @@ impl Language {
                 .iter()
                 .map(|&(file, text)| (file, text.to_owned()))
                 .collect(),
-            build,
-            run: format!("./{}", build.map_or(files[0].0, |_| "node")),
+            build_command,
+            program_path: format!("./{}", build_command.map_or(files[0].0, |_| "node")),
             suggestions: &[],
         })
     }
@@ -103,12 +103,12 @@ pub(super) fn run(options: &NewOptions) -> Result<u8> {
     let starter = options.lang.starter(options).map_err(usage)?;
     for (name, text) in &starter.files {
         let file = directory.join(name);
-        let folder = file.parent().unwrap_or(directory);
-        fs::create_dir_all(folder).with_context(|| folder.display().to_string())?;
+        let parent = file.parent().unwrap_or(directory);
+        fs::create_dir_all(parent).with_context(|| parent.display().to_string())?;
         fs::write(&file, text).with_context(|| file.display().to_string())?;
         print(&format!("wrote {}", file.display()));
     }
-    if starter.build.is_none() {
+    if starter.build_command.is_none() {
         make_executable(&directory.join(starter.files[0].0))?;
     }
     print(&next_steps(directory, &starter));
@@ -118,15 +118,15 @@ pub(super) fn run(options: &NewOptions) -> Result<u8> {
 /// Returns the commands that build the starter and test it on the first challenges.
 fn next_steps(directory: &Path, starter: &Starter) -> String {
     let mut text = format!("\nNext:\n  cd {}\n", directory.display());
-    if let Some(command) = starter.build {
+    if let Some(command) = starter.build_command {
         text += &format!("  {command}\n");
     }
-    let run = &starter.run;
-    text += &format!("  eddy test 1 --bin {run}\n\nThen:\n");
-    let watch = format!("eddy test 2 --bin {run} --watch");
+    let program_path = &starter.program_path;
+    text += &format!("  eddy test 1 --bin {program_path}\n\nThen:\n");
+    let watch_command = format!("eddy test 2 --bin {program_path} --watch");
     let suggestions = [
         ("eddy workloads unique-ids", "the protocol of challenge 2"),
-        (&*watch, "test it again after every change"),
+        (&*watch_command, "test it again after every change"),
     ];
     let lines: Vec<Vec<String>> = starter
         .suggestions

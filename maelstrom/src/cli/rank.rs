@@ -69,11 +69,11 @@ pub(super) struct RankOptions {
 }
 
 pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
-    let suites = suites(&options.challenge).map_err(usage)?;
+    let suites = ranked_suites(&options.challenge).map_err(usage)?;
     let suite = &suites[0];
     let steps = Reference::for_suite(suite);
-    let seeds = shipped_seeds(options, &steps[0]).map_err(usage)?;
-    let tasks = tasks(options, suite, &steps, seeds, workbench).map_err(usage)?;
+    let seeds = seed_count(options, &steps[0]).map_err(usage)?;
+    let tasks = build_tasks(options, suite, &steps, seeds, workbench).map_err(usage)?;
     let mut results = Vec::new();
     if !tasks.is_empty() {
         let request = Request {
@@ -141,39 +141,42 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
 }
 
 /// Returns the suite that `name` selects, along with any other suites that run the same test, such as 3d and 3e.
-fn suites(name: &str) -> Result<Vec<Suite>> {
-    let mut ranked = Suite::named("all")?;
-    ranked.retain(|suite| Reference::for_suite(suite).len() > 1);
-    let Ok(named) = Suite::select(ranked.clone(), name) else {
-        let known: Vec<&str> = ranked.iter().map(|suite| &*suite.name).collect();
+fn ranked_suites(name: &str) -> Result<Vec<Suite>> {
+    let mut rankable_suites = Suite::named("all")?;
+    rankable_suites.retain(|suite| Reference::for_suite(suite).len() > 1);
+    let Ok(selected_suites) = Suite::select(rankable_suites.clone(), name) else {
+        let known_names: Vec<&str> = rankable_suites.iter().map(|suite| &*suite.name).collect();
         bail!(
             "there is no ranking for {name}: expected one of {}, or its workload or number. `eddy suite` runs any \
              other test",
-            known.join(", ")
+            known_names.join(", ")
         );
     };
-    if named.iter().any(|suite| suite.options != named[0].options) {
+    if selected_suites
+        .iter()
+        .any(|suite| suite.options != selected_suites[0].options)
+    {
         bail!("{name} selects several tests: name one challenge, such as broadcast");
     }
-    ranked.retain(|suite| suite.options == named[0].options);
-    Ok(ranked)
+    rankable_suites.retain(|suite| suite.options == selected_suites[0].options);
+    Ok(rankable_suites)
 }
 
 /// Returns how many seeds to compare. The result is at most the number of seeds in the reference results that ship with
 /// Eddy.
-fn shipped_seeds(options: &RankOptions, shipped: &Reference) -> Result<u64> {
-    let available = shipped.runs.len() as u64;
+fn seed_count(options: &RankOptions, reference: &Reference) -> Result<u64> {
+    let available_seeds = reference.runs.len() as u64;
     match &options.harness.seeds {
-        Some(Seeds::Count(count)) if *count <= available => Ok(*count),
+        Some(Seeds::Count(count)) if *count <= available_seeds => Ok(*count),
         Some(seeds) if !options.measure => bail!(
-            "--seeds {seeds}: the shipped results have {available} seeds. Add --measure to run our steps with others"
+            "--seeds {seeds}: the shipped results have {available_seeds} seeds. Add --measure to run our steps with others"
         ),
-        _ => Ok(available),
+        _ => Ok(available_seeds),
     }
 }
 
 /// Returns the tasks for the user's programs, followed by the tasks for the lesson steps if `--measure` is set.
-fn tasks(
+fn build_tasks(
     options: &RankOptions,
     suite: &Suite,
     steps: &[Reference],
@@ -186,7 +189,7 @@ fn tasks(
         !wants_runs || options.measure || !options.bin.is_empty(),
         "there is nothing to run with these options: name your program with --bin, or add --measure to run our steps"
     );
-    let task = |program: &Path, args: &[String], name: String| {
+    let build_task = |program: &Path, args: &[String], name: String| {
         Command::new(program, Vec::new())?;
         let suite = Suite {
             name,
@@ -199,12 +202,12 @@ fn tasks(
     let mut tasks = options
         .bin
         .iter()
-        .map(|bin| task(bin, &options.args, bin.display().to_string()))
+        .map(|bin| build_task(bin, &options.args, bin.display().to_string()))
         .collect::<Result<Vec<Task>>>()?;
     if options.measure {
         let directory = options.bin_dir.clone().map_or_else(directory_of_eddy, Ok)?;
         for step in steps {
-            let task = task(&directory.join(&suite.bin), &step.args, step.name.clone());
+            let task = build_task(&directory.join(&suite.bin), &step.args, step.name.clone());
             tasks.push(
                 task.context("--measure needs our programs: name their directory with --bin-dir")?,
             );
@@ -214,11 +217,14 @@ fn tasks(
 }
 
 /// Returns the file name of a program, or its whole path if another program has the same file name.
-fn distinct_name(program: &Path, all: &[PathBuf]) -> String {
-    let same_named = all
+fn distinct_name(program: &Path, all_programs: &[PathBuf]) -> String {
+    let programs_with_same_name = all_programs
         .iter()
         .filter(|other| other.file_name() == program.file_name());
-    match program.file_name().filter(|_| same_named.count() == 1) {
+    match program
+        .file_name()
+        .filter(|_| programs_with_same_name.count() == 1)
+    {
         Some(name) => name.to_string_lossy().into_owned(),
         None => program.display().to_string(),
     }

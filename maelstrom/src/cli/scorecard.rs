@@ -64,8 +64,8 @@ pub(super) struct ScorecardOptions {
 }
 
 pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u8> {
-    let challenges = challenges(options).map_err(usage)?;
-    let tasks = tasks(options, &challenges, workbench).map_err(usage)?;
+    let challenges = selected_challenges(options).map_err(usage)?;
+    let tasks = build_tasks(options, &challenges, workbench).map_err(usage)?;
     let request = Request {
         limits_messages: true,
         ..options.harness.request(options.bench)
@@ -75,7 +75,7 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
     let results = harness.run()?;
     let code = exit_code(&results);
     let mut results = results.into_iter();
-    let line = |(suite, program): (Suite, Option<Program>)| Line {
+    let build_line = |(suite, program): (Suite, Option<Program>)| Line {
         suite,
         attempt: program.map(|program| Attempt {
             program: program.name,
@@ -83,7 +83,7 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
         }),
     };
     let card = Card {
-        lines: challenges.into_iter().map(line).collect(),
+        lines: challenges.into_iter().map(build_line).collect(),
     };
     print(&if options.json {
         format!("{:#}", card.to_json())
@@ -96,7 +96,7 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
 }
 
 /// Returns a task for each challenge that has a program.
-fn tasks(
+fn build_tasks(
     options: &ScorecardOptions,
     challenges: &[(Suite, Option<Program>)],
     workbench: &Workbench,
@@ -118,7 +118,7 @@ fn tasks(
 
 /// Returns the selected challenges, each with its program if one was found. Also prints the executables that were not
 /// used.
-fn challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)>> {
+fn selected_challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)>> {
     let mut suites = Suite::official();
     let programs = Programs::open(
         &options.directory,

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Args;
 
-use super::console::{no_store, print};
+use super::console::{missing_store_message, print};
 use super::usage;
 use crate::http::{Hosts, Request, Response, Server, Site};
 use crate::report::Browser;
@@ -29,7 +29,7 @@ pub(super) struct ServeOptions {
 pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     let ServeOptions { host, port, store } = options;
     if !store.is_dir() {
-        return Err(usage(no_store(store)));
+        return Err(usage(missing_store_message(store)));
     }
     // PID 1 of a container ignores signals that have no handler. Install a handler, which remains in place after the
     // guard is dropped.

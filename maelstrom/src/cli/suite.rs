@@ -26,7 +26,7 @@ use crate::views::{json, junit, suites};
 const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
 
 /// The node arguments that select the bundled one-file solution.
-const ONE_FILE: [&str; 2] = ["--strategy", "simple"];
+const ONE_FILE_ARGS: [&str; 2] = ["--strategy", "simple"];
 
 const EXAMPLES: &str = "\
 Examples:
@@ -65,7 +65,7 @@ pub(super) struct SuiteOptions {
     /// The test harness [default: maelstrom if `make maelstrom` installed it or MAELSTROM names it, otherwise simulated
     /// if possible, otherwise eddy]
     #[arg(long, value_enum)]
-    bench: Option<Benches>,
+    bench: Option<BenchOption>,
 
     #[command(flatten)]
     harness: HarnessOptions,
@@ -92,7 +92,7 @@ pub(super) struct SuiteOptions {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Benches {
+enum BenchOption {
     /// Eddy in real time
     Eddy,
     /// Eddy in virtual time: fast, and the same results every time (Linux on x86-64 or aarch64)
@@ -103,13 +103,13 @@ enum Benches {
     Both,
 }
 
-impl Benches {
-    fn list(self) -> &'static [Bench] {
+impl BenchOption {
+    fn benches(self) -> &'static [Bench] {
         match self {
-            Benches::Eddy => &[Bench::Eddy],
-            Benches::Simulated => &[Bench::Simulated],
-            Benches::Maelstrom => &[Bench::Maelstrom],
-            Benches::Both => &[Bench::Eddy, Bench::Maelstrom],
+            BenchOption::Eddy => &[Bench::Eddy],
+            BenchOption::Simulated => &[Bench::Simulated],
+            BenchOption::Maelstrom => &[Bench::Maelstrom],
+            BenchOption::Both => &[Bench::Eddy, Bench::Maelstrom],
         }
     }
 }
@@ -154,8 +154,12 @@ fn selects_step(word: &str) -> bool {
 }
 
 pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
-    let tasks = tasks(options, workbench).map_err(usage)?;
-    let benches = options.bench.into_iter().flat_map(Benches::list).copied();
+    let tasks = build_tasks(options, workbench).map_err(usage)?;
+    let benches = options
+        .bench
+        .into_iter()
+        .flat_map(BenchOption::benches)
+        .copied();
     let request = Request {
         prefers_maelstrom: true,
         ..options.harness.request(benches)
@@ -168,14 +172,14 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     print(&format!("{}\n", harness.announcement));
     let start_time = ZonedDateTime::now();
     let results = run_and_print(&harness)?;
-    let json = json::write(options.json.as_deref(), &results)?;
+    let json_path = json::write(options.json.as_deref(), &results)?;
     junit::write(
         options.junit.as_deref(),
         "suite",
         &start_time,
         &junit::cases(&results),
     )?;
-    print(&suites::links(&results, &json, options.file.is_none()));
+    print(&suites::links(&results, &json_path, options.file.is_none()));
     let mut runs = results.iter().flat_map(|result| &result.runs);
     Ok(if runs.any(|run| run.verdict().is_none()) {
         EXIT_CRASH
@@ -192,37 +196,37 @@ fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
         print(&suites::to_text(&results));
         return Ok(results);
     }
-    let planned = harness
+    let planned_results = harness
         .jobs
         .iter()
         .map(|job| SuiteResult::new(job.suite.clone(), job.bench, Vec::new()));
-    let mut rows = suites::Rows::new(planned.collect());
-    let mut show = |position: usize, result: &SuiteResult| {
-        rows.add(position, result).lines().for_each(print);
+    let mut rows = suites::Rows::new(planned_results.collect());
+    let mut print_row = |job_index: usize, result: &SuiteResult| {
+        rows.add(job_index, result).lines().for_each(print);
     };
-    let results = harness.run_each(&mut show)?;
+    let results = harness.run_each(&mut print_row)?;
     // After an interruption, also print the rows of the unfinished suites.
-    for (position, result) in results.iter().enumerate() {
-        show(position, result);
+    for (job_index, result) in results.iter().enumerate() {
+        print_row(job_index, result);
     }
     print(&format!("\n{}", suites::ending(&results)));
     Ok(results)
 }
 
 /// Returns a task for each selected suite, with its program and the overrides from the command line.
-fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
+fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
     let mut extra_args = ExtraArgs::parse(&options.extra);
     if let Some(step) = &options.strategy {
         let step = ["--strategy".to_owned(), step.clone()];
         extra_args.args.extend(step);
     }
-    let mut suites = named_suites(options)?;
+    let mut suites = selected_suites(options)?;
     // The arguments and goals of built-in suites apply only to our final solution. Suites from a file are used as
     // written.
     if options.file.is_none() {
         let is_other_program =
             options.bin.is_some() || extra_args.args.iter().any(|word| selects_step(word));
-        let is_ours = options.bin.is_none() && options.bin_dir.is_none();
+        let uses_bundled_programs = options.bin.is_none() && options.bin_dir.is_none();
         if is_other_program {
             suites = Suite::for_any_program(suites);
         }
@@ -234,18 +238,19 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
             } else {
                 suite.goal_use = GoalUse::Waived;
             }
-            suite.is_our_solution =
-                is_ours && (extra_args.args.is_empty() || extra_args.args == ONE_FILE);
+            suite.is_our_solution = uses_bundled_programs
+                && (extra_args.args.is_empty() || extra_args.args == ONE_FILE_ARGS);
         }
     }
     let mut overrides = TestConfig::of_suite(&extra_args.options, workbench)?;
     overrides.node_args.append(&mut extra_args.args);
     overrides.test_count = options.repeat.or(overrides.test_count);
     let directory = bin_dir(options)?;
-    let featured = suites::featured(&suites);
-    let task = |(index, suite): (usize, Suite)| {
+    let featured_index = suites::featured(&suites);
+    let build_task = |(index, suite): (usize, Suite)| {
         // Storing a run costs more than simulating it, and people rarely open the reports of our own solution.
-        let needs_no_report = suite.is_our_solution && options.json.is_none() && index != featured;
+        let needs_no_report =
+            suite.is_our_solution && options.json.is_none() && index != featured_index;
         let storage = match options.repeat {
             Some(_) => Storage::Everything,
             None if needs_no_report => Storage::Failed,
@@ -260,11 +265,11 @@ fn tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
             ..Task::new(suite, &program, workbench)?.with(overrides.clone())
         })
     };
-    let tasks = suites.into_iter().enumerate().map(task);
+    let tasks = suites.into_iter().enumerate().map(build_task);
     options.harness.apply(tasks.collect::<Result<_>>()?)
 }
 
-fn named_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
+fn selected_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
     let name = options.name.as_deref();
     let mut suites = match &options.file {
         // An empty name matches nothing, and the resulting error lists the available suites.
@@ -272,8 +277,8 @@ fn named_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
         Some(file) => {
             let error_context = || format!("the suites of {}", file.display());
             let text = read_text(file).with_context(error_context)?;
-            let known = Suite::parse(&text).with_context(error_context)?;
-            Suite::select(known, name.unwrap_or("all"))?
+            let file_suites = Suite::parse(&text).with_context(error_context)?;
+            Suite::select(file_suites, name.unwrap_or("all"))?
         }
     };
     if let (Some(name), true) = (name, options.exact) {
@@ -300,12 +305,12 @@ fn check_programs(options: &SuiteOptions, tasks: &[Task]) -> Result<()> {
         return Command::new(program, Vec::new()).map(drop);
     }
     let mut programs = tasks.iter().map(|task| task.config.program());
-    if let Some(missing) = programs.find(|program| !program.is_file()) {
+    if let Some(missing_program) = programs.find(|program| !program.is_file()) {
         bail!(
             "there is no node at {}: name your program with --bin, or the directory of the programs with \
              --bin-dir. A release archive has our programs beside eddy, and `make build` puts them into \
              target/release",
-            missing.display()
+            missing_program.display()
         );
     }
     Ok(())
@@ -325,32 +330,32 @@ mod tests {
 
     fn tasks_of(line: &str) -> Vec<Task> {
         let words = ["suite"].into_iter().chain(line.split(' '));
-        tasks(&CommandLine::parse_from(words).options, &Workbench::new()).unwrap()
+        build_tasks(&CommandLine::parse_from(words).options, &Workbench::new()).unwrap()
     }
 
     #[test]
-    fn foreign_program_gets_neither_our_arguments_nor_our_goals() {
+    fn user_program_gets_no_built_in_arguments_or_goals() {
         let tasks = tasks_of("broadcast --bin ./mine");
         assert_eq!(tasks.len(), 5);
         for Task { suite, config, .. } in tasks {
             assert_eq!(config.program(), Path::new("./mine"));
             assert!(suite.args.is_empty() && suite.goal_use == GoalUse::Waived);
         }
-        let ours = tasks_of("3e -- --seed 7").remove(0).suite;
-        assert_eq!(ours.args, Suite::named("3e").unwrap()[0].args);
-        assert!(ours.goal_use.is_enforced());
+        let bundled_suite = tasks_of("3e -- --seed 7").remove(0).suite;
+        assert_eq!(bundled_suite.args, Suite::named("3e").unwrap()[0].args);
+        assert!(bundled_suite.goal_use.is_enforced());
     }
 
     #[test]
-    fn one_file_solution_is_ours_but_gets_no_arguments_of_the_hardened_one() {
+    fn one_file_solution_is_bundled_and_uses_its_own_arguments() {
         let one_file = tasks_of("3e --strategy simple").remove(0).suite;
-        assert_eq!(one_file.args, ONE_FILE);
+        assert_eq!(one_file.args, ONE_FILE_ARGS);
         assert!(one_file.is_our_solution);
         assert!(!tasks_of("3e --strategy star")[0].suite.is_our_solution);
     }
 
     #[test]
-    fn step_is_passed_to_the_node_wherever_it_is_named() {
+    fn step_option_reaches_the_node_from_any_position() {
         for line in [
             "3d --strategy star -- --rate 7",
             "3d -- --strategy star --rate 7",

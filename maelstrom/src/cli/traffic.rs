@@ -39,7 +39,7 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
             options.run.display()
         )));
     };
-    if let (false, Some(problem)) = (directory.has_history(), problem(&directory)) {
+    if let (false, Some(problem)) = (directory.has_history(), fatal_problem(&directory)) {
         return Err(usage(problem));
     }
     let history = directory.history()?;
@@ -56,7 +56,7 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
         record: &record,
         traffic: &traffic,
         challenges: challenges_of(&record),
-        problem: problem(&directory),
+        problem: fatal_problem(&directory),
         overload: Load::of_run(&options.run).filter(|load| load.is_busy()),
         is_invalid: result.and_then(|result| result.verdict()) == Some(Verdict::Invalid),
     };
@@ -70,7 +70,7 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
 
 /// Returns the problem that stopped the nodes before the end of the test, if any. The traffic of such a run does not
 /// reflect the nodes' design.
-fn problem(directory: &RunDirectory) -> Option<String> {
+fn fatal_problem(directory: &RunDirectory) -> Option<String> {
     if let RunState::Aborted(reason) = directory.state() {
         let first_line = reason.lines().next().unwrap_or_default();
         return Some(format!(
@@ -78,10 +78,10 @@ fn problem(directory: &RunDirectory) -> Option<String> {
         ));
     }
     // Maelstrom stops reading a node's output after a malformed line, whereas Eddy continues.
-    let ignored = directory
+    let first_warning = directory
         .is_maelstroms()
         .then(|| directory.warnings())?
         .into_iter()
         .next()?;
-    Some(format!("Fix this first. {}", ignored.first))
+    Some(format!("Fix this first. {}", first_warning.first))
 }

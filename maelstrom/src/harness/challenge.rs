@@ -29,7 +29,7 @@ impl Challenge {
                 && overrides.nodes_file.is_none(),
             "a challenge names its nodes itself: use --node-count, or -w instead of the challenge"
         );
-        let task = |suite: &Suite| {
+        let build_task = |suite: &Suite| {
             let mut task = Task::new(suite.for_program_with(&[]), overrides.program(), workbench)?;
             ensure!(
                 overrides.workload.is_none() || overrides.workload == task.config.workload,
@@ -40,7 +40,7 @@ impl Challenge {
             task.purpose = Purpose::Assess(Storage::FirstAndFailed);
             Ok(task)
         };
-        let mut tasks: Vec<Task> = self.suites.iter().map(task).collect::<Result<_>>()?;
+        let mut tasks: Vec<Task> = self.suites.iter().map(build_task).collect::<Result<_>>()?;
         if !overrides.swarm {
             return Ok(tasks
                 .into_iter()
@@ -64,8 +64,8 @@ impl Challenge {
                 "run the replay command that --shrink printed",
             ),
         ];
-        for (is_given, name, advice) in conflicts {
-            ensure!(!is_given, "{name} cannot be used with a swarm: {advice}");
+        for (is_set, name, advice) in conflicts {
+            ensure!(!is_set, "{name} cannot be used with a swarm: {advice}");
         }
         // The last part of a challenge has the strictest requirements.
         let task = tasks.remove(tasks.len() - 1);

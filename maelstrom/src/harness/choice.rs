@@ -85,59 +85,64 @@ struct Choice {
 impl Choice {
     fn of(tasks: &[Task], request: &Request) -> Result<Choice> {
         if tasks.iter().any(|task| task.config.is_simulated()) {
-            if let Some(other) = request.benches.iter().find(|it| **it != Bench::Simulated) {
+            if let Some(other) = request
+                .benches
+                .iter()
+                .find(|bench| **bench != Bench::Simulated)
+            {
                 bail!(
                     "--bench {} runs in real time, but another option asks for simulation",
                     other.name()
                 );
             }
-            return Choice::named(&[Bench::Simulated], tasks);
+            return Choice::explicit(&[Bench::Simulated], tasks);
         }
         if !request.benches.is_empty() {
-            return Choice::named(&request.benches, tasks);
+            return Choice::explicit(&request.benches, tasks);
         }
         if !request.prefers_maelstrom || tasks.iter().any(|task| task.config.swarm) {
-            return Ok(Choice::eddy(
+            return Ok(Choice::simulation_or_real_time(
                 "it is fast and replays exactly (--bench eddy runs in real time)",
             ));
         }
         if tasks.iter().any(|task| task.config.seeds.is_some()) {
-            return Ok(Choice::eddy("--seeds asks for it"));
+            return Ok(Choice::simulation_or_real_time("--seeds asks for it"));
         }
         let Some(maelstrom) = Maelstrom::find()? else {
-            return Ok(Choice::eddy(
+            return Ok(Choice::simulation_or_real_time(
                 "Maelstrom is not installed (`make maelstrom` installs it)",
             ));
         };
         // Do not default to Maelstrom just because it is on the PATH. The user may have installed it for another
         // project, and Maelstrom takes minutes where Eddy takes seconds.
         if maelstrom.origin == Origin::Path {
-            return Ok(Choice::eddy(
+            return Ok(Choice::simulation_or_real_time(
                 "the Maelstrom on the PATH runs only with BENCH=maelstrom or --bench maelstrom",
             ));
         }
-        let unsupported: Vec<String> = tasks.iter().filter_map(unsupported_reason).collect();
-        if let Some(first) = unsupported
+        let unsupported_reasons: Vec<String> =
+            tasks.iter().filter_map(unsupported_reason).collect();
+        if let Some(reason) = unsupported_reasons
             .first()
-            .filter(|_| unsupported.len() == tasks.len())
+            .filter(|_| unsupported_reasons.len() == tasks.len())
         {
-            return Ok(Choice::eddy(first));
+            return Ok(Choice::simulation_or_real_time(reason));
         }
-        if let Err(missing) = maelstrom.check_tools(workloads(tasks)) {
-            if maelstrom.origin == Origin::Named {
-                return Err(missing.to_error());
+        if let Err(missing_tools) = maelstrom.check_tools(workloads(tasks)) {
+            if maelstrom.origin == Origin::EnvVar {
+                return Err(missing_tools.to_error());
             }
-            return Ok(Choice::eddy(&missing.cause()));
+            return Ok(Choice::simulation_or_real_time(&missing_tools.cause()));
         }
-        let cause = if maelstrom.origin == Origin::Named {
+        let cause = if maelstrom.origin == Origin::EnvVar {
             "MAELSTROM names it"
         } else {
             "`make maelstrom` installed it"
         };
         let mut announcement = format!("Running on Maelstrom, because {cause}.");
-        let fallback = Choice::eddy("").benches[0];
-        if !unsupported.is_empty() {
-            let suites = counted(unsupported.len(), "suite");
+        let fallback = Choice::simulation_or_real_time("").benches[0];
+        if !unsupported_reasons.is_empty() {
+            let suites = counted(unsupported_reasons.len(), "suite");
             announcement += &format!(" Eddy runs {suites} that Maelstrom cannot.");
         }
         Ok(Choice {
@@ -149,13 +154,13 @@ impl Choice {
     }
 
     /// Chooses the harnesses that the user requested.
-    fn named(benches: &[Bench], tasks: &[Task]) -> Result<Choice> {
+    fn explicit(benches: &[Bench], tasks: &[Task]) -> Result<Choice> {
         if benches.contains(&Bench::Simulated) {
             SupervisedHost::check_available()?;
         }
         let maelstrom = benches
             .contains(&Bench::Maelstrom)
-            .then(|| required_maelstrom(tasks));
+            .then(|| require_maelstrom(tasks));
         let phrases: Vec<&str> = benches.iter().map(|bench| bench.phrase()).collect();
         Ok(Choice {
             benches: benches.to_vec(),
@@ -166,10 +171,10 @@ impl Choice {
     }
 
     /// Chooses simulation and announces `reason`, or falls back to real time if this machine cannot simulate.
-    fn eddy(reason: &str) -> Choice {
+    fn simulation_or_real_time(reason: &str) -> Choice {
         let (bench, reason) = match SupervisedHost::check_available() {
             Ok(()) => (Bench::Simulated, reason.to_owned()),
-            Err(refusal) => (Bench::Eddy, refusal.cause().to_owned()),
+            Err(error) => (Bench::Eddy, error.cause().to_owned()),
         };
         Choice {
             benches: vec![bench],
@@ -189,16 +194,16 @@ impl Choice {
 
 /// Finds Maelstrom, and checks that the external programs it needs for these tasks are installed. The error explains
 /// how to install what is missing.
-fn required_maelstrom(tasks: &[Task]) -> Result<Maelstrom> {
+fn require_maelstrom(tasks: &[Task]) -> Result<Maelstrom> {
     let maelstrom = Maelstrom::find()?.with_context(|| {
         format!(
             "there is no Maelstrom: none is installed here, and none is on the PATH. {}",
-            maelstrom::ADVICE
+            maelstrom::INSTALL_ADVICE
         )
     })?;
     maelstrom
         .check_tools(workloads(tasks))
-        .map_err(|missing| missing.to_error())?;
+        .map_err(|missing_tools| missing_tools.to_error())?;
     Ok(maelstrom)
 }
 

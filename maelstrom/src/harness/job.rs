@@ -23,11 +23,11 @@ use crate::workload::Settings;
 const ABORT_MSGS_PER_OP: f64 = 100.0;
 
 /// The time after which a simulated swarm stops starting new runs, unless the user specifies the seeds.
-const SWARM_TIME: Duration = Duration::from_secs(60);
+const SIMULATED_SWARM_TIME_LIMIT: Duration = Duration::from_secs(60);
 
-/// The equivalent of [`SWARM_TIME`] for a real-time swarm. The longest runs take another 30 s, so the search ends after
-/// about three minutes.
-const REAL_TIME_SWARM_TIME: Duration = Duration::from_secs(150);
+/// The equivalent of [`SIMULATED_SWARM_TIME_LIMIT`] for a real-time swarm. The longest runs take another 30 s, so the
+/// search ends after about three minutes.
+const REAL_TIME_SWARM_TIME_LIMIT: Duration = Duration::from_secs(150);
 
 /// A task that has been assigned a harness and a list of seeds.
 pub struct Job {
@@ -75,23 +75,24 @@ impl Job {
         // With other options, such as a lower rate, high msgs/op does not imply flooding.
         let is_official = !spec.official.is_empty();
         if request.limits_messages && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
-            spec.message_limit = Some((ABORT_MSGS_PER_OP * operations(&spec.settings)) as u64);
+            spec.message_limit =
+                Some((ABORT_MSGS_PER_OP * expected_operations(&spec.settings)) as u64);
         }
         // Use several seeds only when looking for bugs. Custom suites and built-in suites other than the challenges
         // only measure performance. The bundled solutions are tested with many seeds elsewhere, so one seed is enough
         // for them unless there are faults.
         let needs_several_seeds = (suite.challenge.is_some() || suite.goal_use == GoalUse::Waived)
             && !(suite.is_our_solution && spec.config.faults().is_empty());
-        let (default, first) = match (purpose, spec.config.seed) {
+        let (default_count, first_seed) = match (purpose, spec.config.seed) {
             // As in Maelstrom, each run is different unless the user gives a seed.
             (Purpose::Show(..), _) => (1, Some(spec.config.first_seed().0)),
             (Purpose::Search(_), None) => (u64::MAX, None),
             (_, None) if bench == Bench::Simulated && needs_several_seeds => {
-                (default_seeds(&spec.settings), None)
+                (default_seed_count(&spec.settings), None)
             }
-            (_, first) => (1, first),
+            (_, first_seed) => (1, first_seed),
         };
-        let seeds = SeedList::of(&spec, default, first).map_err(with_suite_name)?;
+        let seeds = SeedList::of(&spec, default_count, first_seed).map_err(with_suite_name)?;
         if seeds.iter(&spec).next().is_none() {
             skipped = Some("None of the seeds belongs to this shard (EDDY_SHARD).".to_owned());
         }
@@ -105,7 +106,7 @@ impl Job {
         }
         let mut purpose = purpose.clone();
         if let Purpose::Search(strategies) = &mut purpose {
-            strategies.prepare(bench);
+            strategies.set_harness(bench);
         }
         Ok(Job {
             purpose,
@@ -127,8 +128,8 @@ impl Job {
     /// Returns the time after which no new run starts, if the seed list is unbounded.
     pub fn time_limit(&self) -> Option<Duration> {
         (self.seeds.count() == u64::MAX).then_some(match self.bench {
-            Bench::Simulated => SWARM_TIME,
-            _ => REAL_TIME_SWARM_TIME,
+            Bench::Simulated => SIMULATED_SWARM_TIME_LIMIT,
+            _ => REAL_TIME_SWARM_TIME_LIMIT,
         })
     }
 
@@ -182,17 +183,21 @@ impl Job {
     }
 
     /// Replays a simulated run in order to store it, unless it is already stored.
-    pub(super) fn store(&self, run: &mut RunResult) {
+    pub(super) fn store_run(&self, run: &mut RunResult) {
         if let (Bench::Simulated, Some(seed), None) =
             (self.bench, run.seed.map(Seed), &run.directory)
         {
-            purpose::store(&self.test_of(seed), seed, run);
+            purpose::replay_and_store(&self.test_of(seed), seed, run);
         }
     }
 
     /// Appends the result of a shard to the file named by `EDDY_RESULTS`. An incomplete shard writes nothing, so that
     /// the merge step reports the shard as missing.
-    pub(super) fn record(&self, result: &SuiteResult, wall_time: Duration) -> Result<()> {
+    pub(super) fn record_shard_result(
+        &self,
+        result: &SuiteResult,
+        wall_time: Duration,
+    ) -> Result<()> {
         let Some(shard) = self.seeds.shard.filter(|_| !result.is_incomplete()) else {
             return Ok(());
         };
@@ -205,7 +210,7 @@ impl Job {
             let message = run.denied_warnings.clone().or(run.explanation.clone());
             json!({ "seed": run.seed, "message": message.or(result.shortfall(run)), "replay": run.replay })
         });
-        let shard = ShardResult {
+        let shard_result = ShardResult {
             scenario: format!(
                 "{} of {}",
                 self.seeds,
@@ -218,13 +223,14 @@ impl Job {
             wall_s: wall_time.as_secs_f64(),
             failure,
         };
-        shard.append()
+        shard_result.append()
     }
 
     /// Returns whether the suite is an official challenge, but the user has overridden some of the official options.
-    pub fn is_changed(&self) -> bool {
-        let is_same = |official: &Suite| official.challenge == self.suite.challenge;
-        Suite::official().iter().any(is_same) && !self.spec.challenges().iter().any(is_same)
+    pub fn overrides_official_options(&self) -> bool {
+        let is_same_challenge = |official: &Suite| official.challenge == self.suite.challenge;
+        Suite::official().iter().any(is_same_challenge)
+            && !self.spec.challenges().iter().any(is_same_challenge)
     }
 
     /// Returns whether two jobs differ only in their targets, as challenges 3d and 3e do. Such jobs can share their
@@ -237,7 +243,7 @@ impl Job {
     }
 }
 
-fn operations(settings: &Settings) -> f64 {
+fn expected_operations(settings: &Settings) -> f64 {
     settings.rate * settings.time_limit.as_secs_f64()
 }
 
@@ -245,8 +251,8 @@ fn operations(settings: &Settings) -> f64 {
 ///
 /// Small tests get the most seeds, because they are cheap and their results vary most. Large tests get two, the minimum
 /// for reporting a range, because a Go node needs several seconds for 20,000 operations.
-fn default_seeds(settings: &Settings) -> u64 {
-    match operations(settings) {
+fn default_seed_count(settings: &Settings) -> u64 {
+    match expected_operations(settings) {
         ..=500.0 => 10,
         ..=5000.0 => 3,
         _ => 2,
@@ -275,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn seeds_that_the_user_names_are_never_skipped() {
+    fn explicit_seeds_are_never_skipped() {
         let seeds = |options| seeds("3c", options, None).unwrap();
         assert_eq!(seeds(""), [1, 2, 6, 7, 8, 9, 10, 11, 12, 18]);
         assert_eq!(seeds("--seeds 3"), [1, 2, 6]);
@@ -287,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn options_that_cannot_be_honored_are_refused() {
+    fn unsupported_suite_options_are_rejected() {
         for (options, expected) in [
             ("--seeds 3", "given twice"),
             ("--shrink", "give it to `eddy test`"),
@@ -302,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn options_of_every_built_in_suite_fit_together() {
+    fn built_in_suites_have_consistent_options() {
         for suite in Suite::named("all").unwrap() {
             let workbench = Workbench::new();
             let task = Task::new(suite, Path::new("node"), &workbench).unwrap();

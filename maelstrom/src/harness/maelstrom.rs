@@ -22,7 +22,7 @@ use crate::run::housekeeping;
 use crate::spec::{TestConfig, TestSpec};
 
 pub(super) use estimate::Estimate;
-pub(super) use installation::{ADVICE, Maelstrom, Origin};
+pub(super) use installation::{INSTALL_ADVICE, Maelstrom, Origin};
 
 /// How often to check for an interrupt while Maelstrom runs.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -72,7 +72,7 @@ impl Maelstrom {
             .args((!spec.config.node_args.is_empty()).then_some("--"))
             .args(&spec.config.node_args)
             .current_dir(directory);
-        let output = self.output_of(command)?;
+        let output = self.run_to_completion(command)?;
         let text = [&output.stdout, &output.stderr]
             .map(|bytes| String::from_utf8_lossy(bytes))
             .concat();
@@ -87,7 +87,7 @@ impl Maelstrom {
             .max_by_key(|run| is_in_output(run));
         let unfinished_error = || {
             let failure = MaelstromFailure::of_output(if path.is_some() {
-                after_last_log_line(&text)
+                output_after_last_log_line(&text)
             } else {
                 &text
             });
@@ -97,9 +97,9 @@ impl Maelstrom {
             return Err(unfinished_error());
         };
         if is_in_output(run.path()) {
-            housekeeping::note_run(run.path());
+            housekeeping::register_run(run.path());
         }
-        warn(&run, run.link_from(root, spec.workload.name()));
+        print_warnings(&run, run.link_from(root, spec.workload.name()));
         if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {
             bail!("{cause}\nIts log is {}.", run.file("jepsen.log").display());
         }
@@ -111,12 +111,12 @@ impl Maelstrom {
         let result = StoredRun::with_history(&run, &history)
             .result
             .ok_or_else(unfinished_error)?;
-        Ok(with_pages(result, &run, spec, &history))
+        Ok(write_pages_and_explain(result, &run, spec, &history))
     }
 
     /// Runs Maelstrom to completion. Terminates Maelstrom if this process is interrupted, because signals other than
     /// Ctrl-C do not reach the child process.
-    fn output_of(&self, mut command: Command) -> Result<Output> {
+    fn run_to_completion(&self, mut command: Command) -> Result<Output> {
         let interrupts = Interrupts::watch()?;
         let child = command
             .stdin(Stdio::null())
@@ -156,7 +156,7 @@ fn create_store(root: &Path, directory: &Path) -> Result<()> {
 }
 
 /// Returns the output after the test's progress log. The log is skipped because it may quote a node's exceptions.
-fn after_last_log_line(output: &str) -> &str {
+fn output_after_last_log_line(output: &str) -> &str {
     let last = output
         .rfind("\nINFO [")
         .map_or(output, |start| &output[start + 1..]);
@@ -164,7 +164,7 @@ fn after_last_log_line(output: &str) -> &str {
 }
 
 /// Writes the HTML report of a run. Returns `result`, with Eddy's explanation added if Eddy reaches the same verdict.
-fn with_pages(
+fn write_pages_and_explain(
     result: RunResult,
     run: &RunDirectory,
     spec: &TestSpec,
@@ -173,11 +173,11 @@ fn with_pages(
     let pages = match write_for_maelstrom(run, &*spec.workload, history, &result.warnings) {
         Ok(pages) => pages,
         Err(error) => {
-            warn(run, vec![format!("the report is missing: {error:#}")]);
+            print_warnings(run, vec![format!("the report is missing: {error:#}")]);
             return result;
         }
     };
-    warn(run, pages.problems);
+    print_warnings(run, pages.problems);
     match pages.results {
         Some(results) if Some(results.verdict()) == result.verdict() => RunResult {
             explanation: results.explanation(),
@@ -189,7 +189,7 @@ fn with_pages(
     }
 }
 
-fn warn(run: &RunDirectory, problems: Vec<String>) {
+fn print_warnings(run: &RunDirectory, problems: Vec<String>) {
     for problem in problems {
         eprint_line(format_args!("{}: {problem}", run.path().display()));
     }
@@ -208,7 +208,7 @@ pub(super) fn unsupported_feature(options: &TestConfig) -> Option<String> {
 
 /// Returns an error message if the test uses an option that only Eddy supports. Only the first such option is reported.
 pub(super) fn unsupported_option(options: &TestConfig) -> Option<String> {
-    let only_eddy = [
+    let eddy_only_options = [
         ("--swarm", options.swarm),
         ("--seed", options.seed.is_some()),
         ("--label", options.label.is_some()),
@@ -217,7 +217,7 @@ pub(super) fn unsupported_option(options: &TestConfig) -> Option<String> {
         ("--lww-kv", options.lww_kv.as_deref() == Some("merging")),
         ("--deny-warnings", options.deny_warnings),
     ];
-    let (name, _) = only_eddy.iter().find(|(_, is_given)| *is_given)?;
+    let (name, _) = eddy_only_options.iter().find(|(_, is_set)| *is_set)?;
     Some(format!("Maelstrom has no {name}"))
 }
 
@@ -227,7 +227,7 @@ mod tests {
     use crate::Workbench;
 
     #[test]
-    fn missing_workloads_and_faults_are_named() {
+    fn unsupported_workloads_and_faults_are_reported() {
         for (options, unsupported) in [
             ("-w lin-kv --nemesis partition", None),
             ("-w lin-kv --nemesis kill,partition", Some("kill")),

@@ -10,24 +10,27 @@ use std::time::{Duration, Instant};
 
 /// The duration of one sample. The stall detector of each cluster wakes up once per sample, so much shorter samples
 /// would add load.
-const SAMPLE: Duration = Duration::from_millis(50);
+const SAMPLE_DURATION: Duration = Duration::from_millis(50);
 
 /// The number of samples per capacity check. Several are needed because a single sample often finds a free core by
 /// chance.
-const SAMPLES: u32 = 4;
+const SAMPLES_PER_CHECK: u32 = 4;
 
 /// No new cluster starts while the mean wait for a core exceeds this duration. A wait lasts about one time slice of 3
 /// ms for each busy thread on a core, so a few busy programs stay below this. Much longer waits would distort the
 /// latencies of a run.
-const WAIT_MAX: Duration = Duration::from_millis(20);
+const MEAN_WAIT_MAX: Duration = Duration::from_millis(20);
 
 /// If a single wait exceeds this duration, a failed run is attributed to the machine rather than the program. Clients
 /// time out after a second or more, and each request involves several waits.
-const STALL_MAX: Duration = Duration::from_millis(250);
+const STALL_THRESHOLD: Duration = Duration::from_millis(250);
 
 /// Returns whether the machine has capacity for another real-time cluster. The check takes at least 200 ms.
-pub(super) fn has_room() -> bool {
-    (0..SAMPLES).map(|_| sample()).sum::<Duration>() <= WAIT_MAX * SAMPLES
+pub(super) fn has_capacity() -> bool {
+    (0..SAMPLES_PER_CHECK)
+        .map(|_| measure_scheduling_delay())
+        .sum::<Duration>()
+        <= MEAN_WAIT_MAX * SAMPLES_PER_CHECK
 }
 
 /// Calls `work`, and returns its result and whether the machine stalled during the call.
@@ -36,7 +39,7 @@ pub(super) fn with_stall_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
     thread::scope(|threads| {
         let watcher = threads.spawn(|| {
             while !is_done.load(Ordering::Relaxed) {
-                if sample() > STALL_MAX {
+                if measure_scheduling_delay() > STALL_THRESHOLD {
                     return true;
                 }
             }
@@ -54,10 +57,10 @@ pub(super) fn with_stall_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
 }
 
 /// Returns how long this thread waits for a core after a short sleep.
-fn sample() -> Duration {
-    let began = Instant::now();
-    thread::sleep(SAMPLE);
+fn measure_scheduling_delay() -> Duration {
+    let start_time = Instant::now();
+    thread::sleep(SAMPLE_DURATION);
     // OS schedulers favor a thread that has just woken up. Yielding moves this thread to the back of the run queue.
     thread::yield_now();
-    began.elapsed().saturating_sub(SAMPLE)
+    start_time.elapsed().saturating_sub(SAMPLE_DURATION)
 }

@@ -49,11 +49,13 @@ impl Purpose {
                     .inspect_err(|error| eprint_line(format_args!("eddy: {error:#}")))
             }
             Purpose::Search(strategies) => strategies.perform(spec, seed),
-            Purpose::Survey if spec.config.is_simulated() => run::in_memory_with_replay(spec, seed),
-            Purpose::Assess(Storage::Everything) => run::stored(spec, seed),
-            Purpose::Assess(Storage::FirstAndFailed) if is_first => run::stored(spec, seed),
-            Purpose::Assess(_) if spec.config.is_simulated() => run::in_memory(spec, seed),
-            Purpose::Assess(_) | Purpose::Survey => run::stored(spec, seed),
+            Purpose::Survey if spec.config.is_simulated() => {
+                run::run_in_memory_with_replay(spec, seed)
+            }
+            Purpose::Assess(Storage::Everything) => run::run_and_store(spec, seed),
+            Purpose::Assess(Storage::FirstAndFailed) if is_first => run::run_and_store(spec, seed),
+            Purpose::Assess(_) if spec.config.is_simulated() => run::run_in_memory(spec, seed),
+            Purpose::Assess(_) | Purpose::Survey => run::run_and_store(spec, seed),
         }
     }
 
@@ -75,7 +77,7 @@ impl Purpose {
     /// Returns the indices of the failed runs that should be stored.
     pub(super) fn failures_to_store(&self, result: &SuiteResult) -> Vec<usize> {
         let mut seen_kinds = BTreeSet::new();
-        let mut has_new_kind = |run: &RunResult| {
+        let mut has_new_failure_kind = |run: &RunResult| {
             let count_before = seen_kinds.len();
             seen_kinds.extend(run.failure_kinds());
             seen_kinds.len() > count_before && run.flaw().is_some()
@@ -84,7 +86,7 @@ impl Purpose {
             Purpose::Assess(Storage::Nothing) | Purpose::Show(..) => Vec::new(),
             Purpose::Assess(_) | Purpose::Search(_) => Vec::from_iter(result.witness()),
             Purpose::Survey => (0..result.runs.len())
-                .filter(|index| has_new_kind(&result.runs[*index]))
+                .filter(|index| has_new_failure_kind(&result.runs[*index]))
                 .collect(),
         }
     }
@@ -92,23 +94,23 @@ impl Purpose {
 
 /// Replays a simulated run in order to store it, and adds the directory, logs and explanation to `result`. The outcome
 /// does not change, even if the store is not writable or the program is not deterministic.
-pub(super) fn store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
-    let stored = match run::stored(spec, seed) {
+pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
+    let stored_run = match run::run_and_store(spec, seed) {
         Err(error) if error.is::<Interrupted>() => return,
         attempt => attempt.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
     };
-    if let Outcome::HarnessError(problem) = stored.outcome() {
+    if let Outcome::HarnessError(problem) = stored_run.outcome() {
         eprint_line(format_args!(
             "warning: seed {seed} has no report. {problem}"
         ));
-    } else if stored.status() == result.status() {
+    } else if stored_run.status() == result.status() {
         if result.warning(WarningKind::ReplayDiffers).is_none() {
             result
                 .warnings
-                .extend(stored.warning(WarningKind::ReplayDiffers).cloned());
+                .extend(stored_run.warning(WarningKind::ReplayDiffers).cloned());
         }
-        result.explanation = stored.explanation.or(result.explanation.take());
-        result.log_lines = stored.log_lines;
-        result.directory = stored.directory;
+        result.explanation = stored_run.explanation.or(result.explanation.take());
+        result.log_lines = stored_run.log_lines;
+        result.directory = stored_run.directory;
     }
 }

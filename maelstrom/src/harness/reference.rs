@@ -13,7 +13,7 @@ use crate::simulation::{Load, Simulation};
 use crate::suite::Suite;
 
 /// Returns the simulated job for the official test of a challenge, as every command would run it.
-fn official(challenge: &str) -> Job {
+fn official_job(challenge: &str) -> Job {
     let suite = Suite::named(challenge)
         .expect("the challenge exists")
         .remove(0);
@@ -29,7 +29,7 @@ fn official(challenge: &str) -> Job {
 ///
 /// Panics if there is no such challenge.
 pub fn reference_seeds(challenge: &str) -> Vec<u64> {
-    official(challenge).seeds().map(|seed| seed.0).collect()
+    official_job(challenge).seeds().map(|seed| seed.0).collect()
 }
 
 /// Simulates the official test of a challenge on Rust nodes, inside this process. Unlike a simulation of the compiled
@@ -41,9 +41,9 @@ pub fn reference_seeds(challenge: &str) -> Vec<u64> {
 pub fn reference_run<M: IntoNode + 'static>(
     challenge: &str,
     seed: u64,
-    make: impl Fn(&Context) -> M + Clone + 'static,
+    make_node: impl Fn(&Context) -> M + Clone + 'static,
 ) -> ReferenceRun {
-    let spec = official(challenge).spec;
+    let spec = official_job(challenge).spec;
     let settings = &spec.settings;
     let mut load = Load::of_any(spec.workload.clone())
         .rate(settings.rate)
@@ -56,7 +56,7 @@ pub fn reference_run<M: IntoNode + 'static>(
         load = load.availability(availability);
     }
     let mut simulation = Simulation::new(seed)
-        .nodes(settings.nodes.len(), make)
+        .nodes(settings.nodes.len(), make_node)
         .latency(spec.latency)
         .check_convergence();
     for name in spec.config.faults() {

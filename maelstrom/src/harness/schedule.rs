@@ -38,7 +38,7 @@ const CORE_SHARE_MIN: f64 = 0.1;
 
 /// The startup time per node that a real-time run gets before the next run begins. Interpreters need about this long,
 /// and nodes would miss the `init` timeout if several clusters started at once.
-const START_TIME: Duration = Duration::from_millis(40);
+const STARTUP_TIME_PER_NODE: Duration = Duration::from_millis(40);
 
 /// The open-file limit is raised to accommodate this many nodes per core. macOS allows only 256 files by default.
 const NODES_PER_CORE: usize = 100;
@@ -62,27 +62,27 @@ impl Harness {
         self.run_each(|_, _| {})
     }
 
-    /// Like [`Harness::run`], but calls `finished` with the index and result of each task as soon as its last run ends.
-    /// Tasks start in order, except that Maelstrom tasks come last. The progress bar is hidden during the call.
+    /// Like [`Harness::run`], but calls `on_finished` with the index and result of each task as soon as its last run
+    /// ends. Tasks start in order, except that Maelstrom tasks come last. The progress bar is hidden during the call.
     ///
     /// # Errors
     ///
     /// Returns the same errors as [`Harness::run`].
     pub fn run_each(
         &self,
-        mut finished: impl FnMut(usize, &SuiteResult),
+        mut on_finished: impl FnMut(usize, &SuiteResult),
     ) -> Result<Vec<SuiteResult>> {
         let (interrupts, start_time) = (Interrupts::watch()?, Instant::now());
         let cores = thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(nodes_max(cores));
-        let series = self.series();
+        let series = self.group_into_series();
         let counts = series.iter().map(|series| series.job.seeds.count());
         let bar = match counts.fold(0, u64::saturating_add) {
             u64::MAX => progress::counter("runs", self.request.is_quiet),
             total => progress::bar(total, "runs", self.request.is_quiet),
         };
         let (sender, receiver) = mpsc::channel();
-        let mut pool = Pool {
+        let mut scheduler = Scheduler {
             harness: self,
             series,
             cores: cores as f64,
@@ -90,26 +90,27 @@ impl Harness {
             receiver,
             bar,
             estimate: Estimate::default(),
-            finished: &mut finished,
+            on_finished: &mut on_finished,
         };
         thread::scope(|threads| {
-            for index in 0..pool.series.len() {
-                let (job, mut run_index) = (pool.series[index].job, 0);
+            for index in 0..scheduler.series.len() {
+                let (job, mut run_index) = (scheduler.series[index].job, 0);
                 for seed in job.seeds() {
                     let share = core_share(job, seed, cores);
-                    pool.wait_for_room(share);
+                    scheduler.wait_for_capacity(share);
                     // The core share is only an estimate, and a swarm saturates the machine, so also measure the actual
                     // load.
                     while job.is_real_time_swarm()
-                        && !pool.running.is_empty()
-                        && !overload::has_room()
+                        && !scheduler.running.is_empty()
+                        && !overload::has_capacity()
                     {
-                        pool.wait_for_room(share);
+                        scheduler.wait_for_capacity(share);
                     }
                     let is_past_limit = job
                         .time_limit()
                         .is_some_and(|limit| start_time.elapsed() >= limit);
-                    if is_past_limit || interrupts.arrived() || pool.series[index].is_over {
+                    if is_past_limit || interrupts.arrived() || scheduler.series[index].is_finished
+                    {
                         break;
                     }
                     let sender = sender.clone();
@@ -127,49 +128,52 @@ impl Harness {
                         .stack_size(STACK_BYTES)
                         .spawn_scoped(threads, perform)
                         .context("cannot start the thread of a run")?;
-                    pool.running.insert((index, run_index), share);
-                    pool.announce(index, run_index);
+                    scheduler.running.insert((index, run_index), share);
+                    scheduler.report_run_start(index, run_index);
                     run_index += 1;
                     if job.bench == Bench::Eddy {
-                        thread::sleep(START_TIME * job.spec.settings.nodes.len() as u32);
+                        thread::sleep(STARTUP_TIME_PER_NODE * job.spec.settings.nodes.len() as u32);
                     }
                 }
-                pool.series[index].total = (!interrupts.arrived()).then_some(run_index);
-                pool.advance(index);
+                scheduler.series[index].total_runs = (!interrupts.arrived()).then_some(run_index);
+                scheduler.advance_series(index);
             }
-            pool.wait_for_room(f64::INFINITY);
+            scheduler.wait_for_capacity(f64::INFINITY);
             anyhow::Ok(())
         })?;
         let mut results = BTreeMap::new();
-        for series in &pool.series {
-            for &position in &series.positions {
-                let result = series.result(&self.jobs[position]);
-                self.jobs[position].record(&result, start_time.elapsed())?;
-                results.insert(position, result);
+        for series in &scheduler.series {
+            for &job_index in &series.job_indices {
+                let result = series.result(&self.jobs[job_index]);
+                self.jobs[job_index].record_shard_result(&result, start_time.elapsed())?;
+                results.insert(job_index, result);
             }
         }
         Ok(results.into_values().collect())
     }
 
     /// Groups the jobs into series, and returns the series in execution order.
-    fn series(&self) -> Vec<Series<'_>> {
-        let mut all: Vec<Series<'_>> = Vec::new();
-        for (position, job) in self.jobs.iter().enumerate() {
-            match all.iter_mut().find(|series| series.job.has_same_runs(job)) {
-                Some(series) => series.positions.push(position),
-                None => all.push(Series {
+    fn group_into_series(&self) -> Vec<Series<'_>> {
+        let mut all_series: Vec<Series<'_>> = Vec::new();
+        for (job_index, job) in self.jobs.iter().enumerate() {
+            match all_series
+                .iter_mut()
+                .find(|series| series.job.has_same_runs(job))
+            {
+                Some(series) => series.job_indices.push(job_index),
+                None => all_series.push(Series {
                     job,
-                    positions: vec![position],
+                    job_indices: vec![job_index],
                     runs: Vec::new(),
                     out_of_order: BTreeMap::new(),
-                    total: None,
-                    is_over: false,
+                    total_runs: None,
+                    is_finished: false,
                 }),
             }
         }
         // Maelstrom runs need the whole machine. Put them last, so that the other runs can overlap.
-        all.sort_by_key(|series| series.job.bench == Bench::Maelstrom);
-        all
+        all_series.sort_by_key(|series| series.job.bench == Bench::Maelstrom);
+        all_series
     }
 }
 
@@ -177,15 +181,15 @@ impl Harness {
 struct Series<'a> {
     job: &'a Job,
     /// The indices in `Harness::jobs` of the jobs that share this series.
-    positions: Vec<usize>,
+    job_indices: Vec<usize>,
     /// The finished runs in seed order. [`Purpose::stops_after`] is applied in this order, so the result does not
     /// depend on the core count.
     runs: Vec<RunResult>,
     /// The runs that finished out of order, by index.
     out_of_order: BTreeMap<usize, RunResult>,
     /// The number of runs, once all have started.
-    total: Option<usize>,
-    is_over: bool,
+    total_runs: Option<usize>,
+    is_finished: bool,
 }
 
 impl Series<'_> {
@@ -194,13 +198,13 @@ impl Series<'_> {
         runs.extend(
             self.out_of_order
                 .values()
-                .filter(|_| !self.is_over)
+                .filter(|_| !self.is_finished)
                 .cloned(),
         );
         SuiteResult {
             skipped: job.skipped.clone(),
-            is_interrupted: !self.is_over && job.skipped.is_none(),
-            is_changed: job.is_changed(),
+            is_interrupted: !self.is_finished && job.skipped.is_none(),
+            is_changed: job.overrides_official_options(),
             settings: Some(job.spec.settings.clone()),
             ..SuiteResult::new(job.suite.clone(), job.bench, runs)
         }
@@ -215,7 +219,7 @@ struct RunCompletion {
 }
 
 /// The state of the scheduler.
-struct Pool<'a> {
+struct Scheduler<'a> {
     harness: &'a Harness,
     series: Vec<Series<'a>>,
     cores: f64,
@@ -224,17 +228,22 @@ struct Pool<'a> {
     receiver: mpsc::Receiver<RunCompletion>,
     bar: ProgressBar,
     estimate: Estimate,
-    finished: &'a mut dyn FnMut(usize, &SuiteResult),
+    on_finished: &'a mut dyn FnMut(usize, &SuiteResult),
 }
 
-impl Pool<'_> {
+impl Scheduler<'_> {
     /// Reports that a run has started. For Maelstrom, also prints the remaining time, even without a terminal.
-    fn announce(&mut self, index: usize, run_index: usize) {
+    fn report_run_start(&mut self, index: usize, run_index: usize) {
         let job = self.series[index].job;
         let mut message = job.suite.name.clone();
         if job.bench == Bench::Maelstrom {
-            let jobs: Vec<&Job> = self.series[index..].iter().map(|it| it.job).collect();
-            let time_left = self.estimate.start(&jobs, run_index, Instant::now());
+            let jobs: Vec<&Job> = self.series[index..]
+                .iter()
+                .map(|series| series.job)
+                .collect();
+            let time_left = self
+                .estimate
+                .record_run_start(&jobs, run_index, Instant::now());
             message = format!("{message}, {time_left}");
             if self.bar.is_hidden() && !self.harness.request.is_quiet {
                 eprint_line(format_args!("Running {message}."));
@@ -244,11 +253,11 @@ impl Pool<'_> {
     }
 
     /// Processes completed runs until `share` cores are free for a new run, or until no runs are active.
-    fn wait_for_room(&mut self, share: f64) {
+    fn wait_for_capacity(&mut self, share: f64) {
         while !self.running.is_empty() {
-            let has_room = self.running.values().sum::<f64>() + share <= self.cores
+            let has_capacity = self.running.values().sum::<f64>() + share <= self.cores
                 && (self.running.len() as u64) < self.harness.request.jobs.unwrap_or(u64::MAX);
-            let completion = if has_room {
+            let completion = if has_capacity {
                 self.receiver.try_recv().ok()
             } else {
                 self.receiver.recv().ok()
@@ -268,38 +277,38 @@ impl Pool<'_> {
                     _ => completion.run_index,
                 };
                 series.out_of_order.insert(run_index, run);
-                self.advance(completion.series);
+                self.advance_series(completion.series);
             }
         }
     }
 
     /// Appends the completed runs of a series in seed order, until [`Purpose::stops_after`] ends the series. When the
     /// series ends, stores its failed runs and reports the result of each job.
-    fn advance(&mut self, index: usize) {
+    fn advance_series(&mut self, index: usize) {
         let series = &mut self.series[index];
-        if series.is_over {
+        if series.is_finished {
             return;
         }
-        while !series.is_over
+        while !series.is_finished
             && let Some(run) = series.out_of_order.remove(&series.runs.len())
         {
-            series.is_over = series.job.purpose.stops_after(&run);
+            series.is_finished = series.job.purpose.stops_after(&run);
             series.runs.push(run);
         }
-        series.is_over |= series.total == Some(series.runs.len());
-        if !series.is_over {
+        series.is_finished |= series.total_runs == Some(series.runs.len());
+        if !series.is_finished {
             return;
         }
         if let Purpose::Search(strategies) = &series.job.purpose {
             strategies.cancel();
         }
-        for &position in &series.positions {
-            let job = &self.harness.jobs[position];
-            for failure in job.purpose.failures_to_store(&series.result(job)) {
-                job.store(&mut series.runs[failure]);
+        for &job_index in &series.job_indices {
+            let job = &self.harness.jobs[job_index];
+            for run_index in job.purpose.failures_to_store(&series.result(job)) {
+                job.store_run(&mut series.runs[run_index]);
             }
             self.bar
-                .suspend(|| (self.finished)(position, &series.result(job)));
+                .suspend(|| (self.on_finished)(job_index, &series.result(job)));
         }
     }
 }

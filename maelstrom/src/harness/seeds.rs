@@ -10,7 +10,7 @@ use crate::spec::{Seeds, TestSpec};
 
 /// The number of seeds to probe. If none of them exercises partitions, the test's options are assumed to make that
 /// impossible, and no seed is skipped. In the official tests, at least one seed in five exercises them.
-const SEEDS_PROBED: u64 = 100;
+const SEEDS_TO_PROBE: u64 = 100;
 
 /// The seeds that this machine runs.
 #[derive(Clone, Debug, PartialEq)]
@@ -25,13 +25,17 @@ pub struct SeedList {
 }
 
 impl SeedList {
-    /// Returns the seeds for a test. If the test specifies no seeds, the number of seeds is `default`. Unless the test
-    /// specifies a range, the seeds start at `first`, which defaults to 1.
+    /// Returns the seeds for a test. If the test specifies no seeds, the number of seeds is `default_count`. Unless the
+    /// test specifies a range, the seeds start at `first_seed`, which defaults to 1.
     ///
     /// # Errors
     ///
     /// Returns an error if the options conflict or `EDDY_SHARD` is malformed.
-    pub fn of(spec: &TestSpec, default: u64, first: Option<u64>) -> Result<SeedList, String> {
+    pub fn of(
+        spec: &TestSpec,
+        default_count: u64,
+        first_seed: Option<u64>,
+    ) -> Result<SeedList, String> {
         let config = &spec.config;
         let (seeds, may_skip) = match (&config.seeds, config.test_count) {
             (Some(seeds), Some(count)) => {
@@ -42,16 +46,16 @@ impl SeedList {
             }
             (Some(seeds @ Seeds::Count(_)), None) => (seeds, !spec.challenges().is_empty()),
             (Some(range), None) => (range, false),
-            (None, count) => (&Seeds::Count(count.unwrap_or(default)), true),
+            (None, count) => (&Seeds::Count(count.unwrap_or(default_count)), true),
         };
-        let probed = || (1..=SEEDS_PROBED).map(|seed| spec.exercises_partitions(Seed(seed)));
+        let probe_seeds = || (1..=SEEDS_TO_PROBE).map(|seed| spec.exercises_partitions(Seed(seed)));
         Ok(SeedList {
-            range: seeds.resolve(first)?,
+            range: seeds.resolve(first_seed)?,
             skips_weak_seeds: may_skip
-                && first.is_none()
+                && first_seed.is_none()
                 && !config.swarm
-                && probed().any(|is_exercised| is_exercised)
-                && probed().any(|is_exercised| !is_exercised),
+                && probe_seeds().any(|is_exercised| is_exercised)
+                && probe_seeds().any(|is_exercised| !is_exercised),
             shard: config
                 .seeds
                 .is_some()
@@ -69,7 +73,7 @@ impl SeedList {
         // command line.
         let is_in_shard = |number| {
             self.shard
-                .is_none_or(|it| it.has_seed(spec.workload.name(), number))
+                .is_none_or(|shard| shard.has_seed(spec.workload.name(), number))
         };
         self.range
             .clone()

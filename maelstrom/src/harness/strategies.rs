@@ -20,7 +20,7 @@ use crate::suite::{Requirements, Strategy};
 
 /// Every seed that is a multiple of this number runs with `--preempt`, as does every seed of the high-load strategy.
 /// Preemption makes a run about twice as slow.
-const SEEDS_PER_PREEMPTED: u64 = 4;
+const PREEMPTION_SEED_INTERVAL: u64 = 4;
 
 /// The tests that a swarm uses to search one program for bugs.
 #[derive(Clone, Debug)]
@@ -30,7 +30,7 @@ pub struct Strategies {
     /// A fault-free control test, which shows whether the cluster can serve requests at all.
     control: TestSpec,
     /// Set when the search is over, to cancel the remaining real-time runs.
-    is_over: Arc<AtomicBool>,
+    is_canceled: Arc<AtomicBool>,
 }
 
 impl Task {
@@ -47,24 +47,24 @@ impl Task {
         workbench: &Workbench,
     ) -> Result<Task> {
         // Some faults exist only in simulation. `Job::new` validates the faults again once the harness is chosen.
-        let simulated = TestConfig {
+        let force_simulation = TestConfig {
             simulate: true,
             ..TestConfig::default()
         };
         let resolve = |config| {
-            simulated
+            force_simulation
                 .clone()
                 .over(self.clone().with(config).config)
                 .resolve(workbench)
                 .map_err(Error::msg)
         };
-        let official = resolve(TestConfig::default())?;
+        let official_spec = resolve(TestConfig::default())?;
         let simulate = overrides.simulate;
         let extra_faults = overrides.nemesis.take().unwrap_or_default();
         let requirements = Requirements {
-            scale: official.workload.scale(),
-            nodes: official.settings.nodes.len(),
-            faults: [official.config.faults(), extra_faults].concat(),
+            scale: official_spec.workload.scale(),
+            nodes: official_spec.settings.nodes.len(),
+            faults: [official_spec.config.faults(), extra_faults].concat(),
             has_partitions,
         };
         let mut rotation = Vec::new();
@@ -89,7 +89,7 @@ impl Task {
         self.purpose = Purpose::Search(Box::new(Strategies {
             rotation,
             control,
-            is_over: Arc::default(),
+            is_canceled: Arc::default(),
         }));
         Ok(self)
     }
@@ -97,7 +97,7 @@ impl Task {
 
 impl Strategies {
     /// Configures all tests for the given harness.
-    pub(super) fn prepare(&mut self, bench: Bench) {
+    pub(super) fn set_harness(&mut self, bench: Bench) {
         let tests = self.rotation.iter_mut().map(|(_, spec)| spec);
         for spec in tests.chain([&mut self.control]) {
             spec.config.simulate = bench == Bench::Simulated;
@@ -106,7 +106,7 @@ impl Strategies {
 
     /// Cancels the remaining real-time runs. Simulated runs finish quickly on their own.
     pub(super) fn cancel(&self) {
-        self.is_over.store(true, Ordering::Relaxed);
+        self.is_canceled.store(true, Ordering::Relaxed);
     }
 
     /// Returns the strategy and the test to run with a seed.
@@ -114,7 +114,7 @@ impl Strategies {
         let rotation_index = seed.0.wrapping_sub(1) % self.rotation.len() as u64;
         let (strategy, mut spec) = self.rotation[rotation_index as usize].clone();
         spec.config.preempt |= spec.config.simulate
-            && (strategy == Strategy::HighLoad || seed.0.is_multiple_of(SEEDS_PER_PREEMPTED));
+            && (strategy == Strategy::HighLoad || seed.0.is_multiple_of(PREEMPTION_SEED_INTERVAL));
         (strategy, spec)
     }
 
@@ -138,7 +138,7 @@ impl Strategies {
             return Ok(result);
         }
         if control.config.simulate {
-            purpose::store(&control, seed, &mut control_run);
+            purpose::replay_and_store(&control, seed, &mut control_run);
         }
         let reason = control_run.explanation.unwrap_or_default();
         let reason = crate::results::first_statement(&reason).unwrap_or_default();
@@ -148,24 +148,24 @@ impl Strategies {
 
     /// Performs one run. A real-time run cannot be replayed later, so it is stored immediately if it reveals a bug.
     fn run(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-        let in_swarm = |result| RunResult {
+        let with_swarm_flag = |result| RunResult {
             may_lack_verdict: spec.config.swarm,
             ..result
         };
         if spec.config.simulate {
-            return run::in_memory(spec, seed).map(in_swarm);
+            return run::run_in_memory(spec, seed).map(with_swarm_flag);
         }
         let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
         let (run, has_stalled) =
-            overload::with_stall_detection(|| plan.in_real_time(self.is_over.clone()));
+            overload::with_stall_detection(|| plan.run_in_real_time(self.is_canceled.clone()));
         let run = run?;
-        let mut result = in_swarm(run::result_of(spec, seed, &run));
+        let mut result = with_swarm_flag(run::result_of(spec, seed, &run));
         result.virtual_time = Duration::ZERO;
         if has_stalled && result.outcome() != Outcome::Passed {
             result.ending = Ending::Overloaded;
         } else if result.flaw().is_some() {
             // Only the first bug is reported, so only its run is stored and becomes `store/latest`.
-            if self.is_over.swap(true, Ordering::Relaxed) {
+            if self.is_canceled.swap(true, Ordering::Relaxed) {
                 return Err(Interrupted.into());
             }
             result.directory = run::store_run(&plan, &run)

@@ -6,13 +6,13 @@ use std::ffi::OsStr;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::console::{conclusion, print, timestamp};
+use super::console::{format_conclusion, print, timestamp};
 use crate::check::Results;
 
 static IS_ENABLED: AtomicBool = AtomicBool::new(false);
 
 /// Returns whether the file name of `program` is `maelstrom`.
-pub fn is_name(program: &OsStr) -> bool {
+pub fn is_maelstrom_name(program: &OsStr) -> bool {
     Path::new(program).file_name() == Some(OsStr::new("maelstrom"))
 }
 
@@ -34,6 +34,6 @@ pub fn log(level: &str, text: &str) {
 }
 
 /// Prints the results map and the verdict, which end the output.
-pub fn conclude(results: &Results) {
-    log("INFO", &conclusion(results));
+pub fn print_conclusion(results: &Results) {
+    log("INFO", &format_conclusion(results));
 }

@@ -24,10 +24,10 @@ use indicatif::ProgressBar;
 use jiff::ZonedDateTime;
 
 /// A history with at least this many entries takes seconds to check and write.
-const LARGE_HISTORY: usize = 200_000;
+const LARGE_HISTORY_ENTRIES: usize = 200_000;
 
 /// Returns the error message for a missing store, with advice.
-pub fn no_store(path: &Path) -> String {
+pub fn missing_store_message(path: &Path) -> String {
     format!(
         "there is no store at {}: `eddy test` creates ./store when it performs a run; run eddy in the \
          directory where you ran the tests, or name the store with --store DIR",
@@ -36,7 +36,7 @@ pub fn no_store(path: &Path) -> String {
 }
 
 /// Returns a warning if `path` is named `latest` or `current` but is no longer a symbolic link.
-pub fn stale_link(path: &Path) -> Option<String> {
+pub fn stale_link_warning(path: &Path) -> Option<String> {
     is_copied_link(path).then(|| {
         let path = path.display();
         format!("{path} is a directory, not a link, so it may not be the newest run; `eddy list` shows the runs")
@@ -44,7 +44,7 @@ pub fn stale_link(path: &Path) -> Option<String> {
 }
 
 /// Returns the end of Maelstrom's log: the results map, and the verdict in the last line.
-pub fn conclusion(results: &Results) -> String {
+pub fn format_conclusion(results: &Results) -> String {
     format!("{results:#}\n\n\n{}", verdict_line(results.verdict()))
 }
 
@@ -60,8 +60,8 @@ pub struct Console {
     shown_second: Option<u64>,
     shows_progress: bool,
     verbosity: Verbosity,
-    operations: usize,
-    failures: usize,
+    operation_count: usize,
+    failure_count: usize,
     faults: Faults,
 }
 
@@ -78,8 +78,8 @@ impl Console {
                 && !as_maelstrom::is_enabled()
                 && io::stderr().is_terminal(),
             verbosity,
-            operations: 0,
-            failures: 0,
+            operation_count: 0,
+            failure_count: 0,
             faults: Faults::default(),
         }
     }
@@ -92,46 +92,46 @@ impl Console {
     /// Reports that the analysis has begun. `entries` is the length of the history.
     pub fn begin_analysis(&mut self, entries: usize) {
         self.info("Analyzing...");
-        self.spin_if_long("Analyzing", entries);
+        self.show_spinner_if_large("Analyzing", entries);
     }
 
     /// Shows a temporary spinner on a terminal while a large run's files are written. Nothing is logged, because the
     /// verdict must remain the last line.
     pub fn begin_writing(&mut self, entries: usize) {
-        self.spin_if_long("Writing the history and the pages of", entries);
+        self.show_spinner_if_large("Writing the history and the pages of", entries);
     }
 
-    fn spin_if_long(&mut self, activity: &str, entries: usize) {
-        if self.shows_progress && entries >= LARGE_HISTORY {
-            self.spin(format!("{activity} {}", counted(entries / 2, "operation")));
+    fn show_spinner_if_large(&mut self, activity: &str, entries: usize) {
+        if self.shows_progress && entries >= LARGE_HISTORY_ENTRIES {
+            self.show_spinner(format!("{activity} {}", counted(entries / 2, "operation")));
         }
     }
 
     /// Shows a spinner for a phase of unknown length.
-    fn spin(&mut self, text: String) {
-        self.clear();
+    fn show_spinner(&mut self, text: String) {
+        self.clear_progress();
         let spinner = self.bar.insert(progress::spinner());
         spinner.set_message(text);
     }
 
     /// Removes the progress bar, so that the verdict can be printed.
-    pub fn clear(&mut self) {
+    pub fn clear_progress(&mut self) {
         self.bar = None;
     }
 
     /// Removes the progress bar and closes the log. Returns an error message if the log could not be written.
     pub fn finish(&mut self) -> Option<String> {
-        self.clear();
+        self.clear_progress();
         let error = self.log.take()?.finish().err()?;
         Some(format!("not written: {error:#}"))
     }
 
     fn emit(&self, level: &str, text: &str, is_shown: bool) {
-        let before = self.logged_bytes.get();
-        self.logged_bytes.set(before + text.len());
-        if !RUN_LOG_BYTES.is_exceeded_by(before + text.len()) {
+        let previous_bytes = self.logged_bytes.get();
+        self.logged_bytes.set(previous_bytes + text.len());
+        if !RUN_LOG_BYTES.is_exceeded_by(previous_bytes + text.len()) {
             self.log(level, text);
-        } else if !RUN_LOG_BYTES.is_exceeded_by(before) {
+        } else if !RUN_LOG_BYTES.is_exceeded_by(previous_bytes) {
             self.log(
                 "WARN",
                 &format!("the log reached its limit of {RUN_LOG_BYTES}; only the results follow"),
@@ -147,8 +147,8 @@ impl Console {
     }
 
     /// Ends the log as Maelstrom does, with the results and then the verdict on the last line.
-    pub fn conclude(&mut self, results: &Results) {
-        self.log("INFO", &conclusion(results));
+    pub fn log_conclusion(&mut self, results: &Results) {
+        self.log("INFO", &format_conclusion(results));
     }
 
     /// Writes a line to the log only.
@@ -158,16 +158,19 @@ impl Console {
         }
     }
 
-    fn message(&self, elapsed: Duration, total: Duration) -> String {
+    fn progress_message(&self, elapsed: Duration, total: Duration) -> String {
         let counts = format!(
             "{}, {} not ok",
-            counted(self.operations, "operation"),
-            self.failures
+            counted(self.operation_count, "operation"),
+            self.failure_count
         );
         if elapsed + Duration::from_secs(1) >= total {
             return format!("{counts}, waiting for the last ones");
         }
-        format!("{counts}, {}", escaped(&in_force(&self.faults)))
+        format!(
+            "{counts}, {}",
+            escaped(&describe_active_faults(&self.faults))
+        )
     }
 }
 
@@ -185,8 +188,8 @@ impl Observer for Console {
             self.info(&line);
         }
         match (operation.is_client(), operation.kind) {
-            (true, Kind::Invoke) => self.operations += 1,
-            (true, Kind::Fail | Kind::Info) => self.failures += 1,
+            (true, Kind::Invoke) => self.operation_count += 1,
+            (true, Kind::Fail | Kind::Info) => self.failure_count += 1,
             (true, Kind::Ok) => {}
             (false, _) => self.faults.see(operation),
         }
@@ -196,7 +199,7 @@ impl Observer for Console {
         self.info(text);
         // Switch to a spinner, because the main phase is over and the later phases have no known length.
         if self.bar.is_some() {
-            self.spin(text.to_owned());
+            self.show_spinner(text.to_owned());
         }
     }
 
@@ -211,7 +214,7 @@ impl Observer for Console {
             return;
         }
         self.shown_second = second;
-        let message = self.message(elapsed, total);
+        let message = self.progress_message(elapsed, total);
         let bar = self
             .bar
             .get_or_insert_with(|| progress::bar(total.as_secs(), "s", false));
@@ -221,11 +224,12 @@ impl Observer for Console {
 }
 
 /// Returns a short description of the active faults.
-fn in_force(faults: &Faults) -> String {
+fn describe_active_faults(faults: &Faults) -> String {
     let mut names: Vec<&str> = faults.in_force().map(|fault| &*fault.name).collect();
     names.dedup();
-    match names.is_empty() {
-        true => "no fault".to_owned(),
-        false => format!("faults: {}", names.join(", ")),
+    if names.is_empty() {
+        "no fault".to_owned()
+    } else {
+        format!("faults: {}", names.join(", "))
     }
 }

@@ -29,7 +29,7 @@ pub struct Finished {
     /// The result of the recovery check, if there is one.
     pub recovery: Option<Recovery>,
     /// An error message for each file that could not be written.
-    pub unwritten: Vec<String>,
+    pub write_errors: Vec<String>,
     /// The directory of the run.
     pub directory: PathBuf,
     /// Whether the user ended the run early. If so, the verdict is unknown unless the partial history proves an
@@ -62,10 +62,10 @@ impl Finished {
     }
 
     /// Writes the results.
-    fn write(&mut self, directory: &RunDirectory) {
+    fn write_results(&mut self, directory: &RunDirectory) {
         let json = self.to_json();
-        let missing = directory.write_results(&self.results, &json);
-        self.unwritten.extend(missing);
+        let write_errors = directory.write_results(&self.results, &json);
+        self.write_errors.extend(write_errors);
     }
 }
 
@@ -89,7 +89,7 @@ impl CheckedRun {
 
     /// Replays a simulated run with modified faults to identify the cause of its anomaly. Does nothing if the run
     /// turned out to be nondeterministic.
-    pub fn test_cause(&mut self, replay: Replay<'_>) {
+    pub fn find_cause_by_replay(&mut self, replay: Replay<'_>) {
         let Finished {
             results,
             history,
@@ -116,7 +116,7 @@ impl CheckedRun {
 
     /// If the run is not valid, searches its messages for the cause. Then writes the files that scripts expect as soon
     /// as the verdict is printed: the results, the log and the `latest` links.
-    pub fn explain(&mut self) {
+    pub fn explain_and_write_results(&mut self) {
         let skips_messages = self.skips_messages();
         let CheckedRun {
             finished,
@@ -131,22 +131,22 @@ impl CheckedRun {
                 ..RunSummary::of(&finished.record, &finished.history)
             };
             let results = Some(&mut finished.results);
-            let (found, warnings) = report::explain(directory.path(), &summary, results);
-            *messages = found;
-            finished.unwritten.extend(warnings);
+            let (message_table, warnings) = report::explain(directory.path(), &summary, results);
+            *messages = message_table;
+            finished.write_errors.extend(warnings);
         }
         report::attach_reports(&mut finished.results, None, None, None);
         let console = &mut self.console;
         self.interrupts.run_uninterrupted(|| {
-            finished.write(directory);
+            finished.write_results(directory);
             let page = directory.file("index.html");
             console.log(
                 "INFO",
                 &format!("Analysis complete: see {}", page.display()),
             );
-            console.conclude(&finished.results);
-            finished.unwritten.extend(console.finish());
-            finished.unwritten.extend(directory.link_latest());
+            console.log_conclusion(&finished.results);
+            finished.write_errors.extend(console.finish());
+            finished.write_errors.extend(directory.link_latest());
         });
     }
 
@@ -175,11 +175,11 @@ impl CheckedRun {
             warnings: &finished.warnings,
             ..RunSummary::of(&finished.record, history)
         };
-        let mut histories = vec!["history.txt"];
-        histories.extend((!directory.omits_json_history()).then_some("history.jsonl"));
-        let missing = thread::scope(|scope| {
-            let writing = scope.spawn(|| directory.write_history(history));
-            let (messages, mut missing) = match messages {
+        let mut history_files = vec!["history.txt"];
+        history_files.extend((!directory.omits_json_history()).then_some("history.jsonl"));
+        let write_errors = thread::scope(|scope| {
+            let history_writer = scope.spawn(|| directory.write_history(history));
+            let (messages, mut write_errors) = match messages {
                 Some(_) => (messages, Vec::new()),
                 None if skips_messages => {
                     let path = directory.path().display();
@@ -190,20 +190,24 @@ impl CheckedRun {
                 }
                 None => report::explain(directory.path(), &summary, None),
             };
-            missing.extend(report::draw(
+            write_errors.extend(report::draw(
                 directory.path(),
                 &summary,
                 messages.as_ref(),
                 Some(results),
-                &histories,
+                &history_files,
             ));
-            missing.extend(writing.join().expect("writing a history does not panic"));
-            missing
+            write_errors.extend(
+                history_writer
+                    .join()
+                    .expect("writing a history does not panic"),
+            );
+            write_errors
         });
-        finished.unwritten.extend(missing);
+        finished.write_errors.extend(write_errors);
         finished.has_pending_pages = false;
-        interrupts.run_uninterrupted(|| finished.write(&directory));
-        console.clear();
+        interrupts.run_uninterrupted(|| finished.write_results(&directory));
+        console.clear_progress();
         finished
     }
 }

@@ -17,8 +17,9 @@ const STORE: &str = "store";
 /// The store size, in bytes, above which a notice is printed.
 const LARGE_STORE_BYTES: u64 = 1_000_000_000;
 
-/// The directories of the runs that this process has created since the last call of [`OwnRuns::replace`]. The list is
-/// global because a test stores runs from many threads and code paths, such as replaying and shrinking.
+/// The directories of the runs that this process has created since the last call of
+/// [`PreviousRuns::delete_if_superseded`]. The list is global because a test stores runs from many threads and code
+/// paths, such as replaying and shrinking.
 static NEW_RUNS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
 /// Whether a run was added since the store was last measured.
@@ -34,12 +35,12 @@ static IS_NOTICE_PRINTED: AtomicBool = AtomicBool::new(false);
 /// Returns the same errors as [`RunDirectory::create`].
 pub fn create_run(workload: &str) -> Result<RunDirectory> {
     let directory = RunDirectory::create(Path::new(STORE), workload)?;
-    note_run(directory.path());
+    register_run(directory.path());
     Ok(directory)
 }
 
 /// Records that this process added the run in `directory` to the store. `--watch` may delete it later.
-pub fn note_run(directory: &Path) {
+pub fn register_run(directory: &Path) {
     let mut new_runs = NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner);
     new_runs.push(directory.to_owned());
     HAS_GROWN.store(true, Ordering::Relaxed);
@@ -47,17 +48,18 @@ pub fn note_run(directory: &Path) {
 
 /// The directories of the runs that the previous `--watch` iteration stored.
 #[derive(Default)]
-pub struct OwnRuns(Vec<PathBuf>);
+pub struct PreviousRuns(Vec<PathBuf>);
 
-impl OwnRuns {
+impl PreviousRuns {
     /// If this process has stored new runs since the last call, deletes the previous runs and tracks the new runs
     /// instead.
-    pub fn replace(&mut self) {
-        let newer = std::mem::take(&mut *NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner));
-        if newer.is_empty() {
+    pub fn delete_if_superseded(&mut self) {
+        let new_runs =
+            std::mem::take(&mut *NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner));
+        if new_runs.is_empty() {
             return;
         }
-        for run in std::mem::replace(&mut self.0, newer) {
+        for run in std::mem::replace(&mut self.0, new_runs) {
             if let Err(error) = fs::remove_dir_all(&run)
                 && error.kind() != ErrorKind::NotFound
             {
@@ -71,11 +73,11 @@ impl OwnRuns {
 }
 
 /// Prints a notice if this process has added a run and the store exceeds 1 GB. The notice is printed at most once.
-pub fn mention_large_store() {
+pub fn warn_if_store_is_large() {
     if IS_NOTICE_PRINTED.load(Ordering::Relaxed) || !HAS_GROWN.swap(false, Ordering::Relaxed) {
         return;
     }
-    let bytes = size(Path::new(STORE));
+    let bytes = directory_size(Path::new(STORE));
     if bytes > LARGE_STORE_BYTES {
         IS_NOTICE_PRINTED.store(true, Ordering::Relaxed);
         eprint_line(format_args!(
@@ -87,11 +89,11 @@ pub fn mention_large_store() {
 }
 
 /// Returns the total size of the files below a directory. Links and unreadable entries are skipped.
-fn size(directory: &Path) -> u64 {
+fn directory_size(directory: &Path) -> u64 {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries
         .map(|entry| match entry.metadata() {
-            Ok(entry_metadata) if entry_metadata.is_dir() => size(&entry.path()),
+            Ok(entry_metadata) if entry_metadata.is_dir() => directory_size(&entry.path()),
             Ok(entry_metadata) => entry_metadata.len(),
             Err(_) => 0,
         })

@@ -20,6 +20,8 @@ pub use finished::{CheckedRun, Finished};
 pub use perform::{Crashed, LiveSession, perform, run_and_check};
 pub use real_time_check::fails_only_in_simulation;
 pub use replay::WHY_REPLAYS_DIFFER;
-pub use result::{failed_run, in_memory, in_memory_with_replay, result_of, store_run, stored};
+pub use result::{
+    failed_run, result_of, run_and_store, run_in_memory, run_in_memory_with_replay, store_run,
+};
 pub use shown::run_and_print;
 pub use summary::{Summary, bug_line, verdict_line};

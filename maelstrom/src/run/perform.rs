@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 
 use super::recorder::{Recorder, SCHEDULE_FILE, record_write_error};
-use super::replay::note_replay;
+use super::replay::verify_stored_replay;
 use super::{CheckedRun, Finished, housekeeping, unchecked};
 use crate::check::{self, Results, Verdict};
 use crate::live::Live;
@@ -67,7 +67,7 @@ pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<Fini
 }
 
 /// Performs one run, optionally with live viewers, and checks it. On return, the store contains the verdict, the
-/// operations and the messages. A failure to write a file does not affect the verdict; see [`Finished::unwritten`].
+/// operations and the messages. A failure to write a file does not affect the verdict; see [`Finished::write_errors`].
 ///
 /// Ctrl-C and SIGTERM end the run, and the history so far is checked. The first signal does not stop the analysis. A
 /// second signal ends this process and prints an unknown verdict in the `output` format.
@@ -104,25 +104,25 @@ pub fn run_and_check(
     if let Some((_, resume_command)) = session.iter().find_map(|session| session.prefix.as_ref()) {
         record.command = Some(resume_command.clone());
     }
-    let mut unwritten = Vec::new();
-    record_write_error(&mut unwritten, directory.begin(&record));
-    unchecked::prepare(&interrupts, &directory, &record, true, output);
+    let mut write_errors = Vec::new();
+    record_write_error(&mut write_errors, directory.begin(&record));
+    unchecked::install_exit_hook(&interrupts, &directory, &record, true, output);
     let reporter = session
         .as_ref()
         .map(|session| session.live.reporter.clone());
-    let mut recorder = Recorder::create(&directory, spec, verbosity, reporter, &mut unwritten);
+    let mut recorder = Recorder::create(&directory, spec, verbosity, reporter, &mut write_errors);
     recorder.console.info(&record.description);
-    let launching = format!("launching {}", record.program.join(" "));
-    recorder.console.info(&launching);
+    let launch_message = format!("launching {}", record.program.join(" "));
+    recorder.console.info(&launch_message);
     let outcome = run_cluster(&run, command, &directory, session, &mut recorder);
-    let mut console = recorder.finish(&mut unwritten);
+    let mut console = recorder.finish(&mut write_errors);
     let mut outcome = outcome.inspect_err(|error| {
         // Ignore a write failure, because the run's error is printed anyway.
         let _ = directory.write_failure(&format!("{error:#}"));
     })?;
     if directory.omits_json_history() {
         let path = directory.path().display();
-        unwritten.push(format!(
+        write_errors.push(format!(
             "the history is too large to be stored as history.jsonl too; print it with: eddy export history {path}"
         ));
     }
@@ -130,21 +130,22 @@ pub fn run_and_check(
     let is_interrupted = failure
         .as_ref()
         .is_some_and(|error| error.is::<Interrupted>());
-    console.info(match is_interrupted {
-        true => "Interrupted; checking the history so far",
-        false => "Run complete",
+    console.info(if is_interrupted {
+        "Interrupted; checking the history so far"
+    } else {
+        "Run complete"
     });
     if let Some(failure) = failure.filter(|_| !is_interrupted) {
         let has_crashed = !is_fatal_to_all_runs(&failure);
         let is_replayable = has_crashed && spec.config.is_simulated();
         if is_replayable {
-            note_replay(spec, seed, &directory, &mut console);
+            verify_stored_replay(spec, seed, &directory, &mut console);
         }
-        unwritten.extend(directory.write_history(&outcome.history));
-        for problem in unwritten {
+        write_errors.extend(directory.write_history(&outcome.history));
+        for problem in write_errors {
             console.warning(&problem);
         }
-        write_aborted(&directory, &record, &outcome, &failure);
+        write_aborted_run_files(&directory, &record, &outcome, &failure);
         let failure = if has_crashed {
             anyhow::Error::new(Crashed {
                 cause: format!("{failure:#}"),
@@ -158,18 +159,18 @@ pub fn run_and_check(
         let _ = console.finish();
         return Err(failure);
     }
-    unchecked::prepare(&interrupts, &directory, &record, is_interrupted, output);
+    unchecked::install_exit_hook(&interrupts, &directory, &record, is_interrupted, output);
     if is_interrupted {
         // Store an unknown verdict now, because after an interrupt the user may kill the process before the checkers
         // finish.
-        unchecked::write(&directory, &record, true);
+        unchecked::write_unknown_verdict(&directory, &record, true);
     }
     console.begin_analysis(outcome.history.len());
     let results = check_history(&run, &outcome, is_interrupted);
     if spec.config.is_simulated() && !is_interrupted && results.verdict() != Verdict::Valid {
         outcome
             .warnings
-            .extend(note_replay(spec, seed, &directory, &mut console));
+            .extend(verify_stored_replay(spec, seed, &directory, &mut console));
     }
     let finished = Finished {
         results,
@@ -177,13 +178,13 @@ pub fn run_and_check(
         record,
         warnings: outcome.warnings,
         recovery: outcome.recovery.ok(),
-        unwritten,
+        write_errors,
         directory: directory.path().to_owned(),
         is_interrupted,
         denies_warnings: spec.config.deny_warnings,
         has_pending_pages: true,
     };
-    let mut checked = CheckedRun {
+    let mut checked_run = CheckedRun {
         finished,
         directory,
         journal: outcome.journal,
@@ -192,14 +193,14 @@ pub fn run_and_check(
         console,
     };
     if spec.config.is_simulated() {
-        checked.test_cause(&|intervention| {
-            let replay = run.for_replay();
+        checked_run.find_cause_by_replay(&|intervention| {
+            let replay = run.replay_plan();
             replay.faults.borrow_mut().intervene(intervention);
             run.simulate(replay).ok()?.into_checked_history()
         });
     }
-    checked.explain();
-    Ok(checked)
+    checked_run.explain_and_write_results();
+    Ok(checked_run)
 }
 
 /// Checks the recorded history of a run.
@@ -231,7 +232,7 @@ fn run_cluster(
         message_log: recorder.messages.take(),
         log_sent: config.log_net_send,
         log_received: config.log_net_recv,
-        ..run.for_runner()
+        ..run.runner_plan()
     };
     if config.is_simulated() {
         let mut host = SupervisedHost::new(command, nodes, Some(&log_dir), run.seed_of_nodes())?
@@ -253,7 +254,7 @@ fn run_cluster(
 }
 
 /// Writes the remaining files of a run that aborted.
-fn write_aborted(
+fn write_aborted_run_files(
     directory: &RunDirectory,
     record: &RunRecord,
     outcome: &Outcome,

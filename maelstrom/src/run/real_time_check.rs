@@ -28,7 +28,7 @@ pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult)
         Ending::Checked(_) if has_stalled => "stalls",
         _ => return None,
     };
-    let short_test = shortened(spec)?;
+    let short_test = shortened_test(spec)?;
     let fails_in_simulation = |seed| {
         short_test
             .simulate(seed)
@@ -42,9 +42,12 @@ pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult)
     }
     let run = RunPlan::new(&short_test, seed)
         .ok()?
-        .in_real_time(Arc::default())
+        .run_in_real_time(Arc::default())
         .ok()?;
-    let has_bug = run.warnings().iter().any(|it| it.kind.proves_bug());
+    let has_bug = run
+        .warnings()
+        .iter()
+        .any(|warning| warning.kind.proves_bug());
     (!crashes_or_stalls(&run) && run.verdict() != Verdict::Invalid && !has_bug).then(|| {
         format!(
             "The run {symptom} in simulation, but a real-time check of {} s passed, so the simulator may be the cause.",
@@ -54,7 +57,7 @@ pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult)
 }
 
 /// Returns a shortened test, or `None` if the test cannot run in real time.
-fn shortened(spec: &TestSpec) -> Option<TestSpec> {
+fn shortened_test(spec: &TestSpec) -> Option<TestSpec> {
     let config = &spec.config;
     let is_simulated_only = |name: &String| {
         spec.faults
@@ -70,13 +73,13 @@ fn shortened(spec: &TestSpec) -> Option<TestSpec> {
     }
     let mut short_test = spec.clone();
     short_test.settings.time_limit = spec.settings.time_limit.min(TIME_LIMIT);
-    let share = short_test
+    let time_fraction = short_test
         .settings
         .time_limit
         .div_duration_f64(spec.settings.time_limit);
     short_test.message_limit = spec
         .message_limit
-        .map(|limit| (share * limit as f64) as u64);
+        .map(|limit| (time_fraction * limit as f64) as u64);
     Some(short_test)
 }
 
@@ -86,6 +89,6 @@ fn crashes_or_stalls(run: &Run) -> bool {
         None => run
             .warnings()
             .iter()
-            .any(|it| it.kind == WarningKind::SilentNode),
+            .any(|warning| warning.kind == WarningKind::SilentNode),
     }
 }

@@ -19,14 +19,14 @@ use eddy_bench::trace::{LogLine, NodeState, StateReport};
 /// The file in a run's directory that records the timed commands, such as the faults that a live viewer injects.
 pub const SCHEDULE_FILE: &str = "schedule.jsonl";
 
-/// Adds a message to `unwritten` if writing a file failed.
-pub fn record_write_error(unwritten: &mut Vec<String>, written: Result<()>) {
-    unwritten.extend(written.err().map(|error| format!("not written: {error:#}")));
+/// Adds a message to `write_errors` if writing a file failed.
+pub fn record_write_error(write_errors: &mut Vec<String>, result: Result<()>) {
+    write_errors.extend(result.err().map(|error| format!("not written: {error:#}")));
 }
 
-/// Returns the file if it was created. Otherwise, adds the error to `unwritten` and returns `None`.
-fn created_or_reported<T>(unwritten: &mut Vec<String>, file: Result<T>) -> Option<T> {
-    file.map_err(|error| record_write_error(unwritten, Err(error)))
+/// Returns the file if it was created. Otherwise, adds the error to `write_errors` and returns `None`.
+fn ok_or_record_error<T>(write_errors: &mut Vec<String>, file: Result<T>) -> Option<T> {
+    file.map_err(|error| record_write_error(write_errors, Err(error)))
         .ok()
 }
 
@@ -56,7 +56,7 @@ impl Recorder {
         spec: &TestSpec,
         verbosity: Verbosity,
         reporter: Option<Reporter>,
-        unwritten: &mut Vec<String>,
+        write_errors: &mut Vec<String>,
     ) -> Recorder {
         let messages = directory.file(MESSAGES_FILE);
         let messages = File::create(&messages)
@@ -72,12 +72,12 @@ impl Recorder {
                 |command: &ScheduledCommand, line: &mut String| line.push_str(&command.to_line()),
             )
         });
-        let log = created_or_reported(unwritten, directory.log_stream());
+        let log = ok_or_record_error(write_errors, directory.log_stream());
         Recorder {
             console: Console::new(log, verbosity),
-            history: created_or_reported(unwritten, directory.history_stream()),
-            messages: created_or_reported(unwritten, messages),
-            commands: commands.and_then(|file| created_or_reported(unwritten, file)),
+            history: ok_or_record_error(write_errors, directory.history_stream()),
+            messages: ok_or_record_error(write_errors, messages),
+            commands: commands.and_then(|file| ok_or_record_error(write_errors, file)),
             directory: directory.path().to_owned(),
             states: None,
             node_log: None,
@@ -92,15 +92,15 @@ impl Recorder {
     }
 
     /// Closes the files, and returns the console.
-    pub fn finish(self, unwritten: &mut Vec<String>) -> Console {
-        let written = [
+    pub fn finish(self, write_errors: &mut Vec<String>) -> Console {
+        let results = [
             self.history.map(LineStream::finish),
             self.commands.map(LineStream::finish),
             self.states.map(|states| states?.finish()),
             self.node_log.map(|lines| lines?.finish()),
         ];
-        for written in written.into_iter().flatten() {
-            record_write_error(unwritten, written);
+        for result in results.into_iter().flatten() {
+            record_write_error(write_errors, result);
         }
         self.console
     }
@@ -130,16 +130,16 @@ impl Observer for Recorder {
 
     fn state_report(&mut self, report: StateReport) {
         let directory = &self.directory;
-        let stream = || RunDirectory::open(directory).state_stream();
-        if let Ok(states) = self.states.get_or_insert_with(stream) {
+        let open_stream = || RunDirectory::open(directory).state_stream();
+        if let Ok(states) = self.states.get_or_insert_with(open_stream) {
             states.push(report);
         }
     }
 
     fn log_line(&mut self, line: &LogLine) {
         let directory = &self.directory;
-        let stream = || RunDirectory::open(directory).node_log_stream();
-        if let Ok(lines) = self.node_log.get_or_insert_with(stream) {
+        let open_stream = || RunDirectory::open(directory).node_log_stream();
+        if let Ok(lines) = self.node_log.get_or_insert_with(open_stream) {
             lines.push(line.clone());
         }
     }

@@ -20,28 +20,32 @@ pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the 
 /// # Errors
 ///
 /// Returns an error if [`TestSpec::simulate`] fails, or if `messages` is malformed.
-pub fn check_replay(spec: &TestSpec, seed: Seed, messages: &[u8]) -> Result<Option<String>> {
+pub fn find_replay_difference(
+    spec: &TestSpec,
+    seed: Seed,
+    messages: &[u8],
+) -> Result<Option<String>> {
     let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
-    let replay = plan.simulate(plan.for_replay())?;
-    let replayed = replay
+    let replay = plan.simulate(plan.replay_plan())?;
+    let replayed_messages = replay
         .message_log()
         .expect("a simulated run logs its messages");
-    first_differing_message(messages, &replayed)
+    first_differing_message(messages, &replayed_messages)
 }
 
 /// Replays a stored run. If the replay differs or fails, prints a warning and also returns it, so that the caller can
 /// add it to the results.
-pub fn note_replay(
+pub fn verify_stored_replay(
     spec: &TestSpec,
     seed: Seed,
-    stored: &RunDirectory,
+    directory: &RunDirectory,
     console: &mut Console,
 ) -> Option<Warning> {
     console.info("Replaying the seed, to check that it gives the same messages");
-    let difference = std::fs::read(stored.file(MESSAGES_FILE))
+    let difference = std::fs::read(directory.file(MESSAGES_FILE))
         .map_err(anyhow::Error::from)
-        .and_then(|messages| check_replay(spec, seed, &messages));
-    let first = match difference {
+        .and_then(|messages| find_replay_difference(spec, seed, &messages));
+    let description = match difference {
         Ok(difference) => {
             let difference = difference?;
             console.warning(&format!(
@@ -56,15 +60,15 @@ pub fn note_replay(
             problem
         }
     };
-    Some(replay_differs(first))
+    Some(replay_differs_warning(description))
 }
 
-/// Returns the warning for a replay whose first difference is `first`.
-pub fn replay_differs(first: String) -> Warning {
+/// Returns the warning for a replay whose first difference is `difference`.
+pub fn replay_differs_warning(difference: String) -> Warning {
     Warning {
         kind: WarningKind::ReplayDiffers,
         node: None,
         count: 1,
-        first,
+        first: difference,
     }
 }

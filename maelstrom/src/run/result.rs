@@ -6,8 +6,8 @@ use anyhow::Result;
 use eddy_bench::host::{CannotSimulate, Command, Interrupted};
 use eddy_bench::stderr::eprint_line;
 
-use super::replay::{check_replay, replay_differs};
-use super::warnings::by_kind;
+use super::replay::{find_replay_difference, replay_differs_warning};
+use super::warnings::summarize_by_kind;
 use super::{Crashed, Finished, perform};
 use crate::check::{Results, Verdict};
 use crate::history::History;
@@ -22,9 +22,9 @@ use crate::spec::{RunPlan, TestSpec, Verbosity, command_line, record};
 /// # Errors
 ///
 /// Returns the same errors as [`perform`]. [`failed_run`] converts them to a result.
-pub fn stored(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let finished = perform(spec, seed, Verbosity::Quiet)?;
-    for problem in &finished.unwritten {
+    for problem in &finished.write_errors {
         eprint_line(format_args!("{}: {problem}", finished.directory.display()));
     }
     if finished.is_interrupted {
@@ -38,21 +38,24 @@ pub fn stored(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 /// # Errors
 ///
 /// Returns the same errors as [`TestSpec::simulate`].
-pub fn in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     Ok(result_of(spec, seed, &spec.simulate(seed)?))
 }
 
-/// Simulates a run as [`in_memory`] does. A failed run is then replayed, and a warning is added if the replay differs.
+/// Simulates a run as [`run_in_memory`] does. A failed run is then replayed, and a warning is added if the replay
+/// differs.
 ///
 /// # Errors
 ///
 /// Returns the same errors as [`TestSpec::simulate`].
-pub fn in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate(seed)?;
     let mut result = result_of(spec, seed, &run);
     if let Some(messages) = run.message_log().filter(|_| result.has_failed()) {
-        let difference = check_replay(spec, seed, &messages)?;
-        result.warnings.extend(difference.map(replay_differs));
+        let difference = find_replay_difference(spec, seed, &messages)?;
+        result
+            .warnings
+            .extend(difference.map(replay_differs_warning));
     }
     Ok(result)
 }
@@ -60,9 +63,9 @@ pub fn in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 /// Returns the result of a run that ended with an error instead of a verdict. The error is attributed to the node
 /// program only if a node crashed or the program cannot be executed.
 pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
-    let crashed = error.downcast_ref::<Crashed>();
-    let cause = crashed.map_or_else(|| format!("{error:#}"), |crashed| crashed.cause.clone());
-    let ending = if crashed.is_some() || Command::new(spec.config.program(), Vec::new()).is_err() {
+    let crash = error.downcast_ref::<Crashed>();
+    let cause = crash.map_or_else(|| format!("{error:#}"), |crash| crash.cause.clone());
+    let ending = if crash.is_some() || Command::new(spec.config.program(), Vec::new()).is_err() {
         Ending::Aborted
     } else if error.is::<CannotSimulate>() {
         Ending::NotSimulated
@@ -73,7 +76,7 @@ pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResu
         seed: Some(seed.0),
         ending,
         replay: Some(command_line(spec, seed)),
-        directory: crashed.map(|crashed| crashed.directory.clone()),
+        directory: crash.map(|crash| crash.directory.clone()),
         ..RunResult::aborted(cause)
     }
 }
@@ -86,7 +89,7 @@ impl Finished {
             replay: self.record.command.clone(),
             directory: Some(self.directory.clone()),
             recovery: self.recovery.clone(),
-            ..checked(
+            ..result_from_checkers(
                 &self.results,
                 &self.history,
                 &self.warnings,
@@ -120,7 +123,7 @@ pub fn result_of(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
         if results.verdict() != Verdict::Valid {
             results.explain(run.history(), Some(&run.message_table()));
         }
-        checked(
+        result_from_checkers(
             &results,
             run.history(),
             run.warnings(),
@@ -137,13 +140,13 @@ pub fn result_of(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
     }
 }
 
-fn checked(
+fn result_from_checkers(
     results: &Results,
     history: &History,
     warnings: &[Warning],
     denies_warnings: bool,
 ) -> RunResult {
-    let lines = [by_kind(warnings), results.remarks()].concat();
+    let lines = [summarize_by_kind(warnings), results.remarks()].concat();
     let is_denied = denies_warnings && results.verdict() == Verdict::Valid && !lines.is_empty();
     let edn = results.to_edn();
     RunResult {

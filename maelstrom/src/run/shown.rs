@@ -4,7 +4,7 @@ use anyhow::Result;
 use eddy_bench::host::Interrupts;
 use eddy_bench::stderr::eprint_line;
 
-use super::changed_program::variation_that_still_fails;
+use super::changed_program::find_failing_variation;
 use super::console::print;
 use super::{
     CheckedRun, Crashed, Finished, failed_run, fails_only_in_simulation, housekeeping,
@@ -27,24 +27,25 @@ pub fn run_and_print(
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<RunResult> {
-    let variation = variation_that_still_fails(spec, seed)?;
+    let variation = find_failing_variation(spec, seed)?;
     let spec = variation.as_ref().unwrap_or(spec);
-    let checked = match run_and_check(spec, seed, reporting.verbosity(), reporting.output(), None) {
-        Err(crash) if crash.is::<Crashed>() => {
-            eprint_line(format_args!("eddy: {crash:#}"));
-            let result = failed_run(spec, seed, &crash);
-            mention_simulator(spec, seed, &result);
-            if reporting.shrink && spec.config.is_simulated() {
-                shrink::by_replay(spec, seed, reporting)?;
+    let checked_run =
+        match run_and_check(spec, seed, reporting.verbosity(), reporting.output(), None) {
+            Err(crash) if crash.is::<Crashed>() => {
+                eprint_line(format_args!("eddy: {crash:#}"));
+                let result = failed_run(spec, seed, &crash);
+                warn_if_simulator_is_at_fault(spec, seed, &result);
+                if reporting.shrink && spec.config.is_simulated() {
+                    shrink::shrink_simulated(spec, seed, reporting)?;
+                }
+                return Ok(result);
             }
-            return Ok(result);
-        }
-        checked => checked?,
-    };
-    mention_simulator(spec, seed, &checked.finished().to_result());
+            checked_run => checked_run?,
+        };
+    warn_if_simulator_is_at_fault(spec, seed, &checked_run.finished().to_result());
     // Print this notice first, because the verdict must be the last line.
-    housekeeping::mention_large_store();
-    let finished = conclude(spec, seed, checked, reporting, workbench)?;
+    housekeeping::warn_if_store_is_large();
+    let finished = finish_run(spec, seed, checked_run, reporting, workbench)?;
     let mut result = finished.to_result();
     if let Some(warnings) = &result.denied_warnings {
         eprint_line(format_args!(
@@ -58,7 +59,7 @@ pub fn run_and_print(
 }
 
 /// Prints a notice if a run crashed or stalled only because it was simulated.
-fn mention_simulator(spec: &TestSpec, seed: Seed, result: &RunResult) {
+fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult) {
     if spec.config.is_simulated()
         && let Some(caveat) = fails_only_in_simulation(spec, seed, result)
     {
@@ -69,25 +70,26 @@ fn mention_simulator(spec: &TestSpec, seed: Seed, result: &RunResult) {
 }
 
 /// Writes the files of a run and prints its results. With `--shrink`, prints the smallest failing run instead.
-fn conclude(
+fn finish_run(
     spec: &TestSpec,
     seed: Seed,
-    checked: CheckedRun,
+    checked_run: CheckedRun,
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<Finished> {
     let output = reporting.output();
-    let is_invalid = checked.finished().results.verdict() == Verdict::Invalid;
+    let is_invalid = checked_run.finished().results.verdict() == Verdict::Invalid;
     if !(reporting.shrink && is_invalid) || Interrupts::watch()?.arrived() {
-        return Ok(checked.print_and_write_files(output));
+        return Ok(checked_run.print_and_write_files(output));
     }
-    let finished = checked.write_files();
+    let finished = checked_run.write_files();
     let directory = finished.directory.display();
     print(&format!("The run is invalid. Its files are in {directory}"));
     if !spec.config.is_simulated() {
-        let smallest = shrink::by_trials(spec, seed, &finished, reporting.shrink_for, workbench);
+        let smallest =
+            shrink::shrink_real_time(spec, seed, &finished, reporting.shrink_for, workbench);
         smallest.as_ref().unwrap_or(&finished).print(output);
-    } else if !shrink::by_replay(spec, seed, reporting)? {
+    } else if !shrink::shrink_simulated(spec, seed, reporting)? {
         finished.print(output);
     }
     Ok(finished)

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::as_maelstrom;
 use super::console::print;
-use super::warnings::by_kind;
+use super::warnings::summarize_by_kind;
 use super::{CheckedRun, Finished};
 use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
@@ -23,7 +23,7 @@ const LINES_MAX: usize = 25;
 const LINE_CHARS_MAX: usize = 600;
 
 /// The prefix of the line that reports a bug if the verdict does not reflect that bug.
-const NOT_SOLVED: &str = "NOT SOLVED";
+const NOT_SOLVED_PREFIX: &str = "NOT SOLVED";
 
 /// The maximum number of adversary moves (faults that the adversary injected) in a summary. The report page has all of
 /// them.
@@ -54,7 +54,7 @@ impl Finished {
             run: &RunSummary::of(&self.record, &self.history),
             results: &self.results,
             warnings: &self.warnings,
-            problems: &self.unwritten,
+            problems: &self.write_errors,
             page: self.page(),
             directory: Some(&self.directory),
         };
@@ -72,9 +72,9 @@ impl CheckedRun {
             return finished;
         }
         self.finished().print(output);
-        let already_printed = self.finished().unwritten.len();
+        let printed_error_count = self.finished().write_errors.len();
         let finished = self.write_files();
-        for problem in &finished.unwritten[already_printed..] {
+        for problem in &finished.write_errors[printed_error_count..] {
             print(&format!("warning: {problem}"));
         }
         finished
@@ -94,7 +94,7 @@ impl Summary<'_> {
                 let mut lines = self.lines();
                 lines.pop();
                 eprint_line(lines.join("\n"));
-                return as_maelstrom::conclude(self.results);
+                return as_maelstrom::print_conclusion(self.results);
             }
             Output::Verbose => print(&format!("{:#}\n", self.results)),
             Output::Summary => {}
@@ -102,8 +102,8 @@ impl Summary<'_> {
         let verdict = self.results.verdict();
         for line in self.lines() {
             if line == verdict.name().to_uppercase() {
-                print_in(colour(verdict), &line);
-            } else if line.starts_with(NOT_SOLVED) {
+                print_in(verdict_color(verdict), &line);
+            } else if line.starts_with(NOT_SOLVED_PREFIX) {
                 print_in(Colour::Red, &line);
             } else {
                 print(&line);
@@ -113,39 +113,42 @@ impl Summary<'_> {
 
     fn lines(&self) -> Vec<String> {
         let verdict = self.results.verdict();
-        let mut lines = vec![self.run.description.to_owned(), self.metrics()];
+        let mut lines = vec![self.run.description.to_owned(), self.metrics_line()];
         lines.extend(self.results.targets().iter().cloned());
         lines.push(verdict.name().to_uppercase());
-        let tail = self.tail(verdict);
+        let tail = self.closing_lines(verdict);
         let lines_left = LINES_MAX - lines.len() - tail.len();
-        lines.extend(self.cause(lines_left));
+        lines.extend(self.cause_lines(lines_left));
         lines.extend(tail);
         lines
     }
 
     /// Returns the lines after the explanation: the warnings, the suggested next step, and Maelstrom's verdict line.
-    fn tail(&self, verdict: Verdict) -> Vec<String> {
+    fn closing_lines(&self, verdict: Verdict) -> Vec<String> {
         let warnings = [
-            by_kind(self.warnings),
+            summarize_by_kind(self.warnings),
             self.problems.to_vec(),
             self.results.remarks(),
         ]
         .concat();
-        let shown = warnings.iter().take(WARNINGS_MAX);
-        let mut lines: Vec<String> = shown
-            .map(|warning| shortened(&format!("warning: {warning}")))
+        let shown_warnings = warnings.iter().take(WARNINGS_MAX);
+        let mut lines: Vec<String> = shown_warnings
+            .map(|warning| truncate_line(&format!("warning: {warning}")))
             .collect();
-        let hidden = warnings.len().saturating_sub(WARNINGS_MAX);
-        if hidden > 0 {
-            lines.push(format!("… and {hidden} more warnings, in results.json"));
+        let hidden_count = warnings.len().saturating_sub(WARNINGS_MAX);
+        if hidden_count > 0 {
+            lines.push(format!(
+                "… and {hidden_count} more warnings, in results.json"
+            ));
         }
         if verdict != Verdict::Valid {
             let program = this_program();
             let logs = self.directory.map(|directory| {
                 let logs = directory.join("node-logs");
-                let messages = match directory.join(MESSAGES_FILE).is_file() {
-                    true => format!("; {program} messages {}", directory.display()),
-                    false => String::new(),
+                let messages = if directory.join(MESSAGES_FILE).is_file() {
+                    format!("; {program} messages {}", directory.display())
+                } else {
+                    String::new()
                 };
                 format!("; node logs: {}{messages}", logs.display())
             });
@@ -168,13 +171,16 @@ impl Summary<'_> {
 
     /// If a warning proves a bug but the verdict is not `Invalid`, returns a line that reports the bug.
     fn bug_line(&self) -> Option<String> {
-        let bug = self.warnings.iter().find(|it| it.kind.proves_bug())?;
+        let bug = self
+            .warnings
+            .iter()
+            .find(|warning| warning.kind.proves_bug())?;
         (self.results.verdict() != Verdict::Invalid).then(|| bug_line(bug))
     }
 
     /// Explains why the run is not valid, in at most `lines_left` lines. Eddy's explanation comes first, followed by
     /// the checkers' findings.
-    fn cause(&self, lines_left: usize) -> Vec<String> {
+    fn cause_lines(&self, lines_left: usize) -> Vec<String> {
         let explanation = self.results.explained().into_iter();
         let explanation_lines = explanation.flat_map(|explanation| {
             [explanation.headline()]
@@ -182,44 +188,44 @@ impl Summary<'_> {
                 .chain(explanation.lines())
                 .chain(explanation.replay_summary())
         });
-        let mut lines: Vec<String> = explanation_lines.map(|line| shortened(&line)).collect();
-        lines.extend(self.last_moves());
+        let mut lines: Vec<String> = explanation_lines.map(|line| truncate_line(&line)).collect();
+        lines.extend(self.last_adversary_moves());
         lines.extend(self.results.log_lines());
         let reasons = self.results.reasons().unwrap_or_default();
-        lines.extend(reasons.lines().map(shortened));
+        lines.extend(reasons.lines().map(truncate_line));
         if lines.len() > lines_left {
-            let hidden = lines.len() - (lines_left - 1);
+            let hidden_count = lines.len() - (lines_left - 1);
             lines.truncate(lines_left - 1);
-            lines.push(format!("… {hidden} more lines, on the page"));
+            lines.push(format!("… {hidden_count} more lines, on the page"));
         }
         lines
     }
 
     /// Returns a heading and the adversary's most recent moves, up to the last event in the explanation.
-    fn last_moves(&self) -> Vec<String> {
+    fn last_adversary_moves(&self) -> Vec<String> {
         let events = self
             .results
             .explained()
             .into_iter()
-            .flat_map(|it| &it.events);
-        let end = events.map(|event| event.at).max();
+            .flat_map(|explanation| &explanation.events);
+        let end_time = events.map(|event| event.at).max();
         let mut moves = eddy_bench::trace::adversary_moves(self.run.history);
-        moves.retain(|it| Some(it.at) <= end);
-        let last = &moves[moves.len().saturating_sub(MOVES_MAX)..];
+        moves.retain(|adversary_move| Some(adversary_move.at) <= end_time);
+        let recent_moves = &moves[moves.len().saturating_sub(MOVES_MAX)..];
         let heading =
-            (!last.is_empty()).then(|| "The adversary's last moves until then:".to_owned());
-        let lines = last.iter().map(ToString::to_string);
+            (!recent_moves.is_empty()).then(|| "The adversary's last moves until then:".to_owned());
+        let lines = recent_moves.iter().map(ToString::to_string);
         heading.into_iter().chain(lines).collect()
     }
 
     /// Returns the metrics of the run, in one line.
-    fn metrics(&self) -> String {
+    fn metrics_line(&self) -> String {
         let stats = &self.results.stats().overall;
         let mut text = counted(stats.total(), "operation");
         let edn = self.results.to_edn();
-        let at = |path| value_at(&edn, path)?.as_number();
-        if let Some(ok) = at("availability ok-fraction") {
-            text += &format!(", {}% ok", rounded(100.0 * ok));
+        let number_at = |path| value_at(&edn, path)?.as_number();
+        if let Some(ok_fraction) = number_at("availability ok-fraction") {
+            text += &format!(", {}% ok", rounded(100.0 * ok_fraction));
             // Kafka's clients crash on purpose, so these crashes do not indicate a problem in the nodes.
             let crashes = self.results.stats().by_f.get("crash");
             let crashes = crashes.map_or(0, |crashes| crashes.total());
@@ -234,17 +240,19 @@ impl Summary<'_> {
                 text += &format!(" ({}% required)", rounded(percent));
             }
         }
-        if let Some(per_op) = at("net servers msgs-per-op") {
-            let per_op = rounded(per_op);
-            text += &format!(", {per_op} messages between servers per operation");
+        if let Some(msgs_per_op) = number_at("net servers msgs-per-op") {
+            let msgs_per_op = rounded(msgs_per_op);
+            text += &format!(", {msgs_per_op} messages between servers per operation");
         }
         let latencies = self.run.history.ok_latencies(None);
-        let ms = |quantile| latencies.quantile_ms(quantile).map(rounded);
-        if let (Some(median), Some(p99), Some(max)) = (ms(0.5), ms(0.99), ms(1.0)) {
+        let latency_ms = |quantile| latencies.quantile_ms(quantile).map(rounded);
+        if let (Some(median), Some(p99), Some(max)) =
+            (latency_ms(0.5), latency_ms(0.99), latency_ms(1.0))
+        {
             text += &format!("; latency {median} ms median, {p99} ms p99, {max} ms max");
         }
-        let stable = |quantile| stable_latency(&edn, quantile).map(rounded);
-        if let (Some(median), Some(max)) = (stable(0.5), stable(1.0)) {
+        let stable_latency_ms = |quantile| stable_latency(&edn, quantile).map(rounded);
+        if let (Some(median), Some(max)) = (stable_latency_ms(0.5), stable_latency_ms(1.0)) {
             text += &format!("; stable latency {median} ms median, {max} ms max");
         }
         for metric in self.results.workload().figures() {
@@ -262,7 +270,7 @@ impl Summary<'_> {
 /// Returns a line to print above Maelstrom's verdict line. It warns that the verdict does not account for `bug`.
 pub fn bug_line(bug: &Warning) -> String {
     format!(
-        "{NOT_SOLVED}: the warning about {} proves a bug. The verdict below is Maelstrom's, which does not check this.",
+        "{NOT_SOLVED_PREFIX}: the warning about {} proves a bug. The verdict below is Maelstrom's, which does not check this.",
         bug.kind.label()
     )
 }
@@ -276,7 +284,7 @@ pub fn verdict_line(verdict: Verdict) -> &'static str {
     }
 }
 
-fn colour(verdict: Verdict) -> Colour {
+fn verdict_color(verdict: Verdict) -> Colour {
     match verdict {
         Verdict::Valid => Colour::Green,
         Verdict::Invalid => Colour::Red,
@@ -284,7 +292,7 @@ fn colour(verdict: Verdict) -> Colour {
     }
 }
 
-fn shortened(line: &str) -> String {
+fn truncate_line(line: &str) -> String {
     cut_off(line, LINE_CHARS_MAX)
 }
 
@@ -323,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn valid_run_ends_with_the_page_and_maelstroms_verdict_line() {
+    fn valid_summary_ends_with_page_path_and_verdict_line() {
         let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
         let lines = lines(text, &[], &[]);
         assert_eq!(
@@ -341,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn warning_that_proves_a_bug_is_repeated_above_the_last_line() {
+    fn bug_warning_is_repeated_above_the_verdict_line() {
         let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
         let warning = Warning {
             kind: crate::simulation::WarningKind::TwoLeaders,
@@ -360,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_run_with_many_findings_fits_on_a_screen() {
+    fn long_invalid_summary_is_truncated_to_one_screen() {
         let adds: String = (0..500)
             .map(|i| format!("0 invoke add {i}\n0 ok add {i}\n"))
             .collect();

@@ -10,7 +10,7 @@ use eddy_bench::host::Interrupts;
 
 /// Stores an unknown verdict, with instructions for checking the run later. `is_interrupted` is true if the run itself
 /// was interrupted, and false if only its analysis was. Returns the content of `results.json` and the reason.
-pub fn write(
+pub fn write_unknown_verdict(
     run: &RunDirectory,
     record: &RunRecord,
     is_interrupted: bool,
@@ -20,12 +20,12 @@ pub fn write(
         run.path().display()
     );
     // Ignore a write failure, because the reason is also printed on the console.
-    let written = run.write_unchecked(record, is_interrupted, &reason);
-    (written.unwrap_or_default(), reason)
+    let write_result = run.write_unchecked(record, is_interrupted, &reason);
+    (write_result.unwrap_or_default(), reason)
 }
 
 /// Registers a hook that stores and prints an unknown verdict if the user quits before the analysis ends.
-pub fn prepare(
+pub fn install_exit_hook(
     interrupts: &Interrupts,
     run: &RunDirectory,
     record: &RunRecord,
@@ -34,7 +34,7 @@ pub fn prepare(
 ) {
     let (run, record) = (run.reopen(), record.clone());
     interrupts.set_exit_hook(move || {
-        let (json, reason) = write(&run, &record, is_interrupted);
+        let (json, reason) = write_unknown_verdict(&run, &record, is_interrupted);
         // Ignore any warnings, because the process is about to exit.
         run.link_latest();
         print(&match output {

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use eddy_bench::runner::{Warning, WarningKind};
 
 /// The maximum number of nodes listed in a warning.
-const NODES_MAX: usize = 3;
+const LISTED_NODES_MAX: usize = 3;
 
 /// Returns a line for each kind of warning, with its count over all nodes and the first example. Warnings that prove a
 /// bug or a protocol violation come first, because they may explain the anomalies that the checkers found.
-pub(super) fn by_kind(warnings: &[Warning]) -> Vec<String> {
+pub(super) fn summarize_by_kind(warnings: &[Warning]) -> Vec<String> {
     let mut kinds: BTreeMap<(bool, WarningKind), Vec<&Warning>> = BTreeMap::new();
     for warning in warnings {
         let is_severe = warning.kind.proves_bug() || warning.kind.is_violation();
@@ -18,14 +18,17 @@ pub(super) fn by_kind(warnings: &[Warning]) -> Vec<String> {
     }
     let lines = kinds.into_iter().map(|((_, kind), warnings)| {
         let total: u64 = warnings.iter().map(|warning| warning.count).sum();
-        let nodes: Vec<&str> = warnings.iter().filter_map(|w| w.node.as_deref()).collect();
+        let nodes: Vec<&str> = warnings
+            .iter()
+            .filter_map(|warning| warning.node.as_deref())
+            .collect();
         let node_list = match nodes.len() {
             0 => String::new(),
-            1..=NODES_MAX => format!(" ({})", nodes.join(", ")),
+            1..=LISTED_NODES_MAX => format!(" ({})", nodes.join(", ")),
             node_count => format!(
                 " ({} and {} other nodes)",
-                nodes[..NODES_MAX - 1].join(", "),
-                node_count - NODES_MAX + 1
+                nodes[..LISTED_NODES_MAX - 1].join(", "),
+                node_count - LISTED_NODES_MAX + 1
             ),
         };
         format!(
@@ -51,23 +54,23 @@ mod tests {
     }
 
     #[test]
-    fn warnings_are_one_line_per_kind_with_violations_first() {
-        let late = WarningKind::LateReply;
+    fn summary_has_one_line_per_kind_with_violations_first() {
+        let late_reply = WarningKind::LateReply;
         let mut warnings = vec![
             warning(WarningKind::IneffectiveFault, None, 7),
             warning(WarningKind::MessageBeforeInit, Some("n1"), 1),
         ];
         assert_eq!(
-            by_kind(&warnings),
+            summarize_by_kind(&warnings),
             [
                 "messages before the answer to init: 1 (n1). The first: example 1",
                 "faults without effect: 7. The first: example 7",
             ]
         );
         warnings.clear();
-        warnings.extend(["n0", "n1", "n2", "n3"].map(|node| warning(late, Some(node), 2)));
+        warnings.extend(["n0", "n1", "n2", "n3"].map(|node| warning(late_reply, Some(node), 2)));
         assert_eq!(
-            by_kind(&warnings),
+            summarize_by_kind(&warnings),
             ["late replies: 8 (n0, n1 and 2 other nodes). The first: example 2"]
         );
     }

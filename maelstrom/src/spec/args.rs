@@ -43,9 +43,9 @@ impl TestArgs {
             .args_override_self(true)
             .no_binary_name(true)
             .mut_arg("bin", |bin| bin.required(false));
-        let matches = with_options(command, &workbench.workloads)
+        let matches = with_workload_options(command, &workbench.workloads)
             .try_get_matches_from(words)
-            .map_err(|error| anyhow!(problem_of(&error)))?;
+            .map_err(|error| anyhow!(error_summary(&error)))?;
         let mut args = TestArgs::from_arg_matches(&matches)?;
         args.config.workload_options = workload_option_values(&matches, &workbench.workloads);
         Ok(args)
@@ -67,16 +67,16 @@ impl TestConfig {
     pub fn of_suite(words: &[String], workbench: &Workbench) -> Result<TestConfig> {
         let (config, reporting) =
             TestArgs::parse(words.iter().map(Into::into), workbench)?.into_parts();
-        let before_dashes = "give it to `eddy suite` itself, before the --";
+        let suite_advice = "give it to `eddy suite` itself, before the --";
         let single_test_advice = "give it to `eddy test`";
-        let misplaced = [
-            ("--bin", config.bin.is_some(), before_dashes),
-            ("--junit", reporting.junit.is_some(), before_dashes),
-            ("--json", reporting.json, before_dashes),
+        let misplaced_options = [
+            ("--bin", config.bin.is_some(), suite_advice),
+            ("--junit", reporting.junit.is_some(), suite_advice),
+            ("--json", reporting.json, suite_advice),
             ("--shrink", reporting.shrink, single_test_advice),
             ("--verbose", reporting.verbose, single_test_advice),
         ];
-        if let Some((name, _, advice)) = misplaced.iter().find(|(_, is_given, _)| *is_given) {
+        if let Some((name, _, advice)) = misplaced_options.iter().find(|(_, is_set, _)| *is_set) {
             bail!("{name} cannot be among the options of a suite: {advice}");
         }
         Ok(config)
@@ -84,7 +84,7 @@ impl TestConfig {
 }
 
 /// Returns the first paragraph of clap's message. The remaining paragraphs only show the usage of `eddy test`.
-fn problem_of(error: &clap::Error) -> String {
+fn error_summary(error: &clap::Error) -> String {
     let text = error.to_string();
     let lines = text.trim_start_matches("error: ").lines().map(str::trim);
     let problem = Vec::from_iter(lines.take_while(|line| !line.is_empty())).join(" ");
@@ -99,14 +99,14 @@ fn problem_of(error: &clap::Error) -> String {
 
 /// Adds the options of all workloads to a command, without duplicates. As in Maelstrom, every workload accepts and
 /// ignores the options of other workloads.
-pub fn with_options(command: Command, workloads: &Workloads) -> Command {
+pub fn with_workload_options(command: Command, workloads: &Workloads) -> Command {
     let options = all_options(workloads).into_values();
     options.fold(command, |command, (spec, workload_names)| {
-        command.arg(argument(spec, &workload_names.join(", ")))
+        command.arg(option_to_arg(spec, &workload_names.join(", ")))
     })
 }
 
-fn argument(spec: OptionSpec, workload_names: &str) -> Arg {
+fn option_to_arg(spec: OptionSpec, workload_names: &str) -> Arg {
     let name = spec.name.to_string();
     let argument = Arg::new(name.clone())
         .long(name)
@@ -143,13 +143,13 @@ pub fn workload_option_values(
 
 /// Returns every option by name, with the workloads that declare it.
 fn all_options(workloads: &Workloads) -> BTreeMap<String, (OptionSpec, Vec<String>)> {
-    let mut all: BTreeMap<String, (OptionSpec, Vec<String>)> = BTreeMap::new();
+    let mut options: BTreeMap<String, (OptionSpec, Vec<String>)> = BTreeMap::new();
     for workload in workloads.iter() {
         for spec in workload.options() {
             let name = spec.name.to_string();
-            let (_, workload_names) = all.entry(name).or_insert((spec, Vec::new()));
+            let (_, workload_names) = options.entry(name).or_insert((spec, Vec::new()));
             workload_names.push(workload.name().to_owned());
         }
     }
-    all
+    options
 }

@@ -15,20 +15,24 @@ use crate::workload::Settings;
 pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
     let config = TestConfig {
         seed: Some(seed.0),
-        ..spec.canonical()
+        ..spec.canonical_config()
     };
     // A swarm is simulated by default, so a real-time swarm needs an explicit `--bench`.
-    let bench = if config.swarm && !config.simulate {
+    let bench_option = if config.swarm && !config.simulate {
         "--bench eddy "
     } else {
         ""
     };
-    format!("{} test {bench}{}", this_program(), config.to_shell())
+    format!(
+        "{} test {bench_option}{}",
+        this_program(),
+        config.to_shell()
+    )
 }
 
 /// Returns the shell command for `spec` without a seed. The command is the same on every machine that runs the test.
 pub fn command_line_without_seed(spec: &TestSpec) -> String {
-    format!("eddy test {}", spec.canonical().to_shell())
+    format!("eddy test {}", spec.canonical_config().to_shell())
 }
 
 /// Returns this program's name for use in commands: `eddy`, or the path of a custom binary with extra workloads.
@@ -71,7 +75,7 @@ impl TestConfig {
             .filter(|(_, is_set)| *is_set)
             .map(|(name, _)| name.to_owned())
             .collect();
-        let mut add = |name: &str, value: Option<String>| match value {
+        let mut add_option = |name: &str, value: Option<String>| match value {
             // Use the form `name=value`. As a separate argument, this value would be parsed as an option or as a node
             // argument.
             Some(value) if value.starts_with('-') || value.parse::<bool>().is_ok() => {
@@ -80,36 +84,36 @@ impl TestConfig {
             Some(value) => words.extend([name.to_owned(), value]),
             None => {}
         };
-        add("-w", self.workload.clone());
-        add("--bin", path(&self.bin));
-        add("--node-count", text(self.node_count));
-        add("--nodes-file", path(&self.nodes_file));
-        add("--nodes", self.nodes.clone());
+        add_option("-w", self.workload.clone());
+        add_option("--bin", path(&self.bin));
+        add_option("--node-count", text(self.node_count));
+        add_option("--nodes-file", path(&self.nodes_file));
+        add_option("--nodes", self.nodes.clone());
         for name in &self.node {
-            add("--node", Some(name.clone()));
+            add_option("--node", Some(name.clone()));
         }
-        add("--concurrency", text(self.concurrency));
-        add("--time-limit", text(self.time_limit));
-        add("--rate", text(self.rate));
-        add("--latency", text(self.latency));
-        add("--latency-dist", text(self.latency_dist));
-        add(
+        add_option("--concurrency", text(self.concurrency));
+        add_option("--time-limit", text(self.time_limit));
+        add_option("--rate", text(self.rate));
+        add_option("--latency", text(self.latency));
+        add_option("--latency-dist", text(self.latency_dist));
+        add_option(
             "--nemesis",
             self.nemesis.as_ref().map(|names| names.join(",")),
         );
-        add("--schedule", path(&self.schedule));
-        add("--lww-kv", self.lww_kv.clone());
-        add("--nemesis-interval", seconds(self.nemesis_interval));
-        add("--availability", availability);
-        add("--init-timeout", seconds(self.init_timeout));
+        add_option("--schedule", path(&self.schedule));
+        add_option("--lww-kv", self.lww_kv.clone());
+        add_option("--nemesis-interval", seconds(self.nemesis_interval));
+        add_option("--availability", availability);
+        add_option("--init-timeout", seconds(self.init_timeout));
         for (name, value) in &self.workload_options {
-            add(&format!("--{name}"), Some(value.clone()));
+            add_option(&format!("--{name}"), Some(value.clone()));
         }
-        add("--label", self.label.clone());
-        add("--test-count", text(self.test_count));
-        add("--seeds", text(self.seeds.as_ref()));
-        add("--seed", text(self.seed));
-        add("--shrunk", text(self.shrunk.as_ref()));
+        add_option("--label", self.label.clone());
+        add_option("--test-count", text(self.test_count));
+        add_option("--seeds", text(self.seeds.as_ref()));
+        add_option("--seed", text(self.seed));
+        add_option("--shrunk", text(self.shrunk.as_ref()));
         if !self.node_args.is_empty() {
             words.push("--".to_owned());
             words.extend_from_slice(&self.node_args);
@@ -125,15 +129,15 @@ impl TestConfig {
 
 impl TestSpec {
     /// Returns the shortest equivalent configuration, without defaults, seeds or logging options.
-    fn canonical(&self) -> TestConfig {
+    fn canonical_config(&self) -> TestConfig {
         fn non_default<T: PartialEq>(default: T, value: T) -> Option<T> {
             (value != default).then_some(value)
         }
         let (config, settings) = (self.config.clone(), &self.settings);
         let defaults = Settings::of_history(&*self.workload);
-        let count = settings.nodes.len();
+        let node_count = settings.nodes.len();
         let clients = non_default(
-            self.workload.default_concurrency(count),
+            self.workload.default_concurrency(node_count),
             settings.concurrency,
         );
         let mut canonical = TestConfig {
@@ -143,7 +147,7 @@ impl TestSpec {
             workload: Some(self.workload.name().to_owned()),
             concurrency: clients.map(Concurrency::total),
             time_limit: non_default(defaults.time_limit, settings.time_limit)
-                .map(|it| it.as_secs()),
+                .map(|limit| limit.as_secs()),
             rate: non_default(defaults.rate, settings.rate),
             latency: config.latency.filter(|latency| *latency > 0),
             latency_dist: non_default(Distribution::Constant, self.latency.distribution()),
@@ -168,12 +172,12 @@ impl TestSpec {
             node_args: config.node_args,
             ..TestConfig::default()
         };
-        if are_numbered(&settings.nodes, 0) {
-            canonical.node_count = Some(count as u64);
-        } else if count == 1 {
+        if are_numbered_from(&settings.nodes, 0) {
+            canonical.node_count = Some(node_count as u64);
+        } else if node_count == 1 {
             // Use --node for a single node, because --nodes would mistake a numeric name for a count.
             canonical.node.clone_from(&settings.nodes);
-        } else if count != 5 || !are_numbered(&settings.nodes, 1) {
+        } else if node_count != 5 || !are_numbered_from(&settings.nodes, 1) {
             canonical.nodes = Some(settings.nodes.join(","));
         }
         canonical
@@ -181,7 +185,7 @@ impl TestSpec {
 }
 
 /// Returns whether the nodes are named `n<first>`, `n<first + 1>` and so on.
-fn are_numbered(nodes: &[String], first: usize) -> bool {
+fn are_numbered_from(nodes: &[String], first: usize) -> bool {
     let mut numbered = nodes.iter().enumerate();
     numbered.all(|(i, node)| *node == format!("n{}", first + i))
 }

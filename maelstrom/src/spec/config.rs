@@ -8,8 +8,8 @@ use clap::Args;
 
 use super::Seeds;
 use super::values::{
-    Concurrency, FaultNames, count, parse_concurrency, parse_faults, parse_interval, parse_label,
-    parse_milliseconds, parse_rate, parse_seed, positive,
+    Concurrency, FaultNames, parse_concurrency, parse_faults, parse_interval, parse_label,
+    parse_milliseconds, parse_node_count, parse_positive, parse_rate, parse_seed,
 };
 use crate::check::Availability;
 use crate::nemesis::Adversary;
@@ -19,17 +19,17 @@ use crate::service::{Merges, ServiceOptions};
 use crate::simulation::Reduction;
 
 /// The name of the fault that kills nodes.
-const KILL: &str = "kill";
+const KILL_FAULT: &str = "kill";
 
 /// The default of `--nemesis-interval`.
 pub(super) const DEFAULT_NEMESIS_INTERVAL: Duration = Duration::from_secs(10);
 
 // The headings of `eddy test --help`.
-const LOAD: &str = "Load";
-const CLUSTER: &str = "Cluster";
-const FAULTS: &str = "Network and faults";
-pub(super) const RUNS: &str = "Runs and seeds";
-pub(super) const OUTPUT: &str = "Output";
+const LOAD_HEADING: &str = "Load";
+const CLUSTER_HEADING: &str = "Cluster";
+const FAULTS_HEADING: &str = "Network and faults";
+pub(super) const RUNS_HEADING: &str = "Runs and seeds";
+pub(super) const OUTPUT_HEADING: &str = "Output";
 
 /// The options of a test. An option that was not given is `None`, `false` or empty, so that one configuration can be
 /// layered [over](TestConfig::over) another. [`resolve`](TestConfig::resolve) fills in the defaults.
@@ -58,104 +58,104 @@ pub struct TestConfig {
     pub workload: Option<String>,
 
     /// Operations per second, over all clients; 0 for none [default with -w: 5]
-    #[arg(long, help_heading = LOAD, value_name = "HZ", allow_negative_numbers = true, value_parser = parse_rate)]
+    #[arg(long, help_heading = LOAD_HEADING, value_name = "HZ", allow_negative_numbers = true, value_parser = parse_rate)]
     pub rate: Option<f64>,
 
     /// How long clients send requests, in seconds; recovery and final reads follow [default with -w: 60]
-    #[arg(long, help_heading = LOAD, value_name = "S", allow_negative_numbers = true, value_parser = positive)]
+    #[arg(long, help_heading = LOAD_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_positive)]
     pub time_limit: Option<u64>,
 
     /// Number of clients; 2n means two per node [default with -w: 1n; lin-kv: 2n; jobs: 400n]
-    #[arg(long, help_heading = LOAD, value_name = "C", allow_negative_numbers = true, value_parser = parse_concurrency)]
+    #[arg(long, help_heading = LOAD_HEADING, value_name = "C", allow_negative_numbers = true, value_parser = parse_concurrency)]
     pub concurrency: Option<Concurrency>,
 
     /// The fraction of operations that must succeed: total, or a number from 0 to 1
-    #[arg(long, help_heading = LOAD, value_name = "X")]
+    #[arg(long, help_heading = LOAD_HEADING, value_name = "X")]
     pub availability: Option<Availability>,
 
     /// Number of nodes, named n0, n1 and so on; overrides --node, --nodes and --nodes-file
-    #[arg(long, help_heading = CLUSTER, value_name = "N", allow_negative_numbers = true, value_parser = count)]
+    #[arg(long, help_heading = CLUSTER_HEADING, value_name = "N", allow_negative_numbers = true, value_parser = parse_node_count)]
     pub node_count: Option<u64>,
 
     /// Name of a node; may be repeated [default with -w: n1 n2 n3 n4 n5]
-    #[arg(short = 'n', long = "node", help_heading = CLUSTER, value_name = "NAME")]
+    #[arg(short = 'n', long = "node", help_heading = CLUSTER_HEADING, value_name = "NAME")]
     pub node: Vec<String>,
 
     /// Names of nodes, separated by commas
-    #[arg(long, help_heading = CLUSTER, value_name = "LIST")]
+    #[arg(long, help_heading = CLUSTER_HEADING, value_name = "LIST")]
     pub nodes: Option<String>,
 
     /// A file with one node name per line
-    #[arg(long, help_heading = CLUSTER, value_name = "FILE")]
+    #[arg(long, help_heading = CLUSTER_HEADING, value_name = "FILE")]
     pub nodes_file: Option<PathBuf>,
 
     /// How long a node may take to answer init, in seconds [default: 10]
-    #[arg(long, help_heading = CLUSTER, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
+    #[arg(long, help_heading = CLUSTER_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
     pub init_timeout: Option<Duration>,
 
     /// How lww-kv merges: upstream discards the merged state, as Maelstrom does; merging keeps it [default: upstream]
-    #[arg(long, help_heading = CLUSTER, value_name = "MODE", value_parser = ["upstream", "merging"])]
+    #[arg(long, help_heading = CLUSTER_HEADING, value_name = "MODE", value_parser = ["upstream", "merging"])]
     pub lww_kv: Option<String>,
 
     /// Mean latency between servers, in milliseconds [default with -w: 0]
-    #[arg(long, help_heading = FAULTS, value_name = "MS", allow_negative_numbers = true, value_parser = parse_milliseconds)]
+    #[arg(long, help_heading = FAULTS_HEADING, value_name = "MS", allow_negative_numbers = true, value_parser = parse_milliseconds)]
     pub latency: Option<u64>,
 
     /// Latency distribution: constant, uniform or exponential [default: constant]
-    #[arg(long, help_heading = FAULTS, value_name = "SHAPE")]
+    #[arg(long, help_heading = FAULTS_HEADING, value_name = "SHAPE")]
     pub latency_dist: Option<Distribution>,
 
     /// Faults to inject, separated by commas
-    #[arg(long, help_heading = FAULTS, value_name = "LIST", value_parser = parse_faults)]
+    #[arg(long, help_heading = FAULTS_HEADING, value_name = "LIST", value_parser = parse_faults)]
     pub nemesis: Option<FaultNames>,
 
     /// Mean duration of a fault, and of the gap between two faults, in seconds [default with -w: 10]
-    #[arg(long, help_heading = FAULTS, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
+    #[arg(long, help_heading = FAULTS_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
     pub nemesis_interval: Option<Duration>,
 
     /// Run the timed commands in this file, such as the schedule.jsonl that `eddy live` writes
-    #[arg(long, help_heading = FAULTS, value_name = "FILE")]
+    #[arg(long, help_heading = FAULTS_HEADING, value_name = "FILE")]
     pub schedule: Option<PathBuf>,
 
     /// Simulate, and let the seed pause threads and goroutines at locks and writes, to expose races within a node.
     /// Requests to a node overlap only with several clients, such as --concurrency 4n
-    #[arg(long, help_heading = FAULTS)]
+    #[arg(long, help_heading = FAULTS_HEADING)]
     pub preempt: bool,
 
     /// Run the program in virtual time, so that the same seed replays the same run (Linux on x86-64 or aarch64)
-    #[arg(long, help_heading = RUNS)]
+    #[arg(long, help_heading = RUNS_HEADING)]
     pub simulate: bool,
 
     /// Seed for operations, latencies and faults; in simulation also for the program [default with -w: random]
-    #[arg(long, help_heading = RUNS, value_name = "N", allow_negative_numbers = true, value_parser = parse_seed)]
+    #[arg(long, help_heading = RUNS_HEADING, value_name = "N", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
 
     /// How many times to run the test. With -w, it stops at the first run that is not valid
-    #[arg(long, help_heading = RUNS, value_name = "N", allow_negative_numbers = true, value_parser = positive)]
+    #[arg(long, help_heading = RUNS_HEADING, value_name = "N", allow_negative_numbers = true, value_parser = parse_positive)]
     pub test_count: Option<u64>,
 
     /// Replay the smaller run that --shrink found; copy the token from its replay command
-    #[arg(long, help_heading = RUNS, value_name = "TOKEN", requires = "seed")]
+    #[arg(long, help_heading = RUNS_HEADING, value_name = "TOKEN", requires = "seed")]
     pub shrunk: Option<Reduction>,
 
     /// Fail a valid run that has warnings
-    #[arg(long, help_heading = RUNS)]
+    #[arg(long, help_heading = RUNS_HEADING)]
     pub deny_warnings: bool,
 
     /// A name for this run, such as a student's; shown by `eddy list` and `eddy serve`
-    #[arg(long, help_heading = OUTPUT, value_name = "TEXT", value_parser = parse_label)]
+    #[arg(long, help_heading = OUTPUT_HEADING, value_name = "TEXT", value_parser = parse_label)]
     pub label: Option<String>,
 
     /// Log every message that is sent
-    #[arg(long, help_heading = OUTPUT, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
+    #[arg(long, help_heading = OUTPUT_HEADING, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
     pub log_net_send: bool,
 
     /// Log every message that is received
-    #[arg(long, help_heading = OUTPUT, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
+    #[arg(long, help_heading = OUTPUT_HEADING, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
     pub log_net_recv: bool,
 
     /// Show what nodes write to stderr
-    #[arg(long, help_heading = OUTPUT, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
+    #[arg(long, help_heading = OUTPUT_HEADING, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
     pub log_stderr: bool,
 
     /// Arguments for the node program
@@ -249,7 +249,7 @@ impl TestConfig {
 
     /// Returns whether a fault kills or pauses nodes, which then cannot answer their clients.
     pub fn stops_nodes(&self) -> bool {
-        self.has_fault(KILL) || self.has_fault("pause")
+        self.has_fault(KILL_FAULT) || self.has_fault("pause")
     }
 
     /// Returns the mean duration of a fault, and of the gap between two faults.
@@ -261,7 +261,7 @@ impl TestConfig {
     /// for killing nodes.
     pub fn adversary(&self) -> Option<Adversary> {
         let adversary = self.has_fault(Adversary::NAME).then(Adversary::new)?;
-        Some(if self.has_fault(KILL) {
+        Some(if self.has_fault(KILL_FAULT) {
             adversary.with_kills()
         } else {
             adversary
@@ -273,7 +273,7 @@ impl TestConfig {
     pub fn timed_faults(&self) -> Vec<String> {
         let mut faults = self.faults();
         if self.adversary().is_some() {
-            faults.retain(|name| name != Adversary::NAME && name != KILL);
+            faults.retain(|name| name != Adversary::NAME && name != KILL_FAULT);
         }
         faults
     }

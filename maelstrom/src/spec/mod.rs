@@ -81,30 +81,30 @@ impl TestSpec {
     /// Returns a warning for each specified option that has no effect on this test.
     pub fn ineffective_options(&self) -> Vec<String> {
         let config = &self.config;
-        let declared = self.workload.options();
-        let mut problems: Vec<String> = config
+        let workload_options = self.workload.options();
+        let mut warnings: Vec<String> = config
             .workload_options
             .keys()
-            .filter(|name| declared.iter().all(|spec| spec.name != **name))
+            .filter(|name| workload_options.iter().all(|spec| spec.name != **name))
             .map(|name| format!("--{name} has no effect on this workload"))
             .collect();
         let has_faults = !config.faults().is_empty() || config.swarm;
         if !has_faults && config.nemesis_interval() != config::DEFAULT_NEMESIS_INTERVAL {
-            problems.push("--nemesis-interval has no effect without --nemesis".to_owned());
+            warnings.push("--nemesis-interval has no effect without --nemesis".to_owned());
         }
-        let logging = [
+        let log_flags = [
             ("--log-stderr", config.log_stderr),
             ("--log-net-send", config.log_net_send),
             ("--log-net-recv", config.log_net_recv),
         ];
-        for (name, is_given) in logging {
-            if is_given && config.seeds.is_some() {
-                problems.push(format!(
+        for (name, is_set) in log_flags {
+            if is_set && config.seeds.is_some() {
+                warnings.push(format!(
                     "{name} has no effect on the seeds that pass; use --seed for one run"
                 ));
             }
         }
-        problems
+        warnings
     }
 }
 
@@ -209,15 +209,15 @@ mod tests {
     use super::*;
 
     fn spec(arguments: &str) -> Result<TestSpec, String> {
-        let words = ["--bin", "node", "-w", "echo"]
+        let argv = ["--bin", "node", "-w", "echo"]
             .into_iter()
             .chain(arguments.split_whitespace());
-        let spec = TestSpec::parse(words.map(Into::into), &Workbench::new());
+        let spec = TestSpec::parse(argv.map(Into::into), &Workbench::new());
         spec.map_err(|error| error.to_string())
     }
 
     #[test]
-    fn nodes_are_n1_to_n5_unless_named_or_counted() {
+    fn node_names_follow_options_and_default_to_n1_through_n5() {
         for (arguments, nodes) in [
             ("", "n1 n2 n3 n4 n5"),
             ("--node-count 2", "n0 n1"),
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn options_without_an_effect_are_named() {
+    fn ineffective_options_are_reported() {
         for (arguments, expected) in [
             ("--topology line", Some("--topology")),
             ("--topology line -w broadcast", None),
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_take_true_and_false() {
+    fn boolean_flags_accept_explicit_values() {
         for (arguments, expected) in [
             ("", false),
             ("--log-stderr", true),
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn concurrency_counts_per_node_if_it_ends_in_n() {
+    fn concurrency_with_n_suffix_is_per_node() {
         for (arguments, clients) in [
             ("--node-count 3", 3),
             ("--concurrency 4n", 20),
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_values_are_refused_with_what_was_expected() {
+    fn invalid_values_are_rejected_with_a_hint() {
         for (arguments, expected) in [
             ("--latency 1.5", "whole number of milliseconds"),
             ("--latency 10ms", "whole number of milliseconds"),
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_after_two_dashes_go_to_the_node() {
+    fn arguments_after_double_dash_are_passed_to_the_node() {
         let spec = spec("--nemesis-interval 1/2 -- --profile swift").unwrap();
         assert_eq!(spec.config.node_args, ["--profile", "swift"]);
         assert_eq!(spec.config.nemesis_interval(), Duration::from_millis(500));

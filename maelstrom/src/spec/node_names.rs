@@ -82,7 +82,7 @@ fn validate_name(name: &str) -> Result<(), String> {
         "it is longer than 64 bytes"
     } else if !name.chars().all(is_allowed) || name.starts_with('.') {
         "names consist of letters, digits, hyphens, underscores and dots, and do not begin with a dot"
-    } else if is_client(name) {
+    } else if is_client_name(name) {
         "names of the form c1 belong to clients"
     } else if crate::service::NAMES.contains(&name) {
         "it is the name of a service"
@@ -92,7 +92,7 @@ fn validate_name(name: &str) -> Result<(), String> {
     Err(format!("a node cannot be called {name:?}: {problem}"))
 }
 
-fn is_client(name: &str) -> bool {
+fn is_client_name(name: &str) -> bool {
     let digits = name.strip_prefix('c').unwrap_or_default();
     !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
 }

@@ -12,7 +12,7 @@ use crate::suite::Suite;
 use crate::workload::Workloads;
 
 /// The only option that Fly.io lets the user choose freely.
-const FREE_OPTION: &str = "topology";
+const UNCONSTRAINED_OPTION: &str = "topology";
 
 /// The official test for one of Fly.io's challenges.
 #[derive(Clone, Debug)]
@@ -30,7 +30,7 @@ pub fn official_tests() -> &'static [OfficialTest] {
 }
 
 fn parse_official_tests() -> Vec<OfficialTest> {
-    let test = |suite: Suite| {
+    let parse_test = |suite: Suite| {
         let spec = TestSpec::parse(suite.options.iter().map(Into::into), &Workbench::new())
             .expect("the official options fit together");
         OfficialTest {
@@ -38,7 +38,7 @@ fn parse_official_tests() -> Vec<OfficialTest> {
             suite,
         }
     };
-    Suite::official().into_iter().map(test).collect()
+    Suite::official().into_iter().map(parse_test).collect()
 }
 
 /// Returns the challenges whose official test matches a stored run.
@@ -51,7 +51,7 @@ impl TestSpec {
     pub fn conditions(&self) -> Conditions {
         let faults = self.config.faults();
         let interval = self.config.nemesis_interval().as_secs_f64();
-        Conditions::of_options(&RunRecord {
+        Conditions::from_options(&RunRecord {
             latency_dist: Some(self.latency.distribution().to_string()),
             fault_interval_s: (!self.config.timed_faults().is_empty()).then_some(interval),
             faults,
@@ -91,7 +91,7 @@ impl Conditions {
         }) {
             return None;
         }
-        Some(Conditions::of_options(record))
+        Some(Conditions::from_options(record))
     }
 
     /// Returns whether the test has partitions.
@@ -108,7 +108,7 @@ impl Conditions {
             .collect()
     }
 
-    fn of_options(record: &RunRecord) -> Conditions {
+    fn from_options(record: &RunRecord) -> Conditions {
         let mut faults = record.faults.clone();
         faults.sort();
         Conditions {
@@ -128,7 +128,7 @@ impl Conditions {
                 availability: record.availability.clone(),
                 options: applicable_options(record)
                     .into_iter()
-                    .filter(|(name, _)| name != FREE_OPTION)
+                    .filter(|(name, _)| name != UNCONSTRAINED_OPTION)
                     .collect(),
                 ..RunRecord::default()
             },
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn official_options_are_recognized_in_any_order_and_with_any_topology() {
+    fn official_test_is_recognized_regardless_of_option_order_and_topology() {
         let options = "--rate 100 -w broadcast --latency 100 --node-count 25 --time-limit 20";
         assert_eq!(challenges(options), ["3d", "3e"]);
         assert_eq!(

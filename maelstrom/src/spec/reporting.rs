@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::config::{OUTPUT, RUNS};
-use super::values::positive;
+use super::config::{OUTPUT_HEADING, RUNS_HEADING};
+use super::values::parse_positive;
 
 /// How results are printed, and whether a failure is shrunk.
 #[derive(Args, Clone, Debug)]
@@ -15,23 +15,23 @@ pub struct Reporting {
     pub shrink: bool,
 
     /// Time limit of --shrink, in seconds [default: 300 in real time, none in simulation]
-    #[arg(long, help_heading = RUNS, value_name = "S", allow_negative_numbers = true, value_parser = positive, requires = "shrink")]
+    #[arg(long, help_heading = RUNS_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_positive, requires = "shrink")]
     pub shrink_for: Option<u64>,
 
     /// Also print the verdict of each seed, or for a single run of -w all results as EDN
-    #[arg(long, short = 'v', help_heading = OUTPUT, conflicts_with = "json")]
+    #[arg(long, short = 'v', help_heading = OUTPUT_HEADING, conflicts_with = "json")]
     pub verbose: bool,
 
     /// Print all results as JSON, and nothing else, to stdout
-    #[arg(long, help_heading = OUTPUT)]
+    #[arg(long, help_heading = OUTPUT_HEADING)]
     pub json: bool,
 
     /// Print only the results, without the log and the progress bar
-    #[arg(long, short, help_heading = OUTPUT)]
+    #[arg(long, short, help_heading = OUTPUT_HEADING)]
     pub quiet: bool,
 
     /// Write the verdict of each run as JUnit XML, for continuous integration
-    #[arg(long, help_heading = OUTPUT, value_name = "FILE")]
+    #[arg(long, help_heading = OUTPUT_HEADING, value_name = "FILE")]
     pub junit: Option<PathBuf>,
 }
 

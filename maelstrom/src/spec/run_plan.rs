@@ -1,7 +1,7 @@
 //! Plans one run of a test by applying a seed and an optional [`Reduction`] to the test's options. A reduction
 //! describes the smaller run that shrinking found.
 //!
-//! Stored runs and in-memory runs both start from [`RunPlan::for_runner`], so they behave identically.
+//! Stored runs and in-memory runs both start from [`RunPlan::runner_plan`], so they behave identically.
 
 use std::ops::RangeInclusive;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -30,11 +30,11 @@ use eddy_bench::text::counted;
 /// A run tests both partitions and recovery only if the network is partitioned for a fraction of the time in this
 /// range. In a 20 s test, the lower bound is long enough for ten broadcasts in challenge 3c. The upper bound leaves
 /// five seconds for writes to replicate.
-const PARTITIONED_SHARES: RangeInclusive<f64> = 0.1..=0.75;
+const PARTITIONED_FRACTION_RANGE: RangeInclusive<f64> = 0.1..=0.75;
 
 /// The highest rate, in operations per second, at which real-time nodes are asked to report their state. At higher
 /// rates, reporting would distort the latencies.
-const WATCHED_RATE_MAX: f64 = 20.0;
+const STATE_REPORTING_RATE_MAX: f64 = 20.0;
 
 /// One run of a test.
 pub struct RunPlan<'a> {
@@ -47,7 +47,7 @@ pub struct RunPlan<'a> {
     fault_free_tail: Duration,
     commands: Option<steering::Schedule>,
     /// The configuration that was sampled from the seed, if the test is a swarm.
-    sampled: Option<Configuration>,
+    swarm_sample: Option<Configuration>,
 }
 
 impl TestSpec {
@@ -66,7 +66,7 @@ impl TestSpec {
     /// with the test's reduction.
     pub fn simulate(&self, seed: Seed) -> Result<Run> {
         let run = RunPlan::new(self, seed).map_err(Error::msg)?;
-        run.simulate(run.for_runner())
+        run.simulate(run.runner_plan())
     }
 
     /// Returns whether the run with `seed` exercises both partitions and recovery. Always returns true for a test
@@ -80,9 +80,9 @@ impl TestSpec {
         }
         // Ignore an invalid plan here. The error is reported when the seed runs.
         RunPlan::new(self, seed).ok().is_none_or(|run| {
-            let partitioned =
+            let time_partitioned =
                 Nemesis::new(run.schedules()).time_partitioned(nodes, seed, *time_limit);
-            PARTITIONED_SHARES.contains(&partitioned.div_duration_f64(*time_limit))
+            PARTITIONED_FRACTION_RANGE.contains(&time_partitioned.div_duration_f64(*time_limit))
         })
     }
 }
@@ -102,46 +102,47 @@ impl RunPlan<'_> {
             preempt: test.config.preempt,
             fault_free_tail: Duration::ZERO,
             commands: test.commands.clone(),
-            sampled: None,
+            swarm_sample: None,
         };
         if test.config.swarm {
-            let sampled = test.swarm().draw(seed);
-            run.fault_free_tail = sampled.fault_free_tail();
-            run.latency = sampled.latency();
+            let swarm_sample = test.swarm().draw(seed);
+            run.fault_free_tail = swarm_sample.fault_free_tail();
+            run.latency = swarm_sample.latency();
             run.settings = Settings {
                 latency: run.latency.mean(),
-                ..test.settings_for(sampled.nodes, sampled.clients_per_node())
+                ..test.settings_for_cluster(swarm_sample.nodes, swarm_sample.clients_per_node())
             };
-            if sampled.has_adversary() && sampled.rate() == 0.0 {
+            if swarm_sample.has_adversary() && swarm_sample.rate() == 0.0 {
                 run.settings.rate = 0.0;
             }
-            run.sampled = Some(sampled);
+            run.swarm_sample = Some(swarm_sample);
         }
         if let Some(reduction) = &test.config.shrunk {
-            run.reduce(reduction)
+            run.apply_reduction(reduction)
                 .map_err(|problem| format!("--shrunk {reduction}: {problem}"))?;
         }
         Ok(run)
     }
 
-    fn reduce(&mut self, reduction: &Reduction) -> Result<(), String> {
+    fn apply_reduction(&mut self, reduction: &Reduction) -> Result<(), String> {
         reduction.bound(&mut self.settings, &mut self.fault_free_tail);
         if let Some(commands) = self.commands.take() {
-            let kept = reduction.kept_commands(commands);
-            kept.iter()
-                .try_for_each(|kept| kept.command.validate(&self.settings.nodes))?;
-            self.commands = Some(steering::Schedule::exact(kept));
+            let kept_commands = reduction.kept_commands(commands);
+            kept_commands
+                .iter()
+                .try_for_each(|scheduled| scheduled.command.validate(&self.settings.nodes))?;
+            self.commands = Some(steering::Schedule::exact(kept_commands));
         }
         self.test.workload.validate(&self.settings)?;
         reduction
             .pinned
             .iter()
-            .try_for_each(|operation| self.validate(operation))
+            .try_for_each(|operation| self.validate_pinned_operation(operation))
     }
 
     /// Checks that a pinned operation (an operation with a fixed time and client thread) is valid for the workload.
     /// Clients panic on values that the generator never produces.
-    fn validate(&self, operation: &PinnedOperation) -> Result<(), String> {
+    fn validate_pinned_operation(&self, operation: &PinnedOperation) -> Result<(), String> {
         let (workload, invocation) = (&self.test.workload, operation.invocation());
         let invoke = AssertUnwindSafe(|| workload.client(&self.settings).invoke(&invocation));
         if workload.functions().contains(&&*invocation.f) && catch_unwind(invoke).is_ok() {
@@ -154,14 +155,14 @@ impl RunPlan<'_> {
     }
 
     /// Returns the plan for the runner. The plan does not record messages.
-    pub fn for_runner(&self) -> Plan {
+    pub fn runner_plan(&self) -> Plan {
         let TestSpec {
             config, workload, ..
         } = self.test;
         let mut plan = Plan {
             latency: self.latency,
             fault_free_tail: self.fault_free_tail,
-            in_flight: self.sampled.is_some().then(InFlight::default),
+            in_flight: self.swarm_sample.is_some().then(InFlight::default),
             nemesis: Nemesis::new(self.schedules()),
             steering: self
                 .commands
@@ -171,7 +172,7 @@ impl RunPlan<'_> {
             // Skip the recovery check when shrinking, which performs hundreds of runs and needs only the verdict.
             checks_convergence: config.shrunk.is_none(),
             // In a swarm, a run passes even if some values become visible late, as long as none is lost.
-            awaits_late_values: self.sampled.is_some(),
+            awaits_late_values: self.swarm_sample.is_some(),
             outages: self.outages(),
             ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
         };
@@ -185,19 +186,19 @@ impl RunPlan<'_> {
     }
 
     /// Returns the runner's plan without the recovery check, for a replay that needs only the history and the messages.
-    pub fn for_replay(&self) -> Plan {
+    pub fn replay_plan(&self) -> Plan {
         Plan {
             checks_convergence: false,
-            ..self.for_runner()
+            ..self.runner_plan()
         }
     }
 
     /// Returns the outages that a swarm injects into the idle cluster after the run. The outages use only fault kinds
     /// that the nodes must already tolerate in this test.
     fn outages(&self) -> Vec<Outage> {
-        let kinds = self.test.swarm_kinds();
+        let kinds = self.test.swarm_fault_kinds();
         let has_adversary = self.test.config.adversary().is_some();
-        if self.sampled.is_none() || (kinds.is_empty() && !has_adversary) {
+        if self.swarm_sample.is_none() || (kinds.is_empty() && !has_adversary) {
             return Vec::new();
         }
         Outage::sample(
@@ -207,7 +208,7 @@ impl RunPlan<'_> {
         )
     }
 
-    /// Simulates a plan from [`for_runner`](RunPlan::for_runner) in memory, as [`TestSpec::simulate`] does.
+    /// Simulates a plan from [`runner_plan`](RunPlan::runner_plan) in memory, as [`TestSpec::simulate`] does.
     pub fn simulate(&self, mut plan: Plan) -> Result<Run> {
         let host = SupervisedHost::new(
             self.command()?,
@@ -222,7 +223,7 @@ impl RunPlan<'_> {
     }
 
     /// Performs the run in real time without storing it. Setting `is_canceled` ends the run like an interrupt.
-    pub fn in_real_time(&self, is_canceled: Arc<AtomicBool>) -> Result<Run> {
+    pub fn run_in_real_time(&self, is_canceled: Arc<AtomicBool>) -> Result<Run> {
         let scratch = scratch_directory()?;
         let logs = scratch.path().join("node-logs");
         let host = ProcessHost::new(self.command()?, &self.settings.nodes, &logs)?
@@ -230,14 +231,14 @@ impl RunPlan<'_> {
             .cancel_on(is_canceled);
         let plan = Plan {
             keeps_states: true,
-            ..self.for_runner()
+            ..self.runner_plan()
         };
         Run::perform(plan, host, self.summary()).unless_failure(is_fatal_to_all_runs)
     }
 
     /// Returns whether real-time nodes are asked to report their state.
     pub fn watches_states_in_real_time(&self) -> bool {
-        self.settings.rate <= WATCHED_RATE_MAX
+        self.settings.rate <= STATE_REPORTING_RATE_MAX
     }
 
     /// Returns the command that starts a node, or an error if the program cannot run.
@@ -255,8 +256,13 @@ impl RunPlan<'_> {
     /// Returns the suites whose official targets apply. No targets apply to a swarm run or a shrunk run, because such
     /// runs deviate from the test's options.
     pub fn official(&self) -> &[Suite] {
-        let is_varied = self.sampled.is_some() || self.test.config.shrunk.is_some();
-        if is_varied { &[] } else { &self.test.official }
+        let deviates_from_options =
+            self.swarm_sample.is_some() || self.test.config.shrunk.is_some();
+        if deviates_from_options {
+            &[]
+        } else {
+            &self.test.official
+        }
     }
 
     /// Returns the fault schedules. If a swarm cannot sample one of the requested faults, that fault is injected in
@@ -264,19 +270,19 @@ impl RunPlan<'_> {
     fn schedules(&self) -> Vec<Schedule> {
         let TestSpec { config, faults, .. } = self.test;
         let mut timed_names = config.timed_faults();
-        if self.sampled.is_some() {
+        if self.swarm_sample.is_some() {
             timed_names.retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
         }
-        let adversary = config.adversary().filter(|_| self.sampled.is_none());
-        let timed = timed_names
+        let adversary = config.adversary().filter(|_| self.swarm_sample.is_none());
+        let timed_schedules = timed_names
             .iter()
             .map(|name| faults.find(name).expect("the test's faults exist"))
             .map(|spec| spec.schedule(config.nemesis_interval()));
         adversary
             .map(Adversary::always)
             .into_iter()
-            .chain(timed)
-            .chain(self.sampled.iter().flat_map(Configuration::schedules))
+            .chain(timed_schedules)
+            .chain(self.swarm_sample.iter().flat_map(Configuration::schedules))
             .collect()
     }
 
@@ -288,35 +294,35 @@ impl RunPlan<'_> {
         } else {
             format!("for {} s", settings.time_limit.as_secs_f64())
         };
-        let default = if config.workload.is_none() {
+        let default_note = if config.workload.is_none() {
             " (the default workload; -w names another)"
         } else {
             ""
         };
-        let clock = match &config.shrunk {
+        let simulation_note = match &config.shrunk {
             Some(_) => ", simulated, shrunk",
             None if config.is_simulated() => ", simulated",
             None => "",
         };
-        let threads = if self.preempt {
+        let preemption_note = if self.preempt {
             ", with preemption"
         } else {
             ""
         };
         format!(
-            "{}{default}, {}, {}, {} op/s {duration}, latency {}, {}{clock}{threads}",
+            "{}{default_note}, {}, {}, {} op/s {duration}, latency {}, {}{simulation_note}{preemption_note}",
             self.test.workload.name(),
             counted(settings.nodes.len(), "node"),
             counted(settings.concurrency, "client"),
             settings.rate,
             self.latency,
-            self.disturbances().join(", ")
+            self.fault_descriptions().join(", ")
         )
     }
 
     /// Returns the names of the faults. In a swarm, each name includes the sampled severity and timing.
     pub fn fault_names(&self) -> Vec<String> {
-        if self.sampled.is_some() {
+        if self.swarm_sample.is_some() {
             self.schedules().iter().map(Schedule::to_string).collect()
         } else {
             self.test.config.faults()
@@ -324,38 +330,38 @@ impl RunPlan<'_> {
     }
 
     /// Describes the run's faults and its timed commands.
-    fn disturbances(&self) -> Vec<String> {
+    fn fault_descriptions(&self) -> Vec<String> {
         let config = &self.test.config;
-        let mut disturbances = self.fault_names();
-        if self.sampled.is_none() {
-            disturbances = config.timed_faults();
-            if let Some(last) = disturbances.last_mut() {
+        let mut fault_descriptions = self.fault_names();
+        if self.swarm_sample.is_none() {
+            fault_descriptions = config.timed_faults();
+            if let Some(last) = fault_descriptions.last_mut() {
                 *last += &format!(" every {:?}", config.nemesis_interval());
             }
-            disturbances.extend(config.adversary().map(|adversary| adversary.name()));
+            fault_descriptions.extend(config.adversary().map(|adversary| adversary.name()));
         }
         match (&config.schedule, &self.commands) {
             (Some(file), Some(commands)) => {
                 let count = counted(commands.len(), "command");
-                disturbances.push(format!("{count} of {}", file.display()));
+                fault_descriptions.push(format!("{count} of {}", file.display()));
             }
-            (Some(_), None) => disturbances.push("commands by hand".to_owned()),
+            (Some(_), None) => fault_descriptions.push("commands by hand".to_owned()),
             (None, _) => {}
         }
-        if disturbances.is_empty() {
-            disturbances.push("no faults".to_owned());
+        if fault_descriptions.is_empty() {
+            fault_descriptions.push("no faults".to_owned());
         }
-        disturbances
+        fault_descriptions
     }
 }
 
 /// Returns whether a failure is unrelated to the nodes' behavior and makes further runs pointless.
 pub fn is_fatal_to_all_runs(failure: &Error) -> bool {
-    let exhausted = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
+    let resource_errors = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
     let lacks_resources = failure
         .chain()
         .filter_map(|cause| Errno::from_io_error(cause.downcast_ref()?))
-        .any(|errno| exhausted.contains(&errno));
+        .any(|errno| resource_errors.contains(&errno));
     failure.is::<Interrupted>() || failure.is::<CannotSimulate>() || lacks_resources
 }
 
@@ -366,15 +372,15 @@ mod tests {
     use super::*;
     use crate::Workbench;
 
-    fn plan(options: &str) -> Result<TestSpec> {
+    fn parse_spec(options: &str) -> Result<TestSpec> {
         let words = ["--bin", "node"].into_iter().chain(options.split(' '));
         TestSpec::parse(words.map(Into::into), &Workbench::new())
     }
 
     #[test]
-    fn swarm_stays_within_the_options_and_varies_below_them() {
+    fn swarm_samples_vary_within_the_option_bounds() {
         let test =
-            plan("-w lin-kv --swarm --node-count 4 --concurrency 4n --latency 20 --nemesis loss,latency-spike")
+            parse_spec("-w lin-kv --swarm --node-count 4 --concurrency 4n --latency 20 --nemesis loss,latency-spike")
                 .unwrap();
         let (mut sizes, mut clients) = (BTreeSet::new(), BTreeSet::new());
         let mut faults = BTreeSet::new();
@@ -385,7 +391,7 @@ mod tests {
             sizes.insert(run.settings.nodes.len());
             let first_word = |text: &String| text.split(' ').next().unwrap().to_owned();
             faults.insert(
-                run.disturbances()
+                run.fault_descriptions()
                     .iter()
                     .map(first_word)
                     .collect::<Vec<_>>()
@@ -400,9 +406,9 @@ mod tests {
     #[test]
     fn outages_occur_only_in_a_swarm_and_match_its_faults() {
         let outages = |options: &str| -> Vec<Outage> {
-            let test = plan(&format!("-w g-set {options}")).unwrap();
-            let of_seed = |seed| RunPlan::new(&test, Seed(seed)).unwrap().outages();
-            (1..=60).flat_map(of_seed).collect()
+            let test = parse_spec(&format!("-w g-set {options}")).unwrap();
+            let outages_for_seed = |seed| RunPlan::new(&test, Seed(seed)).unwrap().outages();
+            (1..=60).flat_map(outages_for_seed).collect()
         };
         assert_eq!(outages("--nemesis partition"), []);
         assert_eq!(outages("--swarm --nemesis delay"), [Outage::Lag; 15]);
@@ -413,31 +419,32 @@ mod tests {
     }
 
     #[test]
-    fn seed_whose_partitions_cut_no_link_does_not_test_them() {
-        let tested = |options: &str| {
-            let test = plan(&format!("-w echo --node-count 2 --time-limit 20 {options}")).unwrap();
+    fn only_some_seeds_exercise_partitions() {
+        let count_exercising_seeds = |options: &str| {
+            let test =
+                parse_spec(&format!("-w echo --node-count 2 --time-limit 20 {options}")).unwrap();
             (1..=20)
                 .filter(|seed| test.exercises_partitions(Seed(*seed)))
                 .count()
         };
-        assert!((1..15).contains(&tested("--nemesis partition")));
-        assert_eq!(tested("--nemesis kill"), 20);
+        assert!((1..15).contains(&count_exercising_seeds("--nemesis partition")));
+        assert_eq!(count_exercising_seeds("--nemesis kill"), 20);
     }
 
     #[test]
     fn every_swarm_fault_kind_is_accepted_by_nemesis_option() {
         for kind in FaultKind::ALL {
-            let test = plan(&format!(
+            let test = parse_spec(&format!(
                 "-w echo --simulate --swarm --nemesis {}",
                 kind.option_name()
             ));
-            assert_eq!(test.unwrap().swarm_kinds(), [kind]);
+            assert_eq!(test.unwrap().swarm_fault_kinds(), [kind]);
         }
     }
 
     #[test]
-    fn pinned_operation_of_another_workload_is_refused() {
-        let test = plan("-w lin-kv --seed 1").unwrap();
+    fn pinned_operation_from_another_workload_is_rejected() {
+        let test = parse_spec("-w lin-kv --seed 1").unwrap();
         let problem =
             |token: &str| RunPlan::new(&test.reduced(&token.parse().unwrap()), Seed(1)).err();
         assert_eq!(problem("0;10 0 write [0 5]"), None);
@@ -451,8 +458,8 @@ mod tests {
     }
 
     #[test]
-    fn reduction_that_the_workload_cannot_run_is_refused() {
-        let problem = plan("-w lin-kv --node-count 3 --seed 1 --shrunk 0,c5").unwrap_err();
+    fn reduction_incompatible_with_workload_is_rejected() {
+        let problem = parse_spec("-w lin-kv --node-count 3 --seed 1 --shrunk 0,c5").unwrap_err();
         assert!(
             problem
                 .to_string()

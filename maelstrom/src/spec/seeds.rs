@@ -78,14 +78,14 @@ mod tests {
     }
 
     #[test]
-    fn range_continues_where_a_count_ends() {
+    fn counts_and_ranges_resolve_to_inclusive_ranges() {
         assert_eq!(resolve("200", None), Ok(1..=200));
         assert_eq!(resolve("201..400", None), Ok(201..=400));
         assert_eq!(resolve("3", Some(7)), Ok(7..=9));
     }
 
     #[test]
-    fn empty_and_contradictory_seeds_are_refused() {
+    fn empty_and_conflicting_seeds_are_rejected() {
         for text in ["0", "-1", "5..4", "..4", "1..=4", "many", ""] {
             assert!(resolve(text, None).unwrap_err().contains("201..400"));
         }

@@ -13,19 +13,19 @@ pub fn stamp(config: &TestConfig) -> String {
 /// Returns the stamp of the node program, followed by one entry per node argument. An argument has a stamp only if it
 /// is the path of a file, such as a script for an interpreter. Files that the program loads by itself are not covered.
 pub fn stamps(config: &TestConfig) -> Vec<Option<String>> {
-    let stamp = |path: &Path| {
-        let file = path.metadata().ok().filter(|file| file.is_file())?;
+    let file_stamp = |path: &Path| {
+        let metadata = path.metadata().ok().filter(|metadata| metadata.is_file())?;
         Some(format!(
             "{}@{}.{:09}",
-            file.len(),
-            file.mtime(),
-            file.mtime_nsec()
+            metadata.len(),
+            metadata.mtime(),
+            metadata.mtime_nsec()
         ))
     };
     let arguments = config.node_args.iter().map(Path::new);
     [config.program()]
         .into_iter()
         .chain(arguments)
-        .map(stamp)
+        .map(file_stamp)
         .collect()
 }

@@ -7,12 +7,12 @@ use crate::workload::Settings;
 
 /// The fraction of a swarm's seeds that use the adversary, if `--nemesis` lists random network faults as well as the
 /// adversary.
-const ADVERSARY_SHARE: f64 = 0.5;
+const ADVERSARY_SEED_FRACTION: f64 = 0.5;
 
 impl TestSpec {
     /// Returns the fault kinds that a swarm samples from. These are the kinds listed in `--nemesis`, or by default
     /// every kind that the host can inject.
-    pub(super) fn swarm_kinds(&self) -> Vec<FaultKind> {
+    pub(super) fn swarm_fault_kinds(&self) -> Vec<FaultKind> {
         let is_allowed = |kind: &FaultKind| {
             let is_possible = self.config.is_simulated() || *kind != FaultKind::ClockSkew;
             (self.config.nemesis.is_none() && is_possible)
@@ -29,7 +29,7 @@ impl TestSpec {
 
     /// Returns the settings for a cluster of the first `count` nodes. Each node gets the fewest clients that the
     /// workload allows, but at least `clients_min`.
-    pub(super) fn settings_for(&self, count: usize, clients_min: usize) -> Settings {
+    pub(super) fn settings_for_cluster(&self, count: usize, clients_min: usize) -> Settings {
         let with_clients = |per_node: usize| Settings {
             nodes: self.settings.nodes[..count].to_vec(),
             concurrency: per_node * count,
@@ -45,19 +45,19 @@ impl TestSpec {
     pub(super) fn swarm(&self) -> Swarm {
         let nodes_max = self.settings.nodes.len();
         let can_run = |count: &usize| {
-            let settings = self.settings_for(*count, self.clients_per_node());
+            let settings = self.settings_for_cluster(*count, self.clients_per_node());
             self.workload.validate(&settings).is_ok()
         };
         // Start at two nodes. A single node replicates nothing, and a solution designed for a cluster might not work
         // with only one node.
         let nodes_min = (2..nodes_max).find(can_run).unwrap_or(nodes_max);
-        let allowed = self.swarm_kinds();
-        let mut excluded = FaultKind::ALL.to_vec();
-        excluded.retain(|kind| !allowed.contains(kind));
-        let adversary_share = if self.config.adversary().is_none() {
+        let allowed_kinds = self.swarm_fault_kinds();
+        let mut excluded_kinds = FaultKind::ALL.to_vec();
+        excluded_kinds.retain(|kind| !allowed_kinds.contains(kind));
+        let adversary_fraction = if self.config.adversary().is_none() {
             0.0
-        } else if allowed.iter().any(|kind| kind.is_made_by_adversary()) {
-            ADVERSARY_SHARE
+        } else if allowed_kinds.iter().any(|kind| kind.is_made_by_adversary()) {
+            ADVERSARY_SEED_FRACTION
         } else {
             1.0
         };
@@ -70,8 +70,8 @@ impl TestSpec {
             .rate(rate..=rate)
             // The last third of the run is free of faults, as in `Swarm::of`.
             .time_limit(time_limit, time_limit / 3)
-            .adversary(adversary_share)
-            .without(&excluded);
+            .adversary(adversary_fraction)
+            .without(&excluded_kinds);
         if self.latency.mean().is_zero() {
             swarm
         } else {

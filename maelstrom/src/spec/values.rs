@@ -41,29 +41,29 @@ pub fn parse_faults(text: &str) -> Result<FaultNames, String> {
     Ok(names.map(str::to_owned).collect())
 }
 
-/// Parses a value and validates it with `accepts`. On failure, the error message includes `expected`.
-fn parse<T: FromStr>(
+/// Parses a value and validates it with `is_valid`. On failure, the error message includes `expected`.
+fn parse_validated<T: FromStr>(
     text: &str,
-    accepts: impl FnOnce(&T) -> bool,
+    is_valid: impl FnOnce(&T) -> bool,
     expected: &str,
 ) -> Result<T, String> {
-    let value = text.parse().ok().filter(accepts);
+    let value = text.parse().ok().filter(is_valid);
     value.ok_or_else(|| format!("must be {expected}"))
 }
 
-fn positive_up_to(limit: Limit, text: &str) -> Result<u64, String> {
-    let accepts = |n: &u64| (1..=limit.get()).contains(n);
-    parse(text, accepts, &format!("a positive integer up to {limit}"))
+fn parse_positive_up_to(limit: Limit, text: &str) -> Result<u64, String> {
+    let is_valid = |n: &u64| (1..=limit.get()).contains(n);
+    parse_validated(text, is_valid, &format!("a positive integer up to {limit}"))
 }
 
 /// Parses a positive integer, which is either a duration in seconds or a number of runs.
-pub fn positive(text: &str) -> Result<u64, String> {
-    positive_up_to(SECONDS_OR_RUNS, text)
+pub fn parse_positive(text: &str) -> Result<u64, String> {
+    parse_positive_up_to(SECONDS_OR_RUNS, text)
 }
 
 /// Parses a number of nodes.
-pub fn count(text: &str) -> Result<u64, String> {
-    positive_up_to(NODES, text)
+pub fn parse_node_count(text: &str) -> Result<u64, String> {
+    parse_positive_up_to(NODES, text)
 }
 
 /// Checks that the number of client threads is within the limit. This cannot be checked during parsing, because the
@@ -79,22 +79,22 @@ pub fn check_clients(settings: &Settings) -> Result<(), String> {
 }
 
 pub fn parse_rate(text: &str) -> Result<f64, String> {
-    let accepts = |rate: &f64| rate.is_finite() && *rate >= 0.0;
-    parse(
+    let is_valid = |rate: &f64| rate.is_finite() && *rate >= 0.0;
+    parse_validated(
         text,
-        accepts,
+        is_valid,
         "a number of operations per second, 0 or more",
     )
 }
 
 pub fn parse_milliseconds(text: &str) -> Result<u64, String> {
     let expected = format!("a whole number of milliseconds from 0 to {MILLISECONDS}");
-    parse(text, |&ms| ms <= MILLISECONDS.get(), &expected)
+    parse_validated(text, |&ms| ms <= MILLISECONDS.get(), &expected)
 }
 
 pub fn parse_seed(text: &str) -> Result<u64, String> {
     let expected = format!("a whole number from 0 to {}", u64::MAX);
-    parse(text, |_| true, &expected)
+    parse_validated(text, |_| true, &expected)
 }
 
 pub fn parse_interval(text: &str) -> Result<Duration, String> {
@@ -113,8 +113,8 @@ pub fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
         Some(digits) => (digits, true),
         None => (text, false),
     };
-    let explain = |expected| format!("{expected}, optionally followed by n: 10, or 2n");
-    let count = positive_up_to(CLIENTS, digits).map_err(explain)? as usize;
+    let add_suffix_hint = |expected| format!("{expected}, optionally followed by n: 10, or 2n");
+    let count = parse_positive_up_to(CLIENTS, digits).map_err(add_suffix_hint)? as usize;
     Ok(Concurrency { count, per_node })
 }
 

@@ -83,14 +83,14 @@ impl GoalUse {
 }
 
 /// Deserializes arguments from a list, or from a string that is split using shell rules.
-fn words<'de, D: Deserializer<'de>>(arguments: D) -> Result<Vec<String>, D::Error> {
+fn words<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
     enum Words {
         Text(String),
         List(Vec<String>),
     }
-    match Words::deserialize(arguments)? {
+    match Words::deserialize(deserializer)? {
         Words::Text(text) => shlex::split(&text).ok_or_else(|| {
             D::Error::custom(format!(
                 "{text:?} has an unclosed quote or a trailing backslash: expected words as in a shell"
@@ -102,7 +102,7 @@ fn words<'de, D: Deserializer<'de>>(arguments: D) -> Result<Vec<String>, D::Erro
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct File {
+struct SuiteFile {
     suite: Vec<Suite>,
 }
 
@@ -142,7 +142,7 @@ impl Suite {
     ///
     /// Returns an error if the text is not a valid suite file. The error includes the line and what was expected.
     pub fn parse(text: &str) -> Result<Vec<Suite>> {
-        let file: File = toml::from_str(text)?;
+        let file: SuiteFile = toml::from_str(text)?;
         Ok(file.suite)
     }
 
@@ -153,19 +153,19 @@ impl Suite {
     ///
     /// Returns an error that lists the existing suites if none matches.
     pub fn select(suites: Vec<Suite>, name: &str) -> Result<Vec<Suite>> {
-        let known: Vec<String> = suites.iter().map(|suite| suite.name.clone()).collect();
+        let known_names: Vec<String> = suites.iter().map(|suite| suite.name.clone()).collect();
         let challenges: Vec<String> = suites
             .iter()
-            .filter_map(|it| it.challenge.clone())
+            .filter_map(|suite| suite.challenge.clone())
             .collect();
         let prefix = format!("{name}-");
-        let is_wanted = |suite: &Suite| {
+        let is_selected = |suite: &Suite| {
             name == "all"
                 || suite.is_called(name)
                 || suite.name.starts_with(&prefix)
                 || suite.challenge_group() == Some(name)
         };
-        let mut suites: Vec<Suite> = suites.into_iter().filter(is_wanted).collect();
+        let mut suites: Vec<Suite> = suites.into_iter().filter(is_selected).collect();
         suites.sort_by_key(|suite| suite.challenge.is_none());
         if suites.is_empty() {
             let problem = match name {
@@ -175,7 +175,10 @@ impl Suite {
             if name.starts_with(|c: char| c.is_ascii_digit()) && !challenges.is_empty() {
                 bail!("{problem}; the challenges are {}", challenges.join(", "));
             }
-            bail!("{problem}; expected all, or one of {}", known.join(", "));
+            bail!(
+                "{problem}; expected all, or one of {}",
+                known_names.join(", ")
+            );
         }
         Ok(suites)
     }
@@ -186,7 +189,7 @@ impl Suite {
             || self
                 .challenge
                 .iter()
-                .any(|it| it.eq_ignore_ascii_case(name))
+                .any(|challenge| challenge.eq_ignore_ascii_case(name))
     }
 
     /// Returns the challenge number without its letter, such as `3` for `3d`.
@@ -249,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn built_in_suites_have_unique_names_and_official_ones_come_first() {
+    fn built_in_suites_have_unique_names_and_list_challenges_first() {
         let suites = Suite::named("all").unwrap();
         let names: BTreeSet<&String> = suites.iter().map(|suite| &suite.name).collect();
         assert_eq!(names.len(), suites.len());
@@ -303,18 +306,18 @@ mod tests {
     }
 
     #[test]
-    fn other_programs_get_the_official_tests_if_there_are_any() {
-        let chosen = |name| Suite::for_any_program(Suite::named(name).unwrap());
-        assert_eq!(names(&chosen("broadcast")), names(&chosen("3")));
+    fn official_tests_are_preferred_for_other_programs() {
+        let select = |name| Suite::for_any_program(Suite::named(name).unwrap());
+        assert_eq!(names(&select("broadcast")), names(&select("3")));
         assert_eq!(
-            names(&chosen("broadcast-partition")),
+            names(&select("broadcast-partition")),
             ["broadcast-partition"]
         );
-        assert_eq!(names(&chosen("broadcast-swift")), ["broadcast-swift"]);
+        assert_eq!(names(&select("broadcast-swift")), ["broadcast-swift"]);
     }
 
     #[test]
-    fn strictest_target_counts_unless_goals_are_waived() {
+    fn strictest_target_applies_unless_goals_are_waived() {
         let mut suite = Suite::named("3d").unwrap().remove(0);
         suite.goals.insert(Metric::MsgsPerOp, 1.1);
         assert_eq!(suite.target(&Metric::MsgsPerOp), Some(1.1));

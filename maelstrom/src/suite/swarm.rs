@@ -7,10 +7,10 @@ use crate::spec::{TestConfig, official_tests};
 use crate::workload::Scale;
 
 /// The faults that a partition-tolerant solution must survive: any message between nodes may be lost or delayed.
-const UNRELIABLE_NETWORK: [&str; 4] = ["partition", "one-way", "loss", "delay"];
+const UNRELIABLE_NETWORK_FAULTS: [&str; 4] = ["partition", "one-way", "loss", "delay"];
 
 /// The fault that every solution must survive. No challenge promises that messages arrive promptly or in order.
-const SLOW_NETWORK: &str = "delay";
+const SLOW_NETWORK_FAULT: &str = "delay";
 
 /// A way of searching for bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -62,8 +62,9 @@ impl Requirements {
     }
 
     fn loses_messages(&self) -> bool {
-        let loses = |fault: &String| ["partition", Adversary::NAME].contains(&fault.as_str());
-        self.has_partitions || self.faults.iter().any(loses)
+        let drops_messages =
+            |fault: &String| ["partition", Adversary::NAME].contains(&fault.as_str());
+        self.has_partitions || self.faults.iter().any(drops_messages)
     }
 
     /// Returns the options of a strategy. Sizes and latencies are upper bounds, and each seed samples its own values
@@ -75,7 +76,7 @@ impl Requirements {
         } else {
             self.nodes.max(scale.nodes_max)
         };
-        let sized = |nodes: usize, clients: usize, rate: u32, seconds: u32| TestConfig {
+        let build_config = |nodes: usize, clients: usize, rate: u32, seconds: u32| TestConfig {
             node_count: Some(nodes as u64),
             concurrency: Some(Concurrency {
                 count: clients,
@@ -99,15 +100,17 @@ impl Requirements {
         match strategy {
             // Double the time limit, so that even a cluster with slow elections faces about ten attacks by the
             // adversary.
-            Strategy::Adversary if scale.has_leader => sized(nodes, 2, rate / 2, 2 * seconds),
-            Strategy::Adversary => sized(nodes, 2, rate / 2, seconds),
-            Strategy::RandomFaults => sized(nodes, 4, rate, seconds),
+            Strategy::Adversary if scale.has_leader => {
+                build_config(nodes, 2, rate / 2, 2 * seconds)
+            }
+            Strategy::Adversary => build_config(nodes, 2, rate / 2, seconds),
+            Strategy::RandomFaults => build_config(nodes, 4, rate, seconds),
             // Run longer, because the initial election uses up part of the time.
             Strategy::HighLoad if scale.has_leader => {
-                with_latency(2, sized(nodes.min(3), 8, 150, 3))
+                with_latency(2, build_config(nodes.min(3), 8, 150, 3))
             }
-            Strategy::HighLoad => with_latency(2, sized(nodes.min(3), 8, 1000, 1)),
-            Strategy::NoFaults => with_latency(0, sized(nodes, 4, rate, 2 * seconds)),
+            Strategy::HighLoad => with_latency(2, build_config(nodes.min(3), 8, 1000, 1)),
+            Strategy::NoFaults => with_latency(0, build_config(nodes, 4, rate, 2 * seconds)),
         }
     }
 
@@ -115,14 +118,14 @@ impl Requirements {
         let strategy_faults: &[&str] = match strategy {
             Strategy::HighLoad | Strategy::NoFaults => return Vec::new(),
             Strategy::Adversary => &[Adversary::NAME],
-            Strategy::RandomFaults if self.loses_messages() => &UNRELIABLE_NETWORK,
-            Strategy::RandomFaults => &[SLOW_NETWORK],
+            Strategy::RandomFaults if self.loses_messages() => &UNRELIABLE_NETWORK_FAULTS,
+            Strategy::RandomFaults => &[SLOW_NETWORK_FAULT],
         };
         // The adversary injects the faults of an unreliable network itself.
         let is_covered = |fault: &str| {
             fault == Adversary::NAME
                 || strategy_faults.contains(&fault)
-                || strategy == Strategy::Adversary && UNRELIABLE_NETWORK.contains(&fault)
+                || strategy == Strategy::Adversary && UNRELIABLE_NETWORK_FAULTS.contains(&fault)
         };
         let mut faults = strategy_faults.to_vec();
         for fault in &self.faults {
@@ -171,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_are_lost_only_with_partitions_and_nodes_killed_only_on_request() {
+    fn loss_requires_partitions_and_kill_requires_opt_in() {
         assert_eq!(faults(&[], false), " | delay");
         assert_eq!(faults(&["kill"], false), " | delay,kill");
         assert_eq!(
@@ -187,10 +190,10 @@ mod tests {
     #[test]
     fn later_parts_inherit_the_partition_requirement() {
         let official = Suite::official();
-        let inheriting = official
+        let inheriting_suites = official
             .iter()
             .filter(|suite| suite.inherits_partition_tolerance());
-        let names = Vec::from_iter(inheriting.map(Suite::short_name));
+        let names = Vec::from_iter(inheriting_suites.map(Suite::short_name));
         assert_eq!(names, ["3d", "3e", "6c"]);
     }
 }

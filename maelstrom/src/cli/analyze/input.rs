@@ -6,14 +6,14 @@ use eddy_bench::runner::{Warning, audit_history};
 
 use super::AnalyzeOptions;
 use crate::Workbench;
-use crate::cli::console::no_store;
+use crate::cli::console::missing_store_message;
 use crate::history::History;
 use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
 use crate::results::first_statement;
 use crate::workload::{AnyWorkload, Settings};
 
 /// The files of a run that are easily mistaken for a parsable history.
-const NOT_HISTORIES: [&str; 5] = [
+const NON_HISTORY_FILES: [&str; 5] = [
     "history.txt",
     "results.edn",
     "results.json",
@@ -30,7 +30,7 @@ pub(super) struct Input {
     pub workload: AnyWorkload,
     pub settings: Settings,
     /// Whether the history covers only the beginning of a run.
-    pub is_cut_off: bool,
+    pub is_truncated: bool,
     /// The operation count in the run's stored results, if it has any.
     pub operation_count: Option<u64>,
     /// A warning to print if the run did not finish.
@@ -40,10 +40,10 @@ pub(super) struct Input {
 impl Input {
     /// Resolves the options to a history and its workload.
     pub fn find(options: &AnalyzeOptions, workbench: &Workbench) -> Result<Input, String> {
-        let path = path(options)?;
+        let path = resolve_path(options)?;
         let run = path.is_dir().then(|| RunDirectory::open(&path));
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        if run.is_none() && NOT_HISTORIES.contains(&&*name) {
+        if run.is_none() && NON_HISTORY_FILES.contains(&&*name) {
             return Err(format!(
                 "{} is not a history that can be read back: pass the run's directory, {}, or its \
                  history.edn",
@@ -71,7 +71,7 @@ impl Input {
                 path.display()
             ));
         }
-        let workload = workload(options, &path, record.as_ref(), workbench)?;
+        let workload = resolve_workload(options, &path, record.as_ref(), workbench)?;
         let mut settings = match &record {
             Some(record) => record.settings(&*workload),
             None => Settings::of_history(&*workload),
@@ -83,9 +83,9 @@ impl Input {
             settings.options.set(name.as_str(), value);
         }
         Ok(Input {
-            is_cut_off: source.is_some_and(RunDirectory::is_cut_off),
+            is_truncated: source.is_some_and(RunDirectory::is_cut_off),
             operation_count: source.and_then(RunDirectory::operation_count),
-            warning: run.as_ref().and_then(warning_of),
+            warning: run.as_ref().and_then(unfinished_run_warning),
             run,
             path,
             record,
@@ -96,13 +96,17 @@ impl Input {
 
     /// Returns the run's stored warnings, plus any warnings of other kinds that can be derived from the history.
     pub fn warnings(&self, history: &History) -> Vec<Warning> {
-        let stored = self
+        let stored_warnings = self
             .run
             .as_ref()
             .map_or_else(Vec::new, RunDirectory::warnings);
-        let mut found = audit_history(self.workload.name(), history, &self.settings);
-        found.retain(|warning| stored.iter().all(|known| known.kind != warning.kind));
-        [stored, found].concat()
+        let mut derived_warnings = audit_history(self.workload.name(), history, &self.settings);
+        derived_warnings.retain(|warning| {
+            stored_warnings
+                .iter()
+                .all(|stored| stored.kind != warning.kind)
+        });
+        [stored_warnings, derived_warnings].concat()
     }
 
     /// Returns a one-line description of the input.
@@ -119,22 +123,22 @@ impl Input {
 }
 
 /// Returns the path of the run or history file that the options select.
-fn path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
+fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
     let store = options.store.as_path();
     let index = options.test.as_deref().unwrap_or("-1");
     let path = match (&options.path, index.parse::<i64>()) {
         (Some(path), _) => path.clone(),
         (None, Err(_)) => PathBuf::from(index),
-        (None, Ok(_)) if !store.is_dir() => return Err(no_store(store)),
+        (None, Ok(_)) if !store.is_dir() => return Err(missing_store_message(store)),
         (None, Ok(index)) => {
             let runs = find_runs(store);
-            let found = match usize::try_from(index) {
+            let selected_run = match usize::try_from(index) {
                 Ok(position) => runs.iter().rev().nth(position),
                 Err(_) => runs.get(index.unsigned_abs() as usize - 1),
             };
             let (display_path, count) = (store.display(), runs.len());
             let not_found = || format!("there is no run {index}: {display_path} has {count}");
-            found.cloned().ok_or_else(not_found)?
+            selected_run.cloned().ok_or_else(not_found)?
         }
     };
     // A large run has no `history.jsonl`, but scripts may still pass that path.
@@ -169,7 +173,7 @@ fn workload_of_directory(path: &Path, workbench: &Workbench) -> Option<AnyWorklo
 }
 
 /// Returns the workload from the options, the run's record or the directory name, in that order.
-fn workload(
+fn resolve_workload(
     options: &AnalyzeOptions,
     path: &Path,
     record: Option<&RunRecord>,
@@ -200,7 +204,7 @@ fn workload(
 }
 
 /// Returns a warning if the run did not finish.
-fn warning_of(run: &RunDirectory) -> Option<String> {
+fn unfinished_run_warning(run: &RunDirectory) -> Option<String> {
     match run.state() {
         RunState::Finished => None,
         RunState::Running => {

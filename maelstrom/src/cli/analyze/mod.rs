@@ -10,7 +10,7 @@ use anyhow::Result;
 use clap::Args;
 
 use self::input::Input;
-use super::console::stale_link;
+use super::console::stale_link_warning;
 use super::usage;
 use crate::Workbench;
 use crate::check::{self, Availability};
@@ -75,13 +75,13 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     };
     let mut results = check::check(&history, &*input.workload, &input.settings, None);
     let actual_count = results.stats().overall.total() as u64;
-    let expected = input
+    let expected_count = input
         .operation_count
-        .filter(|&expected| expected > actual_count);
-    let truncation = expected.map(|expected| {
-        format!("the history is truncated: it has {actual_count} of the run's {expected} operations. Was the disk full?")
+        .filter(|&expected_count| expected_count > actual_count);
+    let truncation_warning = expected_count.map(|expected_count| {
+        format!("the history is truncated: it has {actual_count} of the run's {expected_count} operations. Was the disk full?")
     });
-    if input.is_cut_off || truncation.is_some() {
+    if input.is_truncated || truncation_warning.is_some() {
         results.interrupt(history.end());
     }
     let directory = input.run.as_ref().map(RunDirectory::path);
@@ -96,26 +96,28 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         failure: None,
         warnings: &warnings,
     };
-    let reports = options
+    let report_dir = options
         .report
         .as_deref()
         .map(RunDirectory::at)
         .transpose()?;
     // The explanation comes from the run's own messages, if it has any.
-    let source = directory.unwrap_or(Path::new(""));
-    let (messages, mut problems) = report::explain(source, &summary, Some(&mut results));
-    if let Some(reports) = &reports {
-        problems.extend(copy_records(input.run.as_ref(), reports));
+    let source_dir = directory.unwrap_or(Path::new(""));
+    let (messages, mut problems) = report::explain(source_dir, &summary, Some(&mut results));
+    if let Some(report_dir) = &report_dir {
+        problems.extend(copy_run_logs(input.run.as_ref(), report_dir));
         let (messages, results) = (messages.as_ref(), Some(&mut results));
         problems.extend(report::draw(
-            reports.path(),
+            report_dir.path(),
             &summary,
             messages,
             results,
             &[],
         ));
     }
-    let page = reports.as_ref().map(|reports| reports.file("index.html"));
+    let page = report_dir
+        .as_ref()
+        .map(|report_dir| report_dir.file("index.html"));
     let json = || {
         let run_results = RunResults {
             results: &results,
@@ -126,15 +128,15 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         };
         run_results.to_json()
     };
-    if let Some(reports) = &reports {
-        problems.extend(reports.write_results(&results, &json()));
+    if let Some(report_dir) = &report_dir {
+        problems.extend(report_dir.write_results(&results, &json()));
     }
     for problem in problems {
         eprint_line(format_args!("eddy: {problem}"));
     }
     let problems: Vec<String> = (input.warning.into_iter())
-        .chain(truncation)
-        .chain(stale_link(&input.path))
+        .chain(truncation_warning)
+        .chain(stale_link_warning(&input.path))
         .collect();
     let console_summary = Summary {
         run: &summary,
@@ -142,8 +144,8 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         warnings: &warnings,
         problems: &problems,
         page: page.clone().or_else(|| {
-            let stored = directory?.join("index.html");
-            stored.is_file().then_some(stored)
+            let stored_page = directory?.join("index.html");
+            stored_page.is_file().then_some(stored_page)
         }),
         directory,
     };
@@ -153,13 +155,13 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
 
 /// Copies the run's messages, states and log lines to the report directory, because the report displays them. Returns a
 /// warning for each file that could not be copied.
-fn copy_records(run: Option<&RunDirectory>, reports: &RunDirectory) -> Vec<String> {
+fn copy_run_logs(run: Option<&RunDirectory>, report_dir: &RunDirectory) -> Vec<String> {
     let files = run.into_iter().flat_map(|run| {
-        [MESSAGES_FILE, STATES_FILE, LOGS_FILE].map(|name| (run.file(name), reports.file(name)))
+        [MESSAGES_FILE, STATES_FILE, LOGS_FILE].map(|name| (run.file(name), report_dir.file(name)))
     });
     // Skip existing files, because the report directory may be the run's own directory.
-    let missing = files.filter(|(from, to)| from.is_file() && !to.exists());
-    let problems = missing.filter_map(|(from, to)| {
+    let files_to_copy = files.filter(|(from, to)| from.is_file() && !to.exists());
+    let problems = files_to_copy.filter_map(|(from, to)| {
         let error = fs::copy(&from, &to).err()?;
         Some(format!("not written: {}: {error}", to.display()))
     });

@@ -8,28 +8,28 @@ use eddy_judge::check::models::{CasReturns, Keys, Options};
 use eddy_judge::history::{Dialect, Order, Transcript};
 
 #[derive(Args, Clone)]
-#[command(next_help_heading = FORMAT)]
+#[command(next_help_heading = FORMAT_HEADING)]
 pub(super) struct FormatOptions {
     /// What a field means, such as key=room. The meanings are type, process, f, value, argument, answer, key, from, to,
     /// status, success, failure, indeterminate, found, condition, error, index, time, start, end, duration and ignore.
     /// read:status=result makes the answer a status for one operation. May be repeated
     #[arg(long, value_name = "MEANING=NAME", value_parser = parse_field)]
-    field: Vec<Meaning>,
+    field: Vec<Mapping>,
 
     /// Which of the model's operations a name stands for, such as add=credit, or ignore=ping to leave one out. May be
     /// repeated
     #[arg(long, value_name = "OPERATION=NAME", value_parser = parse_operation)]
-    operation: Vec<Meaning>,
+    operation: Vec<Mapping>,
 
     /// What an answer or a status means, such as fail=nope, 'info=timeout*' or cas:fail=null. The meanings are ok,
     /// fail, info (indeterminate), empty (nothing was found) and value. May be repeated
     #[arg(long, value_name = "MEANING=ANSWER", value_parser = parse_answer)]
-    answer: Vec<Meaning>,
+    answer: Vec<Mapping>,
 
     /// What a value of the type field means, such as invoke=sent. The meanings are invoke, ok, fail and info. May be
     /// repeated
     #[arg(long = "type", value_name = "MEANING=WORD", value_parser = parse_type)]
-    types: Vec<Meaning>,
+    types: Vec<Mapping>,
 
     /// How the entries are ordered [default: inferred]
     #[arg(long, value_name = "WHAT", value_enum)]
@@ -57,7 +57,7 @@ pub(super) struct FormatOptions {
 }
 
 /// The help heading for the input format options.
-pub(super) const FORMAT: &str = "Input format";
+pub(super) const FORMAT_HEADING: &str = "Input format";
 
 /// What a compare-and-set returns.
 #[derive(Clone, Copy, ValueEnum)]
@@ -102,31 +102,31 @@ enum IncrementReturns {
 }
 
 /// A parsed `MEANING=WORD` argument.
-type Meaning = (String, String);
+type Mapping = (String, String);
 
 /// A [`Dialect`] method that defines what a word in the history means.
 type Setter = fn(&mut Dialect, &str, &str) -> Result<()>;
 
-fn parse_field(text: &str) -> Result<Meaning> {
-    parse_meaning(text, Dialect::set_field, "key=topic")
+fn parse_field(text: &str) -> Result<Mapping> {
+    parse_mapping(text, Dialect::set_field, "key=topic")
 }
 
-fn parse_answer(text: &str) -> Result<Meaning> {
-    parse_meaning(text, Dialect::set_answer, "fail=busy")
+fn parse_answer(text: &str) -> Result<Mapping> {
+    parse_mapping(text, Dialect::set_answer, "fail=busy")
 }
 
-fn parse_operation(text: &str) -> Result<Meaning> {
-    parse_meaning(text, Dialect::set_operation, "add=credit")
+fn parse_operation(text: &str) -> Result<Mapping> {
+    parse_mapping(text, Dialect::set_operation, "add=credit")
 }
 
-fn parse_type(text: &str) -> Result<Meaning> {
-    parse_meaning(text, Dialect::set_type, "invoke=sent")
+fn parse_type(text: &str) -> Result<Mapping> {
+    parse_mapping(text, Dialect::set_type, "invoke=sent")
 }
 
-fn parse_meaning(text: &str, set: Setter, example: &str) -> Result<Meaning> {
+fn parse_mapping(text: &str, setter: Setter, example: &str) -> Result<Mapping> {
     let parts = text.split_once('=');
     let (meaning, word) = parts.with_context(|| format!("expected a form such as {example}"))?;
-    set(&mut Dialect::default(), meaning, word)?;
+    setter(&mut Dialect::default(), meaning, word)?;
     Ok((meaning.to_owned(), word.to_owned()))
 }
 
@@ -134,15 +134,15 @@ impl FormatOptions {
     /// Reads a file, or standard input for `-`.
     pub fn read(&self, file: &Path) -> Result<Transcript> {
         let mut dialect = Dialect::default();
-        let meanings: [(&str, &[Meaning], Setter); 4] = [
+        let mappings: [(&str, &[Mapping], Setter); 4] = [
             ("--field", &self.field, Dialect::set_field),
             ("--answer", &self.answer, Dialect::set_answer),
             ("--type", &self.types, Dialect::set_type),
             ("--operation", &self.operation, Dialect::set_operation),
         ];
-        for (option, meanings, set) in meanings {
-            for (meaning, word) in meanings {
-                set(&mut dialect, meaning, word).context(option)?;
+        for (option, mappings, setter) in mappings {
+            for (meaning, word) in mappings {
+                setter(&mut dialect, meaning, word).context(option)?;
             }
         }
         if let Some(order) = self.order {
@@ -160,7 +160,7 @@ impl FormatOptions {
     }
 
     /// Returns the format options that depend on the model. The other format options are applied through a [`Dialect`].
-    pub fn options(&self) -> Options<'static> {
+    pub fn checker_options(&self) -> Options<'static> {
         let mut options = Options::default();
         options.keys = self.keys.map(|keys| match keys {
             KeyLocation::Field => Keys::Field,

@@ -18,10 +18,10 @@ pub(super) fn run(options: &CheckOptions) -> Result<u8> {
     }
     let worker = Worker::start(options)?;
     let mut outcomes = Vec::new();
-    for (number, file) in options.files.iter().enumerate() {
-        let file_outcome = worker.outcome(number);
+    for (file_index, file) in options.files.iter().enumerate() {
+        let file_outcome = worker.wait_for_outcome(file_index);
         if !options.json {
-            console::print(&output::text(file, options.model, &file_outcome));
+            console::print(&output::to_text(file, options.model, &file_outcome));
         }
         outcomes.push((file, file_outcome));
     }
@@ -43,7 +43,7 @@ fn print_dialects(options: &CheckOptions) -> Result<u8> {
         console::print(
             &options
                 .model
-                .dialect(&transcript, &options.options())
+                .dialect(&transcript, &options.checker_options())
                 .join(" "),
         );
     }

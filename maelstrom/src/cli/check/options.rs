@@ -9,7 +9,7 @@ use eddy_judge::check::models::{self, MODELS, NamedModel, Options};
 use eddy_judge::check::txn;
 use eddy_judge::edn::{self, Value};
 
-use super::format::{FORMAT, FormatOptions};
+use super::format::{FORMAT_HEADING, FormatOptions};
 use crate::spec::values;
 
 #[derive(Args, Clone)]
@@ -55,14 +55,14 @@ pub(in crate::cli) struct CheckOptions {
     pub(super) format: FormatOptions,
 
     /// Print the options that select the inferred format, one line per file, instead of checking
-    #[arg(long, conflicts_with_all = ["json", "timeout"], help_heading = FORMAT)]
+    #[arg(long, conflicts_with_all = ["json", "timeout"], help_heading = FORMAT_HEADING)]
     pub(super) print_dialect: bool,
 }
 
 impl CheckOptions {
     /// Returns the options of the checker.
-    pub(super) fn options(&self) -> Options<'static> {
-        let mut options = self.format.options();
+    pub(super) fn checker_options(&self) -> Options<'static> {
+        let mut options = self.format.checker_options();
         options.consistency = self.consistency.clone();
         options.strict_nil = self.strict_nil;
         options.initial = self.initial.clone().unwrap_or_default();
@@ -106,7 +106,10 @@ fn parse_model(name: &str) -> Result<&'static NamedModel, String> {
 fn parse_consistency(name: &str) -> Result<String, String> {
     let normalized = name.trim().trim_start_matches(':').replace(['_', ' '], "-");
     let names = models::consistency_names();
-    if let Some(name) = names.iter().find(|it| it.eq_ignore_ascii_case(&normalized)) {
+    if let Some(name) = names
+        .iter()
+        .find(|known_name| known_name.eq_ignore_ascii_case(&normalized))
+    {
         return Ok((*name).to_owned());
     }
     let suggestion = nearest(&normalized.to_lowercase(), names);

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use super::worker::FileOutcome;
 
 /// Formats the outcome for one file. The first line has the file name and verdict, and the explanation follows.
-pub(super) fn text(file: &Path, model: &NamedModel, outcome: &FileOutcome) -> String {
+pub(super) fn to_text(file: &Path, model: &NamedModel, outcome: &FileOutcome) -> String {
     let verdict = outcome.verdict.map_or("not judged", Verdict::name);
     let mut text = format!("{}: {verdict}", file.display());
     if outcome.operations > 0 {

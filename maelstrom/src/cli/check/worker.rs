@@ -44,10 +44,10 @@ pub(super) struct FileOutcome {
 }
 
 impl CheckOptions {
-    fn run(&self, reports: &Sender<(usize, Report)>) {
-        for (number, file) in self.files.iter().enumerate() {
+    fn check_files(&self, reports: &Sender<(usize, Report)>) {
+        for (file_index, file) in self.files.iter().enumerate() {
             // Ignore a failed send. The receiver is dropped after the timeout.
-            let report = |report| drop(reports.send((number, report)));
+            let report = |report| drop(reports.send((file_index, report)));
             let on_key = |key: &Value, verdict| report(Report::Key(key.to_string(), verdict));
             let on_search = || report(Report::Searching);
             report(Report::Done(match &self.format.read(file) {
@@ -63,7 +63,7 @@ impl CheckOptions {
         on_key: &dyn Fn(&Value, Verdict),
         on_search: &dyn Fn(),
     ) -> FileOutcome {
-        let mut options = self.options();
+        let mut options = self.checker_options();
         options.on_key = Some(on_key);
         options.on_search = Some(on_search);
         let analysis = self.model.check_transcript(transcript, &options);
@@ -89,42 +89,42 @@ impl CheckOptions {
 /// A handle to the thread that checks the files in order.
 pub(super) struct Worker {
     reports: Receiver<(usize, Report)>,
-    start: Instant,
-    limit: Duration,
+    start_time: Instant,
+    timeout: Duration,
 }
 
 impl Worker {
     pub fn start(options: &CheckOptions) -> Result<Worker> {
-        let start = Instant::now();
+        let start_time = Instant::now();
         let (sender, reports) = mpsc::channel();
-        let job = options.clone();
+        let thread_options = options.clone();
         thread::Builder::new()
             .stack_size(STACK_BYTES)
-            .spawn(move || job.run(&sender))
+            .spawn(move || thread_options.check_files(&sender))
             .context("no thread could be started")?;
         Ok(Worker {
             reports,
-            start,
-            limit: options.timeout.unwrap_or(Duration::MAX),
+            start_time,
+            timeout: options.timeout.unwrap_or(Duration::MAX),
         })
     }
 
-    /// Waits for the outcome of the file at index `number`. After the timeout, returns a verdict based on the keys
+    /// Waits for the outcome of the file at `file_index`. After the timeout, returns a verdict based on the keys
     /// decided so far.
-    pub fn outcome(&self, number: usize) -> FileOutcome {
+    pub fn wait_for_outcome(&self, file_index: usize) -> FileOutcome {
         let Worker {
             reports,
-            start,
-            limit,
+            start_time,
+            timeout,
         } = self;
-        let (mut valid_keys, mut invalid_key, mut is_searching) = (0, None, false);
+        let (mut valid_key_count, mut invalid_key, mut is_searching) = (0, None, false);
         loop {
-            match reports.recv_timeout(limit.saturating_sub(start.elapsed())) {
-                Ok((earlier, _)) if earlier < number => {}
+            match reports.recv_timeout(timeout.saturating_sub(start_time.elapsed())) {
+                Ok((report_index, _)) if report_index < file_index => {}
                 Ok((_, Report::Done(file_outcome))) => return file_outcome,
                 Ok((_, Report::Key(key, Verdict::Invalid))) => invalid_key = Some(key),
                 Ok((_, Report::Key(_, verdict))) => {
-                    valid_keys += usize::from(verdict == Verdict::Valid)
+                    valid_key_count += usize::from(verdict == Verdict::Valid)
                 }
                 Ok((_, Report::Searching)) => is_searching = true,
                 Err(RecvTimeoutError::Timeout) if is_searching => {
@@ -140,14 +140,14 @@ impl Worker {
                     return FileOutcome::without_results(Some(Verdict::Unknown), text);
                 }
                 Err(RecvTimeoutError::Timeout) => {
-                    let progress = match (&invalid_key, valid_keys) {
+                    let progress = match (&invalid_key, valid_key_count) {
                         (Some(key), _) => format!("key {key} is not linearizable"),
                         (None, 0) => "no key was decided by then".to_owned(),
                         (None, 1) => "one key was decided, and is valid".to_owned(),
                         (None, keys) => format!("{keys} keys were decided, and are valid"),
                     };
                     let verdict = invalid_key.map_or(Verdict::Unknown, |_| Verdict::Invalid);
-                    let text = format!("stopped after {} s: {progress}", limit.as_secs_f64());
+                    let text = format!("stopped after {} s: {progress}", timeout.as_secs_f64());
                     return FileOutcome::without_results(Some(verdict), text);
                 }
             }

@@ -32,7 +32,7 @@ sent, but not what a neighbour sent.
     }
 ";
 
-const FIX: &str = "
+const FIX_EXPLANATION: &str = "
 The explanation says which values are missing, and where: each value travels only one hop. The
 second program passes on every value that is new to it, from clients and neighbours.
 
@@ -41,7 +41,7 @@ second program passes on every value that is new to it, from clients and neighbo
     }
 ";
 
-const NEXT: &str = "
+const NEXT_STEPS: &str = "
 Next:
   eddy new --lang python my-node     a starter node that solves echo; --help lists more languages
   eddy test 1 --bin ./my-node/node.py
@@ -57,35 +57,37 @@ pub(super) enum DemoNode {
 }
 
 /// Runs this process as a node. Nothing else may be written to standard output.
-pub(super) fn node(name: DemoNode) -> ExitCode {
+pub(super) fn run_as_node(name: DemoNode) -> ExitCode {
     nodes::run(name == DemoNode::FixedBroadcast)
 }
 
 pub(super) fn run(workbench: &Workbench) -> Result<u8> {
     print(INTRODUCTION);
-    let broken = run_node("broken-broadcast", workbench)?;
-    if broken.is_interrupted {
+    let broken_run = test_node("broken-broadcast", workbench)?;
+    if broken_run.is_interrupted {
         return Ok(super::EXIT_CRASH);
     }
-    print(FIX);
-    let fixed = run_node("fixed-broadcast", workbench)?;
-    let [a, b] = [&broken, &fixed].map(|run| run.directory.display());
-    print(&format!("{NEXT}\n  eddy compare {a} {b}\n"));
-    let is_as_expected =
-        broken.results.verdict() == Verdict::Invalid && fixed.results.verdict() == Verdict::Valid;
+    print(FIX_EXPLANATION);
+    let fixed_run = test_node("fixed-broadcast", workbench)?;
+    let [broken_dir, fixed_dir] = [&broken_run, &fixed_run].map(|run| run.directory.display());
+    print(&format!(
+        "{NEXT_STEPS}\n  eddy compare {broken_dir} {fixed_dir}\n"
+    ));
+    let is_as_expected = broken_run.results.verdict() == Verdict::Invalid
+        && fixed_run.results.verdict() == Verdict::Valid;
     Ok(u8::from(!is_as_expected))
 }
 
 /// Tests one of the demo nodes and prints the results.
-fn run_node(name: &str, workbench: &Workbench) -> Result<Finished> {
-    let spec = spec(name, workbench)?;
+fn test_node(name: &str, workbench: &Workbench) -> Result<Finished> {
+    let spec = demo_spec(name, workbench)?;
     eprint_line(format_args!("Running {name}; this takes about 15 s …"));
     let finished = perform(&spec, SEED, Verbosity::Progress)?;
     finished.print(Output::Summary);
     Ok(finished)
 }
 
-fn spec(name: &str, workbench: &Workbench) -> Result<TestSpec> {
+fn demo_spec(name: &str, workbench: &Workbench) -> Result<TestSpec> {
     let eddy = std::env::current_exe().context("the path of eddy itself")?;
     let words = ["--bin".into(), eddy.into_os_string()]
         .into_iter()
@@ -100,7 +102,7 @@ mod tests {
 
     #[test]
     fn demo_options_are_valid() {
-        let spec = spec("broken-broadcast", &Workbench::new()).unwrap();
+        let spec = demo_spec("broken-broadcast", &Workbench::new()).unwrap();
         assert_eq!(spec.settings.nodes.len(), 5);
         assert_eq!(spec.config.node_args, ["node", "broken-broadcast"]);
     }

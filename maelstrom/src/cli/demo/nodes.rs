@@ -30,16 +30,16 @@ enum Reply {
 #[derive(Default)]
 struct Broadcast {
     /// Whether the node also forwards values from neighbors. Without forwarding, a value travels only one hop.
-    forwards: bool,
-    neighbours: RefCell<Vec<String>>,
+    forwards_values: bool,
+    neighbors: RefCell<Vec<String>>,
     /// Every value received.
     values: RefCell<Vec<Value>>,
 }
 
 impl Broadcast {
-    fn new(forwards: bool) -> Broadcast {
+    fn new(forwards_values: bool) -> Broadcast {
         Broadcast {
-            forwards,
+            forwards_values,
             ..Broadcast::default()
         }
     }
@@ -51,11 +51,11 @@ impl Broadcast {
         self.values.borrow_mut().push(message.clone());
         let is_from_client = !cx.nodes().iter().any(|node| **node == *cx.sender());
         // The bug: the broken node checks only `is_from_client`.
-        if is_from_client || self.forwards {
-            for neighbour in self.neighbours.borrow().iter() {
-                if *neighbour != *cx.sender() {
+        if is_from_client || self.forwards_values {
+            for neighbor in self.neighbors.borrow().iter() {
+                if *neighbor != *cx.sender() {
                     let message = message.clone();
-                    cx.send(neighbour, &Request::Broadcast { message });
+                    cx.send(neighbor, &Request::Broadcast { message });
                 }
             }
         }
@@ -69,7 +69,7 @@ impl Node for Broadcast {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         Ok(match request {
             Request::Topology { mut topology } => {
-                *self.neighbours.borrow_mut() = topology.remove(cx.id()).unwrap_or_default();
+                *self.neighbors.borrow_mut() = topology.remove(cx.id()).unwrap_or_default();
                 Reply::TopologyOk
             }
             Request::Broadcast { message } => {
@@ -84,8 +84,8 @@ impl Node for Broadcast {
 }
 
 /// Runs this process as a demo node.
-pub(super) fn run(forwards: bool) -> std::process::ExitCode {
-    glomers::run(move |_: &Context| Broadcast::new(forwards))
+pub(super) fn run(forwards_values: bool) -> std::process::ExitCode {
+    glomers::run(move |_: &Context| Broadcast::new(forwards_values))
 }
 
 #[cfg(test)]
@@ -96,13 +96,13 @@ mod tests {
     use crate::simulation::{Load, Simulation, ms, secs};
     use crate::workload::{Broadcast as BroadcastWorkload, Topology};
 
-    fn verdict(forwards: bool) -> Verdict {
+    fn verdict(forwards_values: bool) -> Verdict {
         let load = Load::of(BroadcastWorkload)
             .topology(Topology::Line)
             .rate(30.0)
             .time_limit(secs(3));
         let run = Simulation::new(7)
-            .nodes(5, move |_: &Context| Broadcast::new(forwards))
+            .nodes(5, move |_: &Context| Broadcast::new(forwards_values))
             .latency(Latency::constant(ms(20)))
             .run(load);
         run.verdict()

@@ -21,7 +21,7 @@ const PROGRAM: &str = "glomers-book";
 const LATENCY_MS: u64 = 50;
 
 /// Aliases that map an algorithm's name to the challenge that demonstrates it.
-const ALGORITHMS: [(&str, &str); 1] = [("raft", "lin-kv")];
+const ALGORITHM_ALIASES: [(&str, &str); 1] = [("raft", "lin-kv")];
 
 /// Shows the challenge named by the first argument. The optional second argument selects the initial lesson step.
 ///
@@ -29,12 +29,12 @@ const ALGORITHMS: [(&str, &str); 1] = [("raft", "lin-kv")];
 ///
 /// Returns an error if there is no such challenge, or if `glomers-book` is not installed next to Eddy.
 pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Result<u8> {
-    let requested = options.node_args.first().map_or("", String::as_str);
-    let entry = ALGORITHMS
+    let requested_name = options.node_args.first().map_or("", String::as_str);
+    let alias = ALGORITHM_ALIASES
         .iter()
-        .find(|(algorithm, _)| *algorithm == requested);
-    let name = entry.map_or(requested, |(_, challenge)| challenge);
-    let program = program()?;
+        .find(|(algorithm, _)| *algorithm == requested_name);
+    let name = alias.map_or(requested_name, |(_, challenge)| challenge);
+    let program = find_book_program()?;
     let catalog = Command::new(&program).arg("--catalog").output();
     let catalog = catalog.with_context(|| format!("{}", program.display()))?;
     let catalog: Vec<Json> = serde_json::from_slice(&catalog.stdout).context("the catalog")?;
@@ -57,41 +57,42 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
     let mut workloads = workbench.workloads.iter();
     let workload = workloads.find(|workload| challenge["workload"] == workload.name());
     let page_data = PageData {
-        title: format!("{requested}, simulated"),
+        title: format!("{requested_name}, simulated"),
         question,
         requests: workload.map_or_else(Vec::new, |workload| workload.requests()),
         steps: challenge["steps"].clone(),
     };
-    let mut book = Book::start(&program)?;
-    show(&page_data, port, |question| {
-        let answer = book.answer(question);
-        answer.unwrap_or_else(|problem| json!({ "error": format!("{problem:#}") }).to_string())
+    let mut book = BookProcess::start(&program)?;
+    show(&page_data, port, |request| {
+        let response = book.send_request(request);
+        response.unwrap_or_else(|problem| json!({ "error": format!("{problem:#}") }).to_string())
     })?;
     Ok(0)
 }
 
 /// Returns the path of `glomers-book`, which must be in the same directory as Eddy.
-fn program() -> Result<PathBuf> {
+fn find_book_program() -> Result<PathBuf> {
     let eddy = std::env::current_exe()?;
     let program = eddy.with_file_name(PROGRAM);
-    match program.is_file() {
-        true => Ok(program),
-        false => bail!(
+    if program.is_file() {
+        Ok(program)
+    } else {
+        bail!(
             "the challenges are in the program {PROGRAM}, which should be in {}. The archives of a release contain it; \
              in a checkout, build it with: cargo build --release -p eddy -p {PROGRAM}",
             program.parent().unwrap_or(Path::new(".")).display()
-        ),
+        )
     }
 }
 
 /// A running `glomers-book` process.
-struct Book {
+struct BookProcess {
     child: Child,
     responses: BufReader<ChildStdout>,
 }
 
-impl Book {
-    fn start(program: &Path) -> Result<Book> {
+impl BookProcess {
+    fn start(program: &Path) -> Result<BookProcess> {
         let mut child = Command::new(program)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -102,10 +103,10 @@ impl Book {
             .take()
             .context("the simulation has no stdout pipe")?;
         let responses = BufReader::new(responses);
-        Ok(Book { child, responses })
+        Ok(BookProcess { child, responses })
     }
 
-    fn answer(&mut self, request: &str) -> Result<String> {
+    fn send_request(&mut self, request: &str) -> Result<String> {
         // Serialize the request again, so that it fits on one line.
         let request: Json = serde_json::from_str(request)?;
         let child_stdin = self
@@ -121,7 +122,7 @@ impl Book {
     }
 }
 
-impl Drop for Book {
+impl Drop for BookProcess {
     fn drop(&mut self) {
         // The process may already have exited.
         let _ = self.child.kill();

@@ -35,12 +35,12 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
         &spec.settings,
         port,
         first_request,
-        |parameters| test_of(spec, parameters).simulate(seed_of(parameters)),
+        |parameters| spec_with_parameters(spec, parameters).simulate(seed_of(parameters)),
     )?;
     // The Ctrl-C that ended the live session must not also interrupt the final run.
     interrupts.mark_handled();
     let finished = perform(
-        &test_of(spec, &last_parameters),
+        &spec_with_parameters(spec, &last_parameters),
         seed_of(&last_parameters),
         reporting.verbosity(),
     )?;
@@ -49,7 +49,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
 }
 
 /// Returns the test with the commands and the time limit that the browser requested.
-fn test_of(spec: &TestSpec, parameters: &RunParameters) -> TestSpec {
+fn spec_with_parameters(spec: &TestSpec, parameters: &RunParameters) -> TestSpec {
     let mut test = spec.clone();
     test.commands = Some(parameters.commands.clone());
     test.config.schedule = None;

@@ -55,7 +55,7 @@ impl Source {
 
     /// Returns instructions for opening the documentation of `eddy-bench`. A plain `cargo doc` skips that crate,
     /// because it is only a dev-dependency.
-    fn documentation(&self) -> String {
+    fn documentation_instructions(&self) -> String {
         let command = "cargo doc --open -p eddy-bench --no-deps";
         match self {
             Source::Git(address) => format!("`{command}` in a clone of {address}"),
@@ -73,20 +73,20 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
         text.replace("@NAME@", &name)
             .replace("@GLOMERS@", &source.dependency(""))
             .replace("@EDDY@", &source.dependency("maelstrom/bench"))
-            .replace("@DOCUMENTATION@", &source.documentation())
+            .replace("@DOCUMENTATION@", &source.documentation_instructions())
     };
     let files = files! {
         "../../../starters/rust": "src/lib.rs" "src/main.rs" "tests/simulated.rs" "suites.toml" "manifest.toml";
     };
-    let file = |(path, text)| match path {
+    let instantiate = |(path, text)| match path {
         // The template is not named `Cargo.toml`, so that Cargo ignores it in this repository.
         "manifest.toml" => ("Cargo.toml", fill_template(text)),
         path => (path, fill_template(text)),
     };
     Starter {
-        files: files.map(file).to_vec(),
-        build: Some("cargo build"),
-        run: format!("target/debug/{name}"),
+        files: files.map(instantiate).to_vec(),
+        build_command: Some("cargo build"),
+        program_path: format!("target/debug/{name}"),
         suggestions: &[
             (
                 "cargo doc --open -p glomers --no-deps",
@@ -101,11 +101,12 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
 /// hyphens and underscores.
 fn crate_name(directory: &Path) -> String {
     let name = directory.file_name().unwrap_or_default().to_string_lossy();
-    let allowed = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-    let name = name.replace(|c| !allowed(c), "-");
-    match name.starts_with(|c: char| c.is_ascii_alphabetic()) {
-        true => name,
-        false => format!("node-{name}"),
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+    let name = name.replace(|c| !is_allowed(c), "-");
+    if name.starts_with(|c: char| c.is_ascii_alphabetic()) {
+        name
+    } else {
+        format!("node-{name}")
     }
 }
 
@@ -126,9 +127,9 @@ mod tests {
     }
 
     #[test]
-    fn manifest_names_both_crates_at_their_source() {
+    fn manifest_points_both_dependencies_at_the_source() {
         let address = "https://example.com/glomers";
-        for (source, key, places) in [
+        for (source, key, expected_locations) in [
             (Source::Git(address.to_owned()), "git", [address; 2]),
             (
                 Source::Clone("/my \"clone\"".into()),
@@ -143,23 +144,23 @@ mod tests {
                 ("dependencies", "glomers"),
                 ("dev-dependencies", "eddy-bench"),
             ];
-            let found = crates.map(|(group, name)| manifest[group][name][key].as_str());
-            assert_eq!(found, places.map(Some));
+            let locations = crates.map(|(group, name)| manifest[group][name][key].as_str());
+            assert_eq!(locations, expected_locations.map(Some));
         }
     }
 
     #[test]
     fn source_is_a_url_or_a_clone() {
-        let here = env!("CARGO_MANIFEST_DIR");
+        let manifest_dir = env!("CARGO_MANIFEST_DIR");
         assert!(matches!(
             Source::find(Some("file:///glomers")),
             Ok(Source::Git(_))
         ));
         assert!(matches!(
-            Source::find(Some(&format!("{here}/.."))),
+            Source::find(Some(&format!("{manifest_dir}/.."))),
             Ok(Source::Clone(_))
         ));
-        let problem = Source::find(Some(here)).err().unwrap();
+        let problem = Source::find(Some(manifest_dir)).err().unwrap();
         assert!(problem.contains("nor a clone"), "{problem}");
     }
 }

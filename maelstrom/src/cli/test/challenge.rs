@@ -35,7 +35,7 @@ use crate::views::{junit, seeds};
 /// # Errors
 ///
 /// Returns an error if that argument is neither a challenge nor a file, or if a second challenge follows it.
-pub(super) fn take_from(
+pub(super) fn take_challenge_argument(
     command: &mut TestCommand,
     workbench: &Workbench,
 ) -> Result<Option<Challenge>> {
@@ -64,12 +64,12 @@ pub(super) fn take_from(
     if suites.iter().any(|suite| suite.is_called(name)) {
         suites.retain(|suite| suite.is_called(name));
     }
-    if let Some(second) = words
+    if let Some(second_name) = words
         .get(1)
-        .filter(|word| Suite::official().iter().any(|it| it.is_called(word)))
+        .filter(|word| Suite::official().iter().any(|suite| suite.is_called(word)))
     {
         bail!(
-            "{name} and {second} are two challenges: name one, or a group such as 3. Arguments for the node follow \
+            "{name} and {second_name} are two challenges: name one, or a group such as 3. Arguments for the node follow \
                  after --"
         );
     }
@@ -117,9 +117,9 @@ pub(super) fn run(
     let (start_time, stopwatch) = (ZonedDateTime::now(), Instant::now());
     let results = harness.run()?;
     // If there are several challenges, show details for the first unsolved challenge.
-    let focus = results
+    let detail_index = results
         .iter()
-        .position(|it| !it.is_met())
+        .position(|result| !result.is_met())
         .unwrap_or(results.len() - 1);
     if reporting.verbose {
         results
@@ -127,10 +127,10 @@ pub(super) fn run(
             .for_each(|result| print(&seeds::line_per_seed(&result.runs)));
     }
     let wall_time = stopwatch.elapsed();
-    let show = |is_brief: bool| {
+    let print_summary = |is_brief: bool| {
         let Purpose::Search(strategies) = &first_job.purpose else {
-            let focus = (!is_brief).then_some(focus);
-            return print_results(challenge, &harness, &results, focus, reporting);
+            let detail_index = (!is_brief).then_some(detail_index);
+            return print_results(challenge, &harness, &results, detail_index, reporting);
         };
         let screen = SwarmScreen {
             name: &challenge.name,
@@ -146,32 +146,37 @@ pub(super) fn run(
             screen.print(is_brief);
         }
     };
-    let failed = results[focus].runs.iter().find(|run| run.flaw().is_some());
-    let seed_to_shrink = failed.and_then(|run| run.seed).filter(|_| reporting.shrink);
+    let failed_run = results[detail_index]
+        .runs
+        .iter()
+        .find(|run| run.flaw().is_some());
+    let seed_to_shrink = failed_run
+        .and_then(|run| run.seed)
+        .filter(|_| reporting.shrink);
     // The shrunk run reports the same finding, so omit the details of the full run.
-    show(seed_to_shrink.is_some());
+    print_summary(seed_to_shrink.is_some());
     let cases = junit::cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;
     if let Some(seed) = seed_to_shrink.map(Seed) {
-        if !shrink::by_replay(&harness.jobs[focus].test_of(seed), seed, reporting)? {
+        if !shrink::shrink_simulated(&harness.jobs[detail_index].test_of(seed), seed, reporting)? {
             print("");
-            show(false);
+            print_summary(false);
         }
-    } else if reporting.shrink && !results[focus].is_met() {
+    } else if reporting.shrink && !results[detail_index].is_met() {
         print("\nNOT SHRUNK: only an invalid or aborted run can be shrunk.");
     }
     Ok(exit_code(&results))
 }
 
-/// Prints a line for each suite, and then the details of the suite at `focus`, if any.
+/// Prints a line for each suite, and then the details of the suite at `detail_index`, if any.
 fn print_results(
     challenge: &Challenge,
     harness: &Harness,
     results: &[SuiteResult],
-    focus: Option<usize>,
+    detail_index: Option<usize>,
     reporting: &Reporting,
 ) {
-    let line = |(suite, result): (&Suite, &SuiteResult)| Line {
+    let build_line = |(suite, result): (&Suite, &SuiteResult)| Line {
         suite: Suite {
             limits: result.suite.limits.clone(),
             ..suite.clone()
@@ -182,7 +187,12 @@ fn print_results(
         }),
     };
     let card = Card {
-        lines: challenge.suites.iter().zip(results).map(line).collect(),
+        lines: challenge
+            .suites
+            .iter()
+            .zip(results)
+            .map(build_line)
+            .collect(),
     };
     if reporting.json {
         return print(&format!("{:#}", card.to_json()));
@@ -192,12 +202,12 @@ fn print_results(
         spec: &harness.jobs[index].spec,
         is_shrunk: reporting.shrink,
     };
-    let last = results.len() - 1;
-    for index in 0..=last {
-        screen(index).print(index != last || focus != Some(last));
+    let last_index = results.len() - 1;
+    for index in 0..=last_index {
+        screen(index).print(index != last_index || detail_index != Some(last_index));
     }
-    if let Some(focus) = focus.filter(|focus| *focus != last) {
+    if let Some(detail_index) = detail_index.filter(|detail_index| *detail_index != last_index) {
         print("");
-        screen(focus).print(false);
+        screen(detail_index).print(false);
     }
 }

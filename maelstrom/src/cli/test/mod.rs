@@ -86,19 +86,19 @@ pub(super) struct TestCommand {
 pub(super) fn with_short_help(command: clap::Command) -> clap::Command {
     command
         .mut_args(|option| {
-            let is_rare = option.get_help_heading().is_some();
-            option.hide_short_help(is_rare)
+            let is_advanced = option.get_help_heading().is_some();
+            option.hide_short_help(is_advanced)
         })
         .mut_arg("workload", |workload| {
-            let with_names = workload.get_help().cloned().unwrap_or_default();
+            let full_help = workload.get_help().cloned().unwrap_or_default();
             workload
-                .long_help(with_names)
+                .long_help(full_help)
                 .help("Run a workload with any options, instead of a challenge")
         })
 }
 
 pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8> {
-    let challenge = challenge::take_from(&mut command, workbench).map_err(usage)?;
+    let challenge = challenge::take_challenge_argument(&mut command, workbench).map_err(usage)?;
     let (config, reporting) = command.args.into_parts();
     if config.adversary().is_some()
         && config.timed_faults().is_empty()
@@ -117,7 +117,7 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
         None => workload::run(config.clone(), bench, &reporting, workbench),
     };
     if command.watch {
-        watch::repeat(&config, run_once)
+        watch::run_on_every_change(&config, run_once)
     } else {
         run_once()
     }

@@ -8,7 +8,7 @@ use eddy_bench::host::Interrupts;
 use eddy_bench::stderr::eprint_line;
 
 use crate::exit::EXIT_CRASH;
-use crate::run::housekeeping::{OwnRuns, mention_large_store};
+use crate::run::housekeeping::{PreviousRuns, warn_if_store_is_large};
 use crate::spec::{TestConfig, stamps};
 
 /// How often the files are polled. A change counts only after the files have been stable for this long, so that a
@@ -21,21 +21,24 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// # Errors
 ///
 /// Returns an error if the first test cannot run. Later errors are only printed, because the next build may fix them.
-pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Result<u8> {
+pub(super) fn run_on_every_change(
+    config: &TestConfig,
+    run_test: impl Fn() -> Result<u8>,
+) -> Result<u8> {
     let interrupts = Interrupts::watch()?;
     let program = config.program();
     let mut tested_stamps = stamps(config);
-    let mut code = test()?;
-    let mut own_runs = OwnRuns::default();
+    let mut code = run_test()?;
+    let mut previous_runs = PreviousRuns::default();
     // If a file changes during the first test, or during two tests in a row, assume that the node itself writes to it.
     // A change during a single later test is treated as an edit by the user.
-    let mut changed_before = vec![true; config.node_args.len()];
+    let mut changed_in_previous_test = vec![true; config.node_args.len()];
     while !interrupts.arrived() {
-        own_runs.replace();
-        mention_large_store();
+        previous_runs.delete_if_superseded();
+        warn_if_store_is_large();
         for (index, stamp) in stamps(config).into_iter().skip(1).enumerate() {
             let has_changed = stamp != tested_stamps[index + 1];
-            if std::mem::replace(&mut changed_before[index], has_changed) && has_changed {
+            if std::mem::replace(&mut changed_in_previous_test[index], has_changed) && has_changed {
                 let file = &config.node_args[index];
                 eprint_line(format_args!(
                     "\nThe node seems to write {file}, so the change is ignored."
@@ -63,7 +66,7 @@ pub(super) fn repeat(config: &TestConfig, test: impl Fn() -> Result<u8>) -> Resu
         }
         tested_stamps = latest_stamps;
         eprint_line("\nThe program has changed.");
-        code = test().unwrap_or_else(|error| {
+        code = run_test().unwrap_or_else(|error| {
             eprint_line(format_args!("eddy: {error:#}"));
             EXIT_CRASH
         });

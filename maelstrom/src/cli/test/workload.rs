@@ -84,12 +84,12 @@ pub(super) fn run(
     let (job, start_time, stopwatch) = (&harness.jobs[0], ZonedDateTime::now(), Instant::now());
     // Until all runs have finished, the JUnit report includes a placeholder error, so that CI fails if Eddy is killed.
     let write_junit = |runs: &[RunResult], is_incomplete: bool| {
-        let missing = Case::aborted(
+        let placeholder_case = Case::aborted(
             &job.seeds.to_string(),
             "Eddy ended before this run had a verdict",
         );
         let mut cases: Vec<Case> = runs.iter().map(Case::of_seed).collect();
-        cases.extend(is_incomplete.then_some(missing));
+        cases.extend(is_incomplete.then_some(placeholder_case));
         junit::write(
             reporting.junit.as_deref(),
             &job.suite.name,
@@ -104,12 +104,12 @@ pub(super) fn run(
     if !has_seeds {
         return Ok(maelstrom_exit_code(&result));
     }
-    if let Some(last) = runs
+    if let Some(last_run) = runs
         .last()
         .filter(|run| run.has_failed() && run.flaw().is_none())
     {
-        let problem = last.explanation.as_deref().unwrap_or_default();
-        bail!("seed {}: {problem}", last.seed.unwrap_or_default());
+        let problem = last_run.explanation.as_deref().unwrap_or_default();
+        bail!("seed {}: {problem}", last_run.seed.unwrap_or_default());
     }
     let report = Report {
         spec: &job.spec,
@@ -127,7 +127,7 @@ pub(super) fn run(
         .iter()
         .filter(|run| reporting.shrink && run.directory.is_some())
     {
-        shrink::by_replay(&job.spec, Seed(run.seed.unwrap_or_default()), reporting)?;
+        shrink::shrink_simulated(&job.spec, Seed(run.seed.unwrap_or_default()), reporting)?;
     }
     Ok(maelstrom_exit_code(&result))
 }

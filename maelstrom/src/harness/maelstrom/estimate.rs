@@ -14,13 +14,13 @@ pub struct Estimate {
     /// When the first run started.
     start_time: Option<Instant>,
     /// The total expected duration of the runs that have started, in seconds.
-    started_s: f64,
+    expected_elapsed_s: f64,
 }
 
 impl Estimate {
     /// Records the start of a run, and returns the remaining time as text. `jobs` lists the unfinished jobs. The run
     /// belongs to the first job, and `run_index` is its zero-based index within that job.
-    pub fn start(&mut self, jobs: &[&Job], run_index: usize, now: Instant) -> String {
+    pub fn record_run_start(&mut self, jobs: &[&Job], run_index: usize, now: Instant) -> String {
         let expected_s = |job: &Job| (job.spec.settings.time_limit + OVERHEAD).as_secs_f64();
         let total_s: f64 = jobs
             .iter()
@@ -35,10 +35,10 @@ impl Estimate {
     /// finished runs.
     fn advance(&mut self, run_s: f64, remaining_s: f64, now: Instant) -> String {
         let slowdown = self.start_time.map_or(1.0, |start_time| {
-            (now - start_time).as_secs_f64() / self.started_s
+            (now - start_time).as_secs_f64() / self.expected_elapsed_s
         });
         self.start_time.get_or_insert(now);
-        self.started_s += run_s;
+        self.expected_elapsed_s += run_s;
         let left_s = remaining_s * slowdown;
         if left_s < 55.0 {
             format!("about {} s left", (left_s / 10.0).round().max(1.0) * 10.0)
@@ -54,7 +54,7 @@ mod tests {
 
     #[test]
     #[expect(clippy::disallowed_methods, reason = "only differences matter")]
-    fn estimate_follows_the_speed_of_the_finished_runs() {
+    fn estimate_adapts_to_observed_run_durations() {
         let (mut estimate, start_time) = (Estimate::default(), Instant::now());
         for (elapsed_s, remaining_s, expected) in [
             (0, 320.0, "about 5 min left"),

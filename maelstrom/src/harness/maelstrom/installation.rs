@@ -9,15 +9,15 @@ use eddy_bench::text::list;
 use crate::suite::is_executable;
 
 /// The path where `maelstrom/install-upstream` installs Maelstrom, relative to the project root.
-const INSTALLED: &str = "maelstrom/upstream/maelstrom/maelstrom";
+const INSTALL_PATH: &str = "maelstrom/upstream/maelstrom/maelstrom";
 
 /// Advice for when Maelstrom is not installed.
-pub const ADVICE: &str = "Install it with `make maelstrom`, name its launcher or its maelstrom.jar with MAELSTROM=FILE, \
+pub const INSTALL_ADVICE: &str = "Install it with `make maelstrom`, name its launcher or its maelstrom.jar with MAELSTROM=FILE, \
      or use Eddy instead with BENCH=eddy or --bench eddy";
 
 /// The environment variable that disables the check for required tools. It is meant for launchers that provide their
 /// own tools, for example in a container.
-const SKIP_CHECKS: &str = "MAELSTROM_SKIP_CHECKS";
+const SKIP_CHECKS_VAR: &str = "MAELSTROM_SKIP_CHECKS";
 
 /// An external program that Maelstrom depends on.
 #[derive(Debug)]
@@ -26,31 +26,31 @@ pub struct Tool {
     /// The flag that prints the tool's version. Finding the executable is not enough, because macOS ships `java` and
     /// `git` stubs that fail when run.
     version_flag: &'static str,
-    debian: &'static str,
-    homebrew: &'static str,
+    debian_package: &'static str,
+    homebrew_package: &'static str,
 }
 
 const JAVA: Tool = Tool {
     program: "java",
     version_flag: "-version",
-    debian: "default-jdk-headless",
-    homebrew: "openjdk",
+    debian_package: "default-jdk-headless",
+    homebrew_package: "openjdk",
 };
 
 /// Git is required because Jepsen logs the Git version of the working directory before each test.
 const GIT: Tool = Tool {
     program: "git",
     version_flag: "--version",
-    debian: "git",
-    homebrew: "git",
+    debian_package: "git",
+    homebrew_package: "git",
 };
 
 /// Gnuplot is required because Maelstrom reports every verdict as unknown if plotting fails.
 const GNUPLOT: Tool = Tool {
     program: "gnuplot",
     version_flag: "--version",
-    debian: "gnuplot",
-    homebrew: "gnuplot",
+    debian_package: "gnuplot",
+    homebrew_package: "gnuplot",
 };
 
 /// Graphviz is required because Elle draws each cycle that it finds. If drawing fails, an invalid run is reported as
@@ -58,15 +58,15 @@ const GNUPLOT: Tool = Tool {
 const DOT: Tool = Tool {
     program: "dot",
     version_flag: "-V",
-    debian: "graphviz",
-    homebrew: "graphviz",
+    debian_package: "graphviz",
+    homebrew_package: "graphviz",
 };
 
 /// The workloads that Elle checks.
-const CHECKED_BY_ELLE: [&str; 3] = ["kafka", "txn-list-append", "txn-rw-register"];
+const ELLE_WORKLOADS: [&str; 3] = ["kafka", "txn-list-append", "txn-rw-register"];
 
 impl Tool {
-    fn runs(&self) -> bool {
+    fn is_available(&self) -> bool {
         let output = Command::new(self.program).arg(self.version_flag).output();
         output.is_ok_and(|output| output.status.success())
     }
@@ -86,15 +86,16 @@ impl MissingTools {
 
     /// Returns an error with the cause and installation advice.
     pub fn to_error(&self) -> anyhow::Error {
-        let debian: Vec<&str> = self.0.iter().map(|tool| tool.debian).collect();
-        let homebrew: Vec<&str> = self.0.iter().map(|tool| tool.homebrew).collect();
+        let debian_packages: Vec<&str> = self.0.iter().map(|tool| tool.debian_package).collect();
+        let homebrew_packages: Vec<&str> =
+            self.0.iter().map(|tool| tool.homebrew_package).collect();
         anyhow::anyhow!(
             "{}.\n  Debian:   apt-get install {}\n  Homebrew: brew install {}\n\
              Or use Eddy instead with BENCH=eddy or --bench eddy. If your launcher brings its own tools, set \
-             {SKIP_CHECKS}=1.",
+             {SKIP_CHECKS_VAR}=1.",
             self.cause(),
-            debian.join(" "),
-            homebrew.join(" ")
+            debian_packages.join(" "),
+            homebrew_packages.join(" ")
         )
     }
 }
@@ -103,7 +104,7 @@ impl MissingTools {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
     /// The `MAELSTROM` variable points to it.
-    Named,
+    EnvVar,
     /// `make maelstrom` installed it.
     Installed,
     /// It is on the `PATH`.
@@ -125,7 +126,7 @@ impl Maelstrom {
     ///
     /// Returns an error if the variable points to a path without Maelstrom.
     pub fn find() -> Result<Option<Maelstrom>> {
-        let found = |launcher: Option<PathBuf>, origin| {
+        let with_origin = |launcher: Option<PathBuf>, origin| {
             Some(Maelstrom {
                 launcher: launcher?,
                 origin,
@@ -133,10 +134,9 @@ impl Maelstrom {
         };
         let configured_path = std::env::var_os("MAELSTROM").filter(|name| !name.is_empty());
         let Some(configured_path) = configured_path.map(PathBuf::from) else {
-            let installed = Path::new(INSTALLED).canonicalize().ok();
-            return Ok(
-                found(installed, Origin::Installed).or_else(|| found(on_path(), Origin::Path))
-            );
+            let installed_path = Path::new(INSTALL_PATH).canonicalize().ok();
+            return Ok(with_origin(installed_path, Origin::Installed)
+                .or_else(|| with_origin(find_on_path(), Origin::Path)));
         };
         let candidates = [
             configured_path.join("maelstrom"),
@@ -145,11 +145,11 @@ impl Maelstrom {
         ];
         let Some(launcher) = candidates.iter().find(|candidate| candidate.is_file()) else {
             bail!(
-                "there is no Maelstrom at {}. {ADVICE}",
+                "there is no Maelstrom at {}. {INSTALL_ADVICE}",
                 configured_path.display()
             );
         };
-        Ok(found(Some(launcher.canonicalize()?), Origin::Named))
+        Ok(with_origin(Some(launcher.canonicalize()?), Origin::EnvVar))
     }
 
     /// Checks that this machine has the tools that Maelstrom needs for these workloads.
@@ -161,7 +161,7 @@ impl Maelstrom {
         &self,
         workloads: impl IntoIterator<Item = &'a str>,
     ) -> Result<(), MissingTools> {
-        if std::env::var_os(SKIP_CHECKS).is_some_and(|value| !value.is_empty()) {
+        if std::env::var_os(SKIP_CHECKS_VAR).is_some_and(|value| !value.is_empty()) {
             return Ok(());
         }
         // The launcher in a Maelstrom release uses the `java` on the PATH. Any other launcher may bundle its own JVM.
@@ -169,7 +169,7 @@ impl Maelstrom {
         let needs_java = self.is_jar() || is_release || self.origin == Origin::Installed;
         let needs_dot = workloads
             .into_iter()
-            .any(|name| CHECKED_BY_ELLE.contains(&name));
+            .any(|name| ELLE_WORKLOADS.contains(&name));
         let missing: Vec<&Tool> = [
             (&JAVA, needs_java),
             (&GIT, true),
@@ -177,7 +177,7 @@ impl Maelstrom {
             (&DOT, needs_dot),
         ]
         .into_iter()
-        .filter(|(tool, is_needed)| *is_needed && !tool.runs())
+        .filter(|(tool, is_needed)| *is_needed && !tool.is_available())
         .map(|(tool, _)| tool)
         .collect();
         if missing.is_empty() {
@@ -206,7 +206,7 @@ impl Maelstrom {
 }
 
 /// Returns the first `maelstrom` on the `PATH` that is not a link to Eddy.
-fn on_path() -> Option<PathBuf> {
+fn find_on_path() -> Option<PathBuf> {
     let eddy = std::env::current_exe().and_then(std::fs::canonicalize).ok();
     std::env::split_paths(&std::env::var_os("PATH")?)
         .filter_map(|directory| directory.join("maelstrom").canonicalize().ok())

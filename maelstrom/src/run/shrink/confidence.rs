@@ -1,24 +1,26 @@
 //! Computes a confidence bound on a test's failure rate from a few runs.
 
 /// Returns the Clopper-Pearson (1934) lower bound on the failure probability of a run. This is the greatest p for which
-/// the probability of `failed` or more failures in `trials` runs is at most `alpha`.
-pub fn lower_bound(failed: u64, trials: u64, alpha: f64) -> f64 {
+/// the probability that at least `failures` of `trials` runs fail is at most `alpha`.
+pub fn lower_bound(failures: u64, trials: u64, alpha: f64) -> f64 {
     let (mut low, mut high) = (0.0, 1.0);
     for _ in 0..60 {
         let middle = (low + high) / 2.0;
-        match at_least(failed, trials, middle) <= alpha {
-            true => low = middle,
-            false => high = middle,
+        if probability_of_at_least(failures, trials, middle) <= alpha {
+            low = middle;
+        } else {
+            high = middle;
         }
     }
-    if failed == 0 { 0.0 } else { low }
+    if failures == 0 { 0.0 } else { low }
 }
 
-/// Returns the probability that at least `failed` of `trials` runs fail.
-fn at_least(failed: u64, trials: u64, p: f64) -> f64 {
+/// Returns the probability that at least `failures` of `trials` runs fail.
+fn probability_of_at_least(failures: u64, trials: u64, p: f64) -> f64 {
     let choose = |k: u64| (0..k).fold(1.0, |c, i| c * (trials - i) as f64 / (i + 1) as f64);
-    let exactly = |k: u64| choose(k) * p.powi(k as i32) * (1.0 - p).powi((trials - k) as i32);
-    (failed..=trials).map(exactly).sum()
+    let probability_of_exactly =
+        |k: u64| choose(k) * p.powi(k as i32) * (1.0 - p).powi((trials - k) as i32);
+    (failures..=trials).map(probability_of_exactly).sum()
 }
 
 #[cfg(test)]
@@ -27,12 +29,13 @@ mod tests {
 
     #[test]
     fn lower_bound_matches_clopper_pearson() {
-        for (failed, trials, expected) in [(5, 5, 0.549), (4, 5, 0.343), (2, 3, 0.135), (0, 5, 0.0)]
+        for (failures, trials, expected) in
+            [(5, 5, 0.549), (4, 5, 0.343), (2, 3, 0.135), (0, 5, 0.0)]
         {
-            let bound = lower_bound(failed, trials, 0.05);
+            let bound = lower_bound(failures, trials, 0.05);
             assert!(
                 (bound - expected).abs() < 0.001,
-                "{failed} of {trials}: {bound}"
+                "{failures} of {trials}: {bound}"
             );
         }
     }

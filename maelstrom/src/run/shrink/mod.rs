@@ -12,8 +12,8 @@ mod confidence;
 mod real_time;
 mod simulated;
 
-pub use real_time::by_trials;
-pub use simulated::by_replay;
+pub use real_time::shrink_real_time;
+pub use simulated::shrink_simulated;
 
 fn print_progress(text: &str) {
     eddy_bench::stderr::eprint_line(format_args!("shrinking: {text}"));

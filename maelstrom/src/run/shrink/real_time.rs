@@ -36,23 +36,23 @@ const FINAL_TRIALS: u64 = 5;
 const CONFIDENCE: f64 = 0.95;
 
 /// The default for `--shrink-for`, the time limit of the search, in seconds.
-const DEFAULT_SECONDS: u64 = 300;
+const DEFAULT_TIME_LIMIT_SECS: u64 = 300;
 
 /// Searches for the smallest test that fails in the same way as `finished`, which is the original run with `seed`.
 /// Prints the outcome. If a smaller test was found, returns its last failed run.
-pub fn by_trials(
+pub fn shrink_real_time(
     spec: &TestSpec,
     seed: Seed,
     finished: &Finished,
     time_limit_s: Option<u64>,
     workbench: &Workbench,
 ) -> Option<Finished> {
-    let seconds = time_limit_s.unwrap_or(DEFAULT_SECONDS);
+    let seconds = time_limit_s.unwrap_or(DEFAULT_TIME_LIMIT_SECS);
     // Cap the limit, so that adding it to the current time cannot overflow.
     let deadline = Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()));
     let mut search = Search {
         target_failures: finished.results.failures(),
-        faults: faults_of(finished),
+        faults: explaining_faults(finished),
         seed,
         deadline,
         run_duration: finished.history.end(),
@@ -65,9 +65,11 @@ pub fn by_trials(
         Vec::from_iter(search.target_failures.iter().cloned()).join(", "),
     ));
     // The candidates that failed often enough, from largest to smallest.
-    let mut kept: Vec<Candidate> = Vec::new();
+    let mut kept_candidates: Vec<Candidate> = Vec::new();
     'search: loop {
-        for (change, options) in smaller_tests(kept.last().map_or(spec, |last| &last.spec)) {
+        for (change, options) in
+            smaller_tests(kept_candidates.last().map_or(spec, |last| &last.spec))
+        {
             let Ok(candidate) = options.resolve(workbench) else {
                 continue;
             };
@@ -76,10 +78,10 @@ pub fn by_trials(
                 break 'search;
             }
             let trials = search.run_trials(&candidate);
-            print_progress(&format!("{change}: {}", trials.text()));
+            print_progress(&format!("{change}: {}", trials.summary()));
             if trials.has_enough_failures() {
-                search.run_duration = trials.longest;
-                kept.push(Candidate {
+                search.run_duration = trials.longest_duration;
+                kept_candidates.push(Candidate {
                     spec: candidate,
                     trials,
                 });
@@ -88,19 +90,19 @@ pub fn by_trials(
         }
         break;
     }
-    let confirmed = confirm(kept, |candidate| {
-        search.run_duration = candidate.trials.longest;
-        search.measure(&candidate.spec)
+    let confirmed_candidate = confirm_smallest(kept_candidates, |candidate| {
+        search.run_duration = candidate.trials.longest_duration;
+        search.run_confirmation_trials(&candidate.spec)
     });
-    match confirmed {
+    match confirmed_candidate {
         Some((candidate, trials)) => {
-            print(&format!("\n{}", search.outcome(&trials, true)));
-            trials.last.or(candidate.trials.last)
+            print(&format!("\n{}", search.outcome_message(&trials, true)));
+            trials.last_failure.or(candidate.trials.last_failure)
         }
         None => {
             search.run_duration = finished.history.end();
-            let trials = search.measure(spec);
-            print(&format!("\n{}", search.outcome(&trials, false)));
+            let trials = search.run_confirmation_trials(spec);
+            print(&format!("\n{}", search.outcome_message(&trials, false)));
             None
         }
     }
@@ -115,11 +117,14 @@ struct Candidate {
 /// Reruns the candidates with fresh seeds, smallest first, and returns the first candidate that is not ruled out,
 /// together with its new runs. A candidate is ruled out if all of its new runs pass. This step is needed because the
 /// search tries many tests, so some of them fail by chance.
-fn confirm<T>(candidates: Vec<T>, mut measure: impl FnMut(&T) -> Trials) -> Option<(T, Trials)> {
+fn confirm_smallest<T>(
+    candidates: Vec<T>,
+    mut rerun: impl FnMut(&T) -> Trials,
+) -> Option<(T, Trials)> {
     candidates.into_iter().rev().find_map(|candidate| {
-        let trials = measure(&candidate);
+        let trials = rerun(&candidate);
         if trials.count > 0 && trials.failed == 0 {
-            print_progress(&trials.text());
+            print_progress(&trials.summary());
             return None;
         }
         Some((candidate, trials))
@@ -127,7 +132,7 @@ fn confirm<T>(candidates: Vec<T>, mut measure: impl FnMut(&T) -> Trials) -> Opti
 }
 
 /// Returns the kinds of fault in the explanation of a failure, such as `partition`.
-fn faults_of(finished: &Finished) -> BTreeSet<String> {
+fn explaining_faults(finished: &Finished) -> BTreeSet<String> {
     let explanation = finished.results.explained();
     explanation.map_or_else(BTreeSet::new, |explanation| {
         explanation.faults(&finished.history)
@@ -155,9 +160,9 @@ struct Trials {
     count: u64,
     failed: u64,
     /// The last run that failed.
-    last: Option<Finished>,
+    last_failure: Option<Finished>,
     /// How long the longest run took.
-    longest: Duration,
+    longest_duration: Duration,
 }
 
 impl Trials {
@@ -165,12 +170,13 @@ impl Trials {
         self.failed >= REQUIRED_FAILURES
     }
 
-    fn text(&self) -> String {
-        let kept = match self.has_enough_failures() {
-            true => "kept",
-            false => "not kept",
+    fn summary(&self) -> String {
+        let decision = if self.has_enough_failures() {
+            "kept"
+        } else {
+            "not kept"
         };
-        format!("failed {} of {} times, {kept}", self.failed, self.count)
+        format!("failed {} of {} times, {decision}", self.failed, self.count)
     }
 }
 
@@ -188,15 +194,15 @@ impl Search {
             && !trials.has_enough_failures()
             && trials.failed + (TRIALS - trials.count) >= REQUIRED_FAILURES
         {
-            let offset = trials.count;
-            self.run(spec, offset, &mut trials);
+            let seed_offset = trials.count;
+            self.run_trial(spec, seed_offset, &mut trials);
         }
         trials
     }
 
     /// Runs the smallest test with seeds that the search did not use, up to [`FINAL_TRIALS`] times if the deadline
     /// permits.
-    fn measure(&mut self, spec: &TestSpec) -> Trials {
+    fn run_confirmation_trials(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
         if self.has_time_for(1) {
             print_progress(&format!(
@@ -204,14 +210,14 @@ impl Search {
             ));
         }
         while self.has_time_for(1) && trials.count < FINAL_TRIALS {
-            let offset = TRIALS + trials.count;
-            self.run(spec, offset, &mut trials);
+            let seed_offset = TRIALS + trials.count;
+            self.run_trial(spec, seed_offset, &mut trials);
         }
         trials
     }
 
     /// Returns a line with the outcome of the search and the confidence bound on the failure rate.
-    fn outcome(&self, trials: &Trials, is_smaller: bool) -> String {
+    fn outcome_message(&self, trials: &Trials, is_smaller: bool) -> String {
         let runs = counted(self.runs as usize, "run");
         let mut outcome = match (is_smaller, self.runs) {
             (true, _) => format!("SHRUNK in {runs}."),
@@ -245,10 +251,10 @@ impl Search {
         outcome
     }
 
-    fn run(&mut self, spec: &TestSpec, offset: u64, trials: &mut Trials) {
+    fn run_trial(&mut self, spec: &TestSpec, seed_offset: u64, trials: &mut Trials) {
         self.runs += 1;
         trials.count += 1;
-        let seed = Seed(self.seed.0.wrapping_add(offset));
+        let seed = Seed(self.seed.0.wrapping_add(seed_offset));
         let start_time = Instant::now();
         let finished = match perform(spec, seed, Verbosity::Quiet) {
             Ok(finished) => finished,
@@ -258,12 +264,12 @@ impl Search {
                 return;
             }
         };
-        trials.longest = trials.longest.max(start_time.elapsed());
+        trials.longest_duration = trials.longest_duration.max(start_time.elapsed());
         self.is_interrupted |= finished.is_interrupted;
-        let (failures, faults) = (finished.results.failures(), faults_of(&finished));
+        let (failures, faults) = (finished.results.failures(), explaining_faults(&finished));
         if is_same_failure([&failures, &self.target_failures], [&faults, &self.faults]) {
             trials.failed += 1;
-            trials.last = Some(finished);
+            trials.last_failure = Some(finished);
         }
     }
 }
@@ -273,13 +279,13 @@ impl Search {
 fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     let (options, settings) = (&spec.config, &spec.settings);
     let mut candidates = Vec::new();
-    let mut add = |change: String, edit: &dyn Fn(&mut TestConfig)| {
+    let mut add_candidate = |change: String, edit: &dyn Fn(&mut TestConfig)| {
         let mut options = options.clone();
         edit(&mut options);
         candidates.push((change, options));
     };
-    for limit in steps(settings.time_limit.as_secs()) {
-        add(format!("{limit} s"), &|options| {
+    for limit in smaller_values(settings.time_limit.as_secs()) {
+        add_candidate(format!("{limit} s"), &|options| {
             options.time_limit = Some(limit)
         });
     }
@@ -287,32 +293,32 @@ fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
     for fault in &faults {
         let mut remaining_faults = faults.clone();
         remaining_faults.retain(|name| name != fault);
-        add(format!("without the fault {fault}"), &|options| {
+        add_candidate(format!("without the fault {fault}"), &|options| {
             options.nemesis = Some(remaining_faults.clone());
         });
     }
-    for count in steps(settings.nodes.len() as u64) {
-        add(counted(count as usize, "node"), &|options| {
+    for count in smaller_values(settings.nodes.len() as u64) {
+        add_candidate(counted(count as usize, "node"), &|options| {
             options.node_count = None;
             options.nodes = None;
             options.nodes_file = None;
             options.node = settings.nodes[..count as usize].to_vec();
         });
     }
-    for count in steps(settings.concurrency as u64) {
-        add(counted(count as usize, "client"), &|options| {
+    for count in smaller_values(settings.concurrency as u64) {
+        add_candidate(counted(count as usize, "client"), &|options| {
             options.concurrency = Some(Concurrency::total(count as usize));
         });
     }
     if !settings.latency.is_zero() {
-        add("no latency".to_owned(), &|options| {
+        add_candidate("no latency".to_owned(), &|options| {
             options.latency = None;
             options.latency_dist = None;
         });
     }
     if settings.rate >= 2.0 {
         let rate = (settings.rate / 2.0).floor();
-        add(format!("{rate} operations per second"), &|options| {
+        add_candidate(format!("{rate} operations per second"), &|options| {
             options.rate = Some(rate)
         });
     }
@@ -320,11 +326,11 @@ fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
 }
 
 /// Returns the smaller values to try, which are `number / 2` and `number - 1`, excluding zero.
-fn steps(number: u64) -> Vec<u64> {
-    let mut steps = vec![number / 2, number - 1];
-    steps.dedup();
-    steps.retain(|&step| step > 0);
-    steps
+fn smaller_values(number: u64) -> Vec<u64> {
+    let mut values = vec![number / 2, number - 1];
+    values.dedup();
+    values.retain(|&value| value > 0);
+    values
 }
 
 #[cfg(test)]
@@ -332,7 +338,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn smaller_tests_differ_in_one_option() {
+    fn each_candidate_reduces_one_option() {
         let workbench = Workbench::new();
         let words = "--bin node -w broadcast --node-count 5 --nemesis partition,kill --latency 10 \
                      --rate 100 --time-limit 20";
@@ -356,28 +362,29 @@ mod tests {
                 "50 operations per second",
             ]
         );
-        let (_, without) = smaller_tests(&spec).swap_remove(4);
-        let spec = without.resolve(&workbench).unwrap();
+        let (_, smaller_config) = smaller_tests(&spec).swap_remove(4);
+        let spec = smaller_config.resolve(&workbench).unwrap();
         assert_eq!(spec.settings.nodes, ["n0", "n1"]);
     }
 
     #[test]
-    fn test_that_never_fails_again_is_not_recommended() {
+    fn unreproducible_candidate_is_discarded() {
         let fresh_runs = |&failed: &u64| Trials {
             count: FINAL_TRIALS,
             failed,
             ..Trials::default()
         };
-        let chosen = |failures: Vec<u64>| confirm(failures, fresh_runs).map(|(failed, _)| failed);
-        assert_eq!(chosen(vec![5, 3, 0, 0]), Some(3));
-        assert_eq!(chosen(vec![5, 1]), Some(1));
-        assert_eq!(chosen(vec![0, 0]), None);
+        let confirmed_failures =
+            |failures: Vec<u64>| confirm_smallest(failures, fresh_runs).map(|(failed, _)| failed);
+        assert_eq!(confirmed_failures(vec![5, 3, 0, 0]), Some(3));
+        assert_eq!(confirmed_failures(vec![5, 1]), Some(1));
+        assert_eq!(confirmed_failures(vec![0, 0]), None);
     }
 
     #[test]
-    fn smallest_number_has_no_smaller_one() {
-        assert!(steps(1).is_empty());
-        assert_eq!(steps(2), [1]);
-        assert_eq!(steps(9), [4, 8]);
+    fn smaller_values_are_positive_and_distinct() {
+        assert!(smaller_values(1).is_empty());
+        assert_eq!(smaller_values(2), [1]);
+        assert_eq!(smaller_values(9), [4, 8]);
     }
 }

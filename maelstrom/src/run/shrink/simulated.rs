@@ -23,7 +23,7 @@ use eddy_bench::trace::fault_intervals;
 /// # Errors
 ///
 /// Returns an error if the program cannot be simulated, or if `EDDY_SHRINK` is not a number.
-pub fn by_replay(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
+pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
     let interrupts = Interrupts::watch()?;
     if interrupts.arrived() {
         return Ok(false);
@@ -41,8 +41,8 @@ pub fn by_replay(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<b
         print_progress(&format!("replaying seed {seed} with parts left out"));
     }
     let spinner = progress::counter("runs", reporting.quiet);
-    let start = start(spec);
-    let shrunk = shrink_replays(budget, start.clone(), &|reduction| {
+    let initial = initial_reduction(spec);
+    let shrunk = shrink_replays(budget, initial.clone(), &|reduction| {
         if original_size.get().is_some() && limit.is_some_and(|limit| start_time.elapsed() > limit)
         {
             is_timed_out.set(true);
@@ -71,20 +71,20 @@ pub fn by_replay(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<b
         ));
         return Ok(false);
     }
-    let ending = if is_timed_out.get() {
+    let timeout_note = if is_timed_out.get() {
         " --shrink-for ended the search early, so another search may find a smaller run."
     } else {
         ""
     };
-    if reduction == start {
+    if reduction == initial {
         print(&format!(
-            "\nNOT SHRUNK: no smaller run of seed {seed} failed in the same way, in {runs}.{ending}"
+            "\nNOT SHRUNK: no smaller run of seed {seed} failed in the same way, in {runs}.{timeout_note}"
         ));
         return Ok(false);
     }
     let size = Size::of(&smallest.simulate(seed)?);
     print(&format!(
-        "\nSHRUNK in {runs}, from {original_size} to {size}.{ending}"
+        "\nSHRUNK in {runs}, from {original_size} to {size}.{timeout_note}"
     ));
     match perform(&smallest, seed, Verbosity::Quiet) {
         Ok(finished) => finished.print(reporting.output()),
@@ -96,12 +96,12 @@ pub fn by_replay(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<b
 
 /// Returns the initial reduction for the search. It lists each timed command explicitly, so that the shrinker can
 /// remove commands one by one.
-fn start(spec: &TestSpec) -> Reduction {
-    let mut start = spec.config.shrunk.clone().unwrap_or_default();
-    if let (Kept::All, Some(commands)) = (&start.commands, &spec.commands) {
-        start.commands = Kept::Only((0..commands.len() as u64).collect());
+fn initial_reduction(spec: &TestSpec) -> Reduction {
+    let mut initial = spec.config.shrunk.clone().unwrap_or_default();
+    if let (Kept::All, Some(commands)) = (&initial.commands, &spec.commands) {
+        initial.commands = Kept::Only((0..commands.len() as u64).collect());
     }
-    start
+    initial
 }
 
 fn reason_not_shrunk(interrupts: &Interrupts) -> &'static str {

@@ -17,7 +17,7 @@ fn parse(line: &str) -> TestConfig {
 }
 
 /// Generates arguments that a shell or an option parser could misinterpret.
-fn word() -> impl Strategy<Value = String> {
+fn tricky_argument() -> impl Strategy<Value = String> {
     prop_oneof![
         "[-a-z0-9'\"$=*é]([-a-z '\"$=]{0,4}[a-z])?",
         select(&["true", "--", "--rate", "5", "3c"][..]).prop_map(str::to_owned),
@@ -32,8 +32,8 @@ fn workload_options() -> impl Strategy<Value = BTreeMap<String, String>> {
         ("consistency-models", "read-committed , serializable"),
     ];
     subsequence(options, 0..=4).prop_map(|options| {
-        let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
-        options.into_iter().map(owned).collect()
+        let to_owned_pair = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
+        options.into_iter().map(to_owned_pair).collect()
     })
 }
 
@@ -68,14 +68,14 @@ prop_compose! {
         [nemesis_interval, init_timeout] in prop::array::uniform2(maybe((1..20_000_000_000u64).prop_map(Duration::from_nanos))),
         [simulate, swarm, preempt, deny_warnings, log_net_send, log_net_recv, log_stderr] in any::<[bool; 7]>(),
         seed in maybe(any::<u64>()),
-        runs in 0..5,
+        repetition_mode in 0..5,
     ) -> TestConfig {
         // These options are mutually exclusive.
-        let seeds = [(1, Seeds::Count(3)), (2, Seeds::Range(4..=9))].into_iter().find(|it| it.0 == runs);
+        let seeds = [(1, Seeds::Count(3)), (2, Seeds::Range(4..=9))].into_iter().find(|choice| choice.0 == repetition_mode);
         TestConfig {
-            seeds: seeds.map(|it| it.1),
-            test_count: (runs == 3).then_some(2),
-            shrunk: (runs == 4 && seed.is_some()).then(|| "0,o1-3".parse().unwrap()),
+            seeds: seeds.map(|choice| choice.1),
+            test_count: (repetition_mode == 3).then_some(2),
+            shrunk: (repetition_mode == 4 && seed.is_some()).then(|| "0,o1-3".parse().unwrap()),
             latency, latency_dist, nemesis, nemesis_interval, init_timeout, seed,
             simulate, swarm, preempt, deny_warnings, log_net_send, log_net_recv, log_stderr,
             ..TestConfig::default()
@@ -87,9 +87,9 @@ prop_compose! {
     fn config()(
         first in load_and_cluster(),
         second in faults_and_seeds(),
-        bin in word(),
-        label in maybe(word()),
-        node_args in prop::collection::vec(word(), 0..3),
+        bin in tricky_argument(),
+        label in maybe(tricky_argument()),
+        node_args in prop::collection::vec(tricky_argument(), 0..3),
     ) -> TestConfig {
         TestConfig { bin: Some(bin.into()), label, node_args, ..first.over(second) }
     }
@@ -102,7 +102,7 @@ proptest! {
     })]
 
     #[test]
-    fn printed_configuration_parses_to_itself(config in config(), file in maybe(word())) {
+    fn config_round_trips_through_command_line(config in config(), file in maybe(tricky_argument())) {
         let config = TestConfig {
             nodes_file: file.clone().map(Into::into),
             schedule: file.filter(|_| !config.swarm).map(Into::into),
@@ -112,7 +112,7 @@ proptest! {
     }
 
     #[test]
-    fn laying_a_configuration_over_another_equals_appending_its_options(base in config(), top in config()) {
+    fn layering_configs_is_equivalent_to_appending_options(base in config(), top in config()) {
         let without_conflicts = |config| TestConfig { seeds: None, node_args: Vec::new(), ..config };
         let (base, top) = (without_conflicts(base), without_conflicts(top));
         let appended = format!("{} {}", base.to_shell(), top.to_shell());
@@ -129,7 +129,7 @@ proptest! {
         // The harness is not part of the configuration.
         let options = command.split_once(" test ").unwrap().1.trim_start_matches("--bench eddy ");
         let reparsed = parse(options).resolve(&workbench).unwrap();
-        let facts = |spec: &TestSpec| {
+        let describe_run = |spec: &TestSpec| {
             let TestConfig { bin, node_args, label, init_timeout, swarm, preempt, shrunk, .. } = &spec.config;
             let run = crate::spec::RunPlan::new(spec, Seed(7)).unwrap();
             format!(
@@ -142,12 +142,12 @@ proptest! {
             )
         };
         prop_assert_eq!(reparsed.config.seed, Some(7));
-        prop_assert_eq!(facts(&reparsed), facts(&spec), "{}", command);
+        prop_assert_eq!(describe_run(&reparsed), describe_run(&spec), "{}", command);
     }
 }
 
 #[test]
-fn replay_command_leaves_out_defaults() {
+fn replay_command_omits_defaults() {
     let line = "--rate 5 --bin b -w lin-kv --concurrency 2n --latency 0 --nemesis '' --nodes n0,n1 --log-stderr";
     let spec = parse(line).resolve(&Workbench::new()).unwrap();
     let expected = "eddy test -w lin-kv --bin b --node-count 2";
@@ -155,7 +155,7 @@ fn replay_command_leaves_out_defaults() {
 }
 
 #[test]
-fn command_begins_with_the_program_that_was_started() {
+fn display_name_is_eddy_or_the_custom_binary_path() {
     for (path, program) in [
         ("target/debug/bank", "target/debug/bank"),
         ("/usr/bin/eddy", "eddy"),
