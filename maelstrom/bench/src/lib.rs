@@ -1,7 +1,8 @@
-//! Tests a distributed system from Rust: it gives the nodes work, injects faults, and checks what the clients saw.
+//! A harness for testing distributed systems from Rust. It sends requests to the nodes, injects faults, and checks the
+//! history that the clients observed.
 //!
-//! This is a complete test of a node that is built on [`glomers`]. It simulates three nodes under partitions for ten
-//! seconds of virtual time, with ten seeds:
+//! The following is a complete test of a node built on [`glomers`]. For each of ten seeds, it simulates three nodes
+//! under partitions for ten seconds of virtual time:
 //!
 //! ```
 //! use eddy_bench::nemesis::{Fault, Partition};
@@ -43,11 +44,11 @@
 //! });
 //! ```
 //!
-//! A failing test prints the anomaly, the smallest run that shows it, and the command that replays its seed.
+//! A failing test prints the anomaly, the smallest run that reproduces it, and the command that replays the seed.
 //!
-//! # Where to begin
+//! # Where to start
 //!
-//! | to | use |
+//! | Goal | API |
 //! |---|---|
 //! | test a Rust node in virtual time, or any program in real time | [`Test`] |
 //! | run many seeds on all cores | [`simulation::for_seeds`] |
@@ -57,13 +58,13 @@
 //! | choose a workload, or write one | [`workload`], with [`generator`] and [`check`] |
 //! | choose a fault, or write one | [`nemesis`], with [`net`] |
 //!
-//! The crate `eddy` adds the command line and HTML reports, and exports these modules under the same paths. A test of a
-//! node needs only this crate.
+//! The `eddy` crate adds the command line and HTML reports, and re-exports these modules under the same paths. To test
+//! a node, you need only this crate.
 
 #![deny(clippy::print_stderr)]
 
-// The source has four module groups on top of `support`. Each group imports only from groups declared before it, which
-// `tests/bench/layers.rs` checks. Paths omit the group: `crate::net`, not `crate::cluster::net`.
+// The source is layered: four module groups build on `support`. Each group imports only from the groups declared above
+// it, and `tests/bench/layers.rs` enforces this. Paths omit the group: `crate::net`, not `crate::cluster::net`.
 
 mod support;
 

@@ -1,3 +1,3 @@
-//! Searching for failures over many runs: seeds, swarms, shrinking and exhaustive search.
+//! Searches for failures across many runs, with seeded runs, swarm testing, shrinking and exhaustive search.
 
 pub mod simulation;

@@ -1,19 +1,20 @@
-//! Selects which of a run's decisions are kept in a partial replay.
+//! Selects the decisions that a partial replay keeps. A decision is an event of a run that the shrinker can omit, such
+//! as an operation or a fault.
 
 use std::collections::BTreeSet;
 
-/// The decisions that a replay keeps. Decisions are numbered in order from 0.
+/// The subset of decisions that a replay keeps. Decisions are indexed in order, starting at 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Kept {
     /// All decisions.
     #[default]
     All,
-    /// Only the decisions with these numbers.
+    /// Only the decisions with these indices.
     Only(BTreeSet<u64>),
 }
 
 impl Kept {
-    /// Returns whether the decision with this number is kept.
+    /// Returns whether the decision at `index` is kept.
     pub fn contains(&self, index: u64) -> bool {
         match self {
             Kept::All => true,
@@ -22,7 +23,7 @@ impl Kept {
     }
 }
 
-/// The number of decisions of each kind that a replay can omit.
+/// The number of decisions in a run, by kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DecisionCounts {
     /// Operations of the main phase.

@@ -9,13 +9,13 @@ const MIN_SIMILARITY: f64 = 0.85;
 const MAX_SUGGESTIONS: usize = 3;
 
 /// Returns up to three known names that are similar to `name`, the most similar first.
-pub fn similar<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
-    let wanted = name.to_lowercase();
-    let known = known.into_iter().map(|other| {
-        let similarity = strsim::jaro_winkler(&wanted, &other.to_lowercase());
+pub fn similar<'a>(name: &str, known_names: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
+    let lowercase_name = name.to_lowercase();
+    let scored_names = known_names.into_iter().map(|other| {
+        let similarity = strsim::jaro_winkler(&lowercase_name, &other.to_lowercase());
         (Reverse((similarity * 1000.0) as u32), other)
     });
-    let mut names: Vec<_> = known
+    let mut names: Vec<_> = scored_names
         .filter(|(Reverse(similarity), _)| f64::from(*similarity) > MIN_SIMILARITY * 1000.0)
         .collect();
     names.sort();
@@ -25,21 +25,21 @@ pub fn similar<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<
 }
 
 /// Returns the name that is most similar to `name`, with no minimum similarity.
-pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let similarity = |known: &str| strsim::jaro_winkler(name, known);
-    let known = known.into_iter();
-    known.max_by(|a, b| similarity(a).total_cmp(&similarity(b)))
+pub fn nearest<'a>(name: &str, known_names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    let similarity = |candidate: &str| strsim::jaro_winkler(name, candidate);
+    let known_names = known_names.into_iter();
+    known_names.max_by(|a, b| similarity(a).total_cmp(&similarity(b)))
 }
 
 /// Returns the error message for an unknown name, with suggestions and the list of known names:
 /// `there is no fault kil; did you mean kill? There are partition, kill`.
-pub fn unknown(kind: &str, name: &str, known: &[&str]) -> String {
-    let all = known.join(", ");
-    match similar(name, known.iter().copied())[..] {
-        [] => format!("there is no {kind} {name}; there are {all}"),
-        ref names => format!(
-            "there is no {kind} {name}; did you mean {}? There are {all}",
-            names.join(" or ")
+pub fn unknown(kind: &str, name: &str, known_names: &[&str]) -> String {
+    let name_list = known_names.join(", ");
+    match similar(name, known_names.iter().copied())[..] {
+        [] => format!("there is no {kind} {name}; there are {name_list}"),
+        ref suggestions => format!(
+            "there is no {kind} {name}; did you mean {}? There are {name_list}",
+            suggestions.join(" or ")
         ),
     }
 }
@@ -50,15 +50,15 @@ mod tests {
 
     #[test]
     fn unknown_name_error_suggests_similar_names() {
-        let known = ["broadcast", "echo", "lin-kv"];
+        let known_names = ["broadcast", "echo", "lin-kv"];
         assert_eq!(
-            unknown("workload", "brodcast", &known),
+            unknown("workload", "brodcast", &known_names),
             "there is no workload brodcast; did you mean broadcast? There are broadcast, echo, lin-kv"
         );
         assert_eq!(
-            unknown("workload", "storm", &known),
+            unknown("workload", "storm", &known_names),
             "there is no workload storm; there are broadcast, echo, lin-kv"
         );
-        assert_eq!(similar("LIN-KV", known), ["lin-kv"]);
+        assert_eq!(similar("LIN-KV", known_names), ["lin-kv"]);
     }
 }

@@ -1,4 +1,4 @@
-//! The panic hook for simulations. It silences expected panics, and records panics that a node catches.
+//! The panic hook for simulations. It silences expected panics, and records panics even if a node catches them.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -7,7 +7,7 @@ use std::sync::Once;
 
 thread_local! {
     static IS_QUIET: Cell<bool> = const { Cell::new(false) };
-    /// The first panic on this thread since [`first_during`] began, with its location.
+    /// The message and location of the first panic on this thread during the current call to [`first_during`].
     static FIRST_PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
@@ -17,8 +17,8 @@ fn install_hook() {
         let previous_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             // Use `try_with`, because the thread-local may already be destroyed if the thread panics while it exits.
-            let _ = FIRST_PANIC.try_with(|first| {
-                first
+            let _ = FIRST_PANIC.try_with(|first_panic| {
+                first_panic
                     .borrow_mut()
                     .get_or_insert_with(|| info.to_string().replacen('\n', " ", 1));
             });
@@ -29,7 +29,7 @@ fn install_hook() {
     });
 }
 
-/// Calls a function that is expected to panic. The panic is returned, and its message is not printed.
+/// Calls a function that is expected to panic. Returns the panic payload as an error, without printing the message.
 pub(crate) fn quietly(function: impl FnOnce()) -> Result<(), Box<dyn Any + Send>> {
     install_hook();
     let was_quiet = IS_QUIET.replace(true);
@@ -38,7 +38,8 @@ pub(crate) fn quietly(function: impl FnOnce()) -> Result<(), Box<dyn Any + Send>
     result
 }
 
-/// Calls a function, and also returns the first panic that was caught inside it: `panicked at src/a.rs:1:2: no`.
+/// Calls a function. Returns its result and the first panic that was caught during the call, formatted like
+/// `panicked at src/a.rs:1:2: message`.
 pub(crate) fn first_during<T>(function: impl FnOnce() -> T) -> (T, Option<String>) {
     install_hook();
     FIRST_PANIC.take();

@@ -1,36 +1,35 @@
-//! Progress lines for long tasks, in a uniform format. They are drawn on standard error, and only if that is a
-//! terminal.
+//! Progress indicators for long tasks, in a uniform format. They are drawn on stderr, and only if stderr is a terminal.
 
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-/// The interval at which a line is redrawn.
+/// The interval at which an indicator is redrawn.
 const TICK_INTERVAL: Duration = Duration::from_millis(120);
 
 /// Returns a progress bar that counts to `total` in a unit such as `runs`. The bar is erased when dropped.
 pub fn bar(total: u64, unit: &str, is_hidden: bool) -> ProgressBar {
     let template = format!("{{bar:32}} {{pos}}/{{len}} {unit}");
-    start(ProgressBar::new(total), &template, is_hidden)
+    start_indicator(ProgressBar::new(total), &template, is_hidden)
 }
 
 /// Returns a spinner with a count in the given unit. The spinner is erased when dropped.
 pub fn counter(unit: &str, is_hidden: bool) -> ProgressBar {
     let template = format!("{{spinner}} {{pos}} {unit}");
-    start(ProgressBar::new_spinner(), &template, is_hidden)
+    start_indicator(ProgressBar::new_spinner(), &template, is_hidden)
 }
 
 /// Returns a spinner without a count. The spinner is erased when dropped.
 pub fn spinner() -> ProgressBar {
-    start(ProgressBar::new_spinner(), "{spinner}", false)
+    start_indicator(ProgressBar::new_spinner(), "{spinner}", false)
 }
 
-fn start(line: ProgressBar, template: &str, is_hidden: bool) -> ProgressBar {
-    if is_hidden || line.is_hidden() {
+fn start_indicator(indicator: ProgressBar, template: &str, is_hidden: bool) -> ProgressBar {
+    if is_hidden || indicator.is_hidden() {
         return ProgressBar::hidden();
     }
     let style = ProgressStyle::with_template(&format!("{template}  {{elapsed}}  {{wide_msg}}"));
-    line.set_style(style.expect("the template is well-formed"));
-    line.enable_steady_tick(TICK_INTERVAL);
-    line
+    indicator.set_style(style.expect("the template is well-formed"));
+    indicator.enable_steady_tick(TICK_INTERVAL);
+    indicator
 }

@@ -1,7 +1,7 @@
 //! The seed of a run, and the random streams derived from it.
 //!
-//! A run has one [`Seed`]. Each component that needs randomness has its own named stream, so that an extra sample in
-//! one component, such as a latency, does not change the samples of another.
+//! A run has one [`Seed`]. Each component that needs randomness has its own named stream. Sampling an extra value in
+//! one component, such as a latency, therefore does not affect any other component.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! A writer for the subset of SVG that diagrams of runs need: elements, attributes, and escaped text.
+//! A minimal SVG writer for run diagrams. It supports elements, attributes, and escaped text.
 
 use std::fmt::{self, Display, Write};
 
@@ -10,7 +10,7 @@ pub struct Svg {
 }
 
 impl Svg {
-    /// Creates a document of this size in pixels, with attributes and a style sheet.
+    /// Creates a document with the given size in pixels, root attributes, and style sheet.
     pub fn new(width: f64, height: f64, attributes: &[(&str, String)], style: &str) -> Svg {
         let (width, height) = (px(width), px(height));
         let mut svg = Svg { out: String::new() };
@@ -30,7 +30,7 @@ impl Svg {
         svg
     }
 
-    /// Begins an element. The caller must close it with one of the methods that set its content.
+    /// Opens an element. The caller must close it with one of the methods that set its content.
     pub fn element(&mut self, name: &'static str) -> Element<'_> {
         self.out.push('<');
         self.out.push_str(name);
@@ -48,7 +48,7 @@ impl Svg {
             .empty();
     }
 
-    /// Begins a rectangle between two corners.
+    /// Opens a rectangle element with opposite corners at `from` and `to`.
     pub fn rect(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) -> Element<'_> {
         let rect = self.element("rect").with("class", class);
         rect.with("x", px(from.0.min(to.0)))
@@ -76,8 +76,11 @@ impl Svg {
     pub fn arrow(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
         let length = (to.0 - from.0).hypot(to.1 - from.1).max(1.0);
         let (ux, uy) = ((to.0 - from.0) / length, (to.1 - from.1) / length);
-        let point_behind_tip = |back: f64, side: f64| {
-            let (x, y) = (to.0 - ux * back - uy * side, to.1 - uy * back + ux * side);
+        let point_behind_tip = |back_offset: f64, side_offset: f64| {
+            let (x, y) = (
+                to.0 - ux * back_offset - uy * side_offset,
+                to.1 - uy * back_offset + ux * side_offset,
+            );
             (px(x), px(y))
         };
         self.line(class, from, point_behind_tip(10.0, 0.0));
@@ -90,11 +93,11 @@ impl Svg {
     }
 
     /// Adds text at a point. The class determines how the text is anchored.
-    pub fn text(&mut self, class: &str, at: (f64, f64), text: &str) {
+    pub fn text(&mut self, class: &str, position: (f64, f64), text: &str) {
         self.element("text")
             .with("class", class)
-            .with("x", px(at.0))
-            .with("y", px(at.1))
+            .with("x", px(position.0))
+            .with("y", px(position.1))
             .holding_text(text);
     }
 
@@ -110,7 +113,7 @@ impl Svg {
     }
 
     fn write_text(&mut self, text: impl Display) {
-        write!(Escape(&mut self.out), "{text}").expect(INFALLIBLE);
+        write!(EscapingWriter(&mut self.out), "{text}").expect(INFALLIBLE);
     }
 }
 
@@ -152,15 +155,15 @@ impl Element<'_> {
     }
 }
 
-/// Rounds a length in pixels to a tenth.
+/// Rounds a length to the nearest tenth of a pixel.
 pub fn px(length: f64) -> f64 {
     (length * 10.0).round() / 10.0 + 0.0
 }
 
 /// A writer that escapes markup characters, and replaces characters that XML does not allow.
-struct Escape<'a>(&'a mut String);
+struct EscapingWriter<'a>(&'a mut String);
 
-impl Write for Escape<'_> {
+impl Write for EscapingWriter<'_> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         for c in text.chars() {
             match c {
@@ -182,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_and_attributes_cannot_become_markup() {
+    fn markup_in_text_and_attributes_is_escaped() {
         let mut svg = Svg::new(10.0, 20.5, &[("class", "<x>".to_owned())], "text{fill:red}");
         svg.text("a\"b", (1.26, -0.01), "</text><script>&\u{0}");
         let text = svg.finish();

@@ -1,16 +1,16 @@
-//! Standard output, and the escaping of all text that Eddy prints.
+//! Prints to standard output, and escapes all text that Eddy prints.
 //!
 //! Replies, logs and files can contain control characters that move the cursor, set the window title or write to the
-//! clipboard. Everything that this module and [`eprint_line`](crate::stderr::eprint_line) print is [`escaped`], so
-//! callers need not know where a text came from.
+//! clipboard. All output of this module and of [`eprint_line`](crate::stderr::eprint_line) is [`escaped`], so callers
+//! can safely print untrusted text.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
 use std::sync::OnceLock;
 
-/// The first error of a write to standard output.
-static FAILURE: OnceLock<io::Error> = OnceLock::new();
+/// The first error that occurred while writing to standard output.
+static FIRST_WRITE_ERROR: OnceLock<io::Error> = OnceLock::new();
 
 /// The color of a line, as its ANSI code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,11 +19,11 @@ pub enum Colour {
     Red = 31,
     /// For a success.
     Green = 32,
-    /// For an undecided result.
+    /// For an inconclusive result.
     Yellow = 33,
 }
 
-/// Replaces the characters that a terminal would act on with escapes such as `\u001b`. Line breaks and tabs are kept.
+/// Replaces terminal control characters with escapes such as `\u001b`. Line breaks and tabs are kept.
 ///
 /// JSON and EDN strings use the same escapes, so a JSON or EDN document keeps its meaning.
 pub fn escaped(text: &str) -> Cow<'_, str> {
@@ -41,7 +41,7 @@ pub fn escaped(text: &str) -> Cow<'_, str> {
     Cow::Owned(result)
 }
 
-/// Returns whether a character is a control character, or changes the direction of the text after it.
+/// Returns whether `c` is a bidirectional formatting character, or a control character other than a line break or tab.
 fn needs_escape(c: char) -> bool {
     let changes_direction = matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     (c.is_control() && c != '\n' && c != '\t') || changes_direction
@@ -55,35 +55,36 @@ pub fn print(text: &str) {
 /// Prints lines to standard output with few system calls. Stops at the first failed write.
 pub fn print_lines(lines: impl IntoIterator<Item = impl AsRef<str>>) {
     let mut out = BufWriter::new(io::stdout().lock());
-    let written = lines
+    let write_result = lines
         .into_iter()
         .try_for_each(|line| writeln!(out, "{}", escaped(line.as_ref())));
-    note_write(written.and_then(|()| out.flush()));
+    note_write(write_result.and_then(|()| out.flush()));
 }
 
 /// Prints a line, in bold and in color if standard output is a terminal and `NO_COLOR` is not set.
-pub fn print_in(colour: Colour, text: &str) {
+pub fn print_in(color: Colour, text: &str) {
     if !io::stdout().is_terminal() || std::env::var_os("NO_COLOR").is_some() {
         return print(text);
     }
-    let (code, text) = (colour as u8, escaped(text));
+    let (code, text) = (color as u8, escaped(text));
     note_write(writeln!(io::stdout(), "\u{1b}[1;{code}m{text}\u{1b}[0m"));
 }
 
-/// Records the result of a write to standard output. Call it for output that a library prints itself.
-pub fn note_write(written: io::Result<()>) {
+/// Records the result of a write to standard output. Call this function if a library writes to standard output
+/// directly.
+pub fn note_write(write_result: io::Result<()>) {
     // A broken pipe is not a failure: readers such as `head` close the pipe early.
-    if let Err(error) = written
+    if let Err(error) = write_result
         && error.kind() != ErrorKind::BrokenPipe
     {
-        FAILURE.get_or_init(|| error);
+        FIRST_WRITE_ERROR.get_or_init(|| error);
     }
 }
 
-/// Returns why output was lost, if any was. A command continues after such a failure, so that a run is still checked
-/// and stored, and the program reports the failure when it ends.
+/// Returns the first error that occurred while writing to standard output, if any. A command continues after such an
+/// error, so that its run is still checked and stored. The program reports the error on exit.
 pub fn failure() -> Option<&'static io::Error> {
-    FAILURE.get()
+    FIRST_WRITE_ERROR.get()
 }
 
 #[cfg(test)]
@@ -96,15 +97,15 @@ mod tests {
             escaped("a\u{1b}[2J\r\u{7}\u{7f}\u{9b}\u{202e}"),
             r"a\u001b[2J\u000d\u0007\u007f\u009b\u202e"
         );
-        let plain = "Łódź\tヽ(‘ー`)ノ\n→";
-        assert_eq!(escaped(plain), plain);
+        let plain_text = "Łódź\tヽ(‘ー`)ノ\n→";
+        assert_eq!(escaped(plain_text), plain_text);
     }
 
     #[test]
     fn escaped_json_has_the_same_value() {
         let value = serde_json::json!({ "text": "\u{1b}\u{7f}\u{9b}\\\u{9b}\u{202e}" });
         let text = format!("{value:#}");
-        let read: serde_json::Value = serde_json::from_str(&escaped(&text)).unwrap();
-        assert_eq!(read, value);
+        let parsed_value: serde_json::Value = serde_json::from_str(&escaped(&text)).unwrap();
+        assert_eq!(parsed_value, value);
     }
 }

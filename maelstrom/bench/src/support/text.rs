@@ -1,4 +1,4 @@
-//! Plurals, rounding, and shortening of long texts.
+//! Text formatting helpers: lists, plurals, rounding and truncation.
 
 /// Joins items into a list such as `1, 2 and 3`.
 pub fn list(items: impl IntoIterator<Item = String>) -> String {
@@ -16,19 +16,20 @@ pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{plural}")
 }
 
-/// Truncates text to at most `chars_max` characters. Truncated text ends in an ellipsis.
-pub fn shortened(text: &str, chars_max: usize) -> String {
-    match text.char_indices().nth(chars_max) {
+/// Truncates text to at most `max_chars` characters. Truncated text ends in an ellipsis.
+pub fn shortened(text: &str, max_chars: usize) -> String {
+    match text.char_indices().nth(max_chars) {
         None => text.to_owned(),
         Some(_) => {
-            let kept: String = text.chars().take(chars_max.saturating_sub(1)).collect();
-            kept + "…"
+            let prefix: String = text.chars().take(max_chars.saturating_sub(1)).collect();
+            prefix + "…"
         }
     }
 }
 
-/// Returns whether a log line only repeats a message that a node sent or received. Maelstrom's libraries log every
-/// message, which would crowd the author's own lines out of an excerpt. An error that quotes a message does not count.
+/// Returns whether a log line merely echoes a message that a node sent or received. Maelstrom's libraries log every
+/// message, and those lines would crowd the node's own output out of a log excerpt. Returns `false` for an error line
+/// that quotes a message.
 pub fn repeats_message(line: &str) -> bool {
     const VERBS: [&str; 7] = [
         "received",
@@ -61,39 +62,43 @@ pub fn repeats_message(line: &str) -> bool {
     has_message_prefix && (has_envelope || is_go_struct)
 }
 
-/// Truncates a line to `chars_max` characters, and appends a space and an ellipsis if it was longer.
-pub fn cut_off(line: &str, chars_max: usize) -> String {
-    let start = first_chars(line, chars_max);
-    if start.len() < line.len() {
-        format!("{start} …")
+/// Truncates a line to `max_chars` characters, and appends a space and an ellipsis if it was longer.
+pub fn cut_off(line: &str, max_chars: usize) -> String {
+    let prefix = first_chars(line, max_chars);
+    if prefix.len() < line.len() {
+        format!("{prefix} …")
     } else {
         line.to_owned()
     }
 }
 
-/// Returns the first `chars_max` characters of `text`, or all of it if it is shorter.
-pub(crate) fn first_chars(text: &str, chars_max: usize) -> &str {
+/// Returns the first `max_chars` characters of `text`, or all of it if it is shorter.
+pub(crate) fn first_chars(text: &str, max_chars: usize) -> &str {
     // Check the byte length first, because most lines are short and counting characters is slow.
-    if text.len() <= chars_max {
+    if text.len() <= max_chars {
         return text;
     }
-    let end = text.char_indices().nth(chars_max);
+    let end = text.char_indices().nth(max_chars);
     end.map_or(text, |(end, _)| &text[..end])
 }
 
-/// Formats a number with at most this many decimals, without trailing zeros.
+/// Formats a number with at most `decimals` decimal places, without trailing zeros.
 pub fn rounded(number: f64, decimals: usize) -> String {
     let text = format!("{number:.decimals$}");
-    match text.contains('.') {
-        true => text.trim_end_matches('0').trim_end_matches('.').to_owned(),
-        false => text,
+    if text.contains('.') {
+        text.trim_end_matches('0').trim_end_matches('.').to_owned()
+    } else {
+        text
     }
 }
 
 /// Returns the last character boundary at or before the byte offset `max`.
 pub fn floor_char_boundary(text: &str, max: usize) -> usize {
-    let fits = |&at: &usize| text.is_char_boundary(at);
-    (0..=max.min(text.len())).rev().find(fits).unwrap_or(0)
+    let is_boundary = |&offset: &usize| text.is_char_boundary(offset);
+    (0..=max.min(text.len()))
+        .rev()
+        .find(is_boundary)
+        .unwrap_or(0)
 }
 
 #[cfg(test)]

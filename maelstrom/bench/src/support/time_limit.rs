@@ -10,23 +10,23 @@ use std::time::Duration;
 
 use crate::stderr::eprint_line;
 
-/// The time after which a process is killed: far more than any test needs on a busy machine.
+/// The time after which a process is killed. This is far longer than any test takes, even on a busy machine.
 const LIMIT: Duration = Duration::from_secs(120);
 
 /// A guard that kills a process if it is still running after two minutes. Dropping the guard cancels the limit.
 #[derive(Debug)]
 pub struct TimeLimit {
-    /// Cancels the limit when it is dropped.
-    _cancel: Sender<()>,
+    /// Dropping this sender cancels the time limit.
+    _cancel_sender: Sender<()>,
 }
 
 impl TimeLimit {
     /// Starts the time limit for a process that was just spawned.
     pub fn of(child: &Child) -> TimeLimit {
-        let (cancel, canceled) = channel();
+        let (cancel_sender, cancel_receiver) = channel();
         let pid = child.id().to_string();
         thread::spawn(move || {
-            if canceled.recv_timeout(LIMIT) == Err(RecvTimeoutError::Timeout) {
+            if cancel_receiver.recv_timeout(LIMIT) == Err(RecvTimeoutError::Timeout) {
                 eprint_line(format_args!(
                     "process {pid} is still running after {LIMIT:?}; killing it"
                 ));
@@ -34,7 +34,9 @@ impl TimeLimit {
                 let _ = Command::new("kill").args(["-KILL", &pid]).status();
             }
         });
-        TimeLimit { _cancel: cancel }
+        TimeLimit {
+            _cancel_sender: cancel_sender,
+        }
     }
 }
 
@@ -45,8 +47,8 @@ impl TimeLimit {
 /// Returns an error if the program cannot be started.
 pub fn output(command: &mut Command) -> io::Result<Output> {
     command.stdin(Stdio::null());
-    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    let child = child.spawn()?;
+    let command = command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let child = command.spawn()?;
     let _limit = TimeLimit::of(&child);
     child.wait_with_output()
 }

@@ -31,12 +31,12 @@ impl NetworkControl {
     }
 
     fn cut_links(&self, links: impl Iterator<Item = (usize, usize)>) -> Cut {
-        let mut blocked = BTreeMap::new();
+        let mut blocked_senders = BTreeMap::new();
         for (receiver, sender) in links {
             let endpoint = |node: usize| EndpointId(node as u32);
-            let senders: &mut BTreeSet<_> = blocked.entry(endpoint(receiver)).or_default();
+            let senders: &mut BTreeSet<_> = blocked_senders.entry(endpoint(receiver)).or_default();
             senders.insert(endpoint(sender));
         }
-        Cut::new(self.faults.clone(), blocked)
+        Cut::new(self.faults.clone(), blocked_senders)
     }
 }

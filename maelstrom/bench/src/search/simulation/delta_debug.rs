@@ -1,8 +1,8 @@
-//! Delta debugging: removes ever smaller chunks from a list, for as long as the rest still fails (Zeller and
+//! Delta debugging: removes progressively smaller chunks from a list while the remainder still fails (Zeller and
 //! Hildebrandt, "Simplifying and isolating failure-inducing input", 2002).
 
 /// The outcome of testing a shorter list.
-pub(super) enum Tested<T> {
+pub(super) enum TestOutcome<T> {
     /// The list still fails. Contains the items that the test actually used.
     Fails(Vec<T>),
     /// The list no longer fails in the same way.
@@ -11,30 +11,30 @@ pub(super) enum Tested<T> {
     OutOfBudget,
 }
 
-/// Returns the shortest failing sublist of `items` that one pass finds. The pass removes halves first and single items
-/// last, each time from the front of the list to its back.
+/// Returns the shortest failing sublist of `items` found in one pass. The chunk size starts at half the list and is
+/// halved down to a single item. At each size, chunks are tried from front to back.
 pub(super) fn delta_debug<T: Clone>(
     mut items: Vec<T>,
-    mut test: impl FnMut(Vec<T>) -> Tested<T>,
+    mut test: impl FnMut(Vec<T>) -> TestOutcome<T>,
 ) -> Vec<T> {
-    let mut size = items.len();
+    let mut chunk_size = items.len();
     loop {
-        size = size.div_ceil(2);
+        chunk_size = chunk_size.div_ceil(2);
         // Track the position as a distance from the end of the list, because a test may also drop items that precede
         // the chunk.
-        let mut untried = items.len();
-        while untried > 0 {
-            let start = items.len() - untried;
-            let end = items.len().min(start + size);
-            untried = items.len() - end;
+        let mut untried_count = items.len();
+        while untried_count > 0 {
+            let start = items.len() - untried_count;
+            let end = items.len().min(start + chunk_size);
+            untried_count = items.len() - end;
             match test([&items[..start], &items[end..]].concat()) {
-                Tested::Fails(rest) => items = rest,
-                Tested::Passes => {}
-                Tested::OutOfBudget => return items,
+                TestOutcome::Fails(remaining_items) => items = remaining_items,
+                TestOutcome::Passes => {}
+                TestOutcome::OutOfBudget => return items,
             }
-            untried = untried.min(items.len());
+            untried_count = untried_count.min(items.len());
         }
-        if size <= 1 {
+        if chunk_size <= 1 {
             return items;
         }
     }
@@ -45,21 +45,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_items_that_cause_the_failure_remain() {
-        let shortest = delta_debug((0..37).collect(), |rest| {
-            if [3, 4, 29].iter().all(|item| rest.contains(item)) {
-                Tested::Fails(rest)
+    fn irrelevant_items_are_removed() {
+        let shortest_list = delta_debug((0..37).collect(), |remaining_items| {
+            if [3, 4, 29].iter().all(|item| remaining_items.contains(item)) {
+                TestOutcome::Fails(remaining_items)
             } else {
-                Tested::Passes
+                TestOutcome::Passes
             }
         });
-        assert_eq!(shortest, [3, 4, 29]);
+        assert_eq!(shortest_list, [3, 4, 29]);
     }
 
     #[test]
-    fn search_without_budget_keeps_the_last_failing_list() {
-        let mut outcomes = [Tested::Fails(vec![6, 7]), Tested::OutOfBudget].into_iter();
-        let shortest = delta_debug((0..8).collect(), |_| outcomes.next().unwrap());
-        assert_eq!(shortest, [6, 7]);
+    fn exhausted_budget_returns_the_last_failing_list() {
+        let mut outcomes = [TestOutcome::Fails(vec![6, 7]), TestOutcome::OutOfBudget].into_iter();
+        let shortest_list = delta_debug((0..8).collect(), |_| outcomes.next().unwrap());
+        assert_eq!(shortest_list, [6, 7]);
     }
 }

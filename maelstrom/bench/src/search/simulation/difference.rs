@@ -1,4 +1,4 @@
-//! Finds the first message that differs between two runs of one seed.
+//! Finds the first message that differs between two runs with the same seed.
 
 use anyhow::Result;
 
@@ -11,8 +11,8 @@ const BODY_CHARS_MAX: usize = 100;
 /// The number of bytes of a long body to show before the first difference.
 const CONTEXT_BYTES: usize = 50;
 
-/// Compares two message logs in the format of `messages.jsonl`. Returns three lines that show the first message that
-/// differs, or `None` if the logs are identical.
+/// Compares two message logs in the format of `messages.jsonl`. Returns a three-line description of the first
+/// difference, or `None` if the logs are identical.
 ///
 /// # Errors
 ///
@@ -33,58 +33,63 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
         }
     }
     let count = tables[0].rows.len().max(tables[1].rows.len());
-    let differing = (0..count)
+    let first_difference = (0..count)
         .map(|index| {
             (
                 index,
-                tables.each_ref().map(|table| SentMessage::at(table, index)),
+                tables
+                    .each_ref()
+                    .map(|table| SentMessage::from_row(table, index)),
             )
         })
         .find(|(_, [first, replay])| first != replay);
-    let Some((index, [first, replay])) = differing else {
+    let Some((index, [first, replay])) = first_difference else {
         // The logs differ but the tables match, so the difference is in the truncated part of a very long body.
         return Ok(Some("a very long message differs near its end".to_owned()));
     };
-    let skipped = match (&first, &replay) {
+    let skipped_bytes = match (&first, &replay) {
         (Some(first), Some(replay)) if first.body != replay.body => {
             let pairs = first.body.bytes().zip(replay.body.bytes());
-            let common = pairs.take_while(|(a, b)| a == b).count();
-            floor_char_boundary(first.body, common.saturating_sub(CONTEXT_BYTES))
+            let common_prefix_len = pairs.take_while(|(a, b)| a == b).count();
+            floor_char_boundary(first.body, common_prefix_len.saturating_sub(CONTEXT_BYTES))
         }
         _ => 0,
     };
-    let [first, replay] = [first, replay]
-        .map(|sent| sent.map_or("no further message".to_owned(), |sent| sent.line(skipped)));
+    let [first, replay] = [first, replay].map(|message| {
+        message.map_or("no further message".to_owned(), |message| {
+            message.format_line(skipped_bytes)
+        })
+    });
     Ok(Some(format!(
         "message {} is the first that differs:\n  first run: {first}\n  replay:    {replay}",
         index + 1
     )))
 }
 
-/// The parts of a message that the sender controls. Its fate is omitted, because the seed determines it.
+/// The parts of a message that the sender controls. The delivery outcome is omitted, because the seed determines it.
 #[derive(PartialEq)]
 struct SentMessage<'a> {
-    at_us: i64,
-    ends: [&'a str; 2],
+    sent_us: i64,
+    endpoints: [&'a str; 2],
     body: &'a str,
 }
 
 impl SentMessage<'_> {
-    fn at(table: &MessageTable, index: usize) -> Option<SentMessage<'_>> {
+    fn from_row(table: &MessageTable, index: usize) -> Option<SentMessage<'_>> {
         table.rows.get(index).map(|row: &MessageRow| SentMessage {
-            at_us: row.sent_us,
-            ends: table.ends(row),
+            sent_us: row.sent_us,
+            endpoints: table.ends(row),
             body: table.body(row),
         })
     }
 
-    /// Returns the message in one line, without the first `skipped` bytes of its body.
-    fn line(&self, skipped: usize) -> String {
-        let [src, dest] = self.ends;
-        let gap = if skipped > 0 { "…" } else { "" };
-        let body = cut_off(&self.body[skipped..], BODY_CHARS_MAX);
-        let seconds = self.at_us as f64 / 1e6;
-        format!("{seconds:.6} s  {src} → {dest} {gap}{body}")
+    /// Formats the message as one line, omitting the first `skipped_bytes` bytes of its body.
+    fn format_line(&self, skipped_bytes: usize) -> String {
+        let [src, dest] = self.endpoints;
+        let ellipsis = if skipped_bytes > 0 { "…" } else { "" };
+        let body = cut_off(&self.body[skipped_bytes..], BODY_CHARS_MAX);
+        let seconds = self.sent_us as f64 / 1e6;
+        format!("{seconds:.6} s  {src} → {dest} {ellipsis}{body}")
     }
 }
 
@@ -93,7 +98,7 @@ mod tests {
     use super::*;
 
     /// Returns a log in which n0 sends these bodies to n1, one per millisecond.
-    fn log(bodies: &[&str]) -> Vec<u8> {
+    fn message_log(bodies: &[&str]) -> Vec<u8> {
         let lines = bodies.iter().enumerate().map(|(id, body)| {
             let at_us = 1000 * id;
             format!("[{at_us},{id},\"n0\",\"n1\",null,{body}]\n")
@@ -102,7 +107,7 @@ mod tests {
     }
 
     fn difference(first: &[&str], replay: &[&str]) -> Option<String> {
-        first_differing_message(&log(first), &log(replay)).unwrap()
+        first_differing_message(&message_log(first), &message_log(replay)).unwrap()
     }
 
     #[test]
@@ -111,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn first_differing_message_is_shown_from_both_runs() {
+    fn difference_shows_the_message_from_both_runs() {
         let text = difference(&["{}", r#"{"id":1}"#, "{}"], &["{}", r#"{"id":2}"#]);
         assert_eq!(
             text.unwrap(),
@@ -122,24 +127,24 @@ mod tests {
     }
 
     #[test]
-    fn run_that_aborts_during_init_differs_only_where_it_ends() {
+    fn logs_with_different_time_origins_are_aligned() {
         let replay = b"[-8600,0,\"n0\",\"n1\",null,{}]\n[-7600,1,\"n0\",\"n1\",null,{}]\n";
-        let text = first_differing_message(&log(&["{}"]), replay)
+        let text = first_differing_message(&message_log(&["{}"]), replay)
             .unwrap()
             .unwrap();
         assert!(text.starts_with("message 2 is the first"), "{text}");
     }
 
     #[test]
-    fn replay_that_ends_early_differs() {
+    fn shorter_replay_is_reported_as_a_difference() {
         let text = difference(&["{}", "{}"], &["{}"]).unwrap();
         assert!(text.ends_with("replay:    no further message"), "{text}");
     }
 
     #[test]
-    fn long_bodies_are_shown_where_they_differ() {
+    fn long_body_excerpt_includes_the_difference() {
         let [first, replay] =
-            ["é", "è"].map(|end| format!(r#"{{"a":"{}{end}"}}"#, "ü".repeat(500)));
+            ["é", "è"].map(|suffix| format!(r#"{{"a":"{}{suffix}"}}"#, "ü".repeat(500)));
         let text = difference(&[&first], &[&replay]).unwrap();
         assert!(text.contains("üé\"}") && text.contains("üè\"}"), "{text}");
     }

@@ -1,8 +1,9 @@
-//! Tiny excerpts of a failing run, built around its witnesses: the operations that its explanation shows.
+//! Builds tiny excerpts of a failing run around its *witnesses*: the operations that demonstrate the failure.
 //!
-//! Delta debugging assumes that a run still fails without an irrelevant operation. That is false for a node with random
-//! timeouts, where every change leads to different elections and a trial fails only by luck. An excerpt removes nearly
-//! everything at once, so that one lucky trial is enough. It is tried several times with different random numbers.
+//! Delta debugging assumes that a run still fails after an irrelevant operation is removed. That does not hold for
+//! nodes with random timeouts, where every change leads to different elections and a trial reproduces the failure only
+//! by luck. An excerpt removes nearly everything at once, so one lucky trial is enough. Each excerpt is tried several
+//! times with different random numbers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -12,26 +13,26 @@ use crate::generator::PinnedOperation;
 use crate::history::{History, Kind, Operation};
 use crate::trace::fault_intervals;
 
-/// The numbers of successful writes that an excerpt includes before each witness. These writes establish state, such as
-/// the value that a compare-and-set expects.
+/// The candidate numbers of successful writes to include before each witness. These writes establish state, such as the
+/// value that a compare-and-set expects.
 const CONTEXT_SIZES: [usize; 3] = [0, 2, 4];
 
 /// The number of extra trials with different random numbers, shared round-robin among the excerpts. The number is
 /// limited because, if no excerpt can fail, these trials waste budget that delta debugging needs.
 const RETRIES: usize = 24;
 
-/// How far a retry moves each operation away from the last fault. With this margin, an earlier write replicates before
-/// the fault begins, and a typical election ends before the next read. A much larger margin would let lagging nodes
-/// catch up, which hides the failure.
-const MARGIN: Duration = Duration::from_millis(500);
+/// How far a retry shifts each operation away from the last fault in time. With this margin, an earlier write
+/// replicates before the fault begins, and a typical election ends before the next read. A much larger margin would let
+/// lagging nodes catch up, which would hide the failure.
+const FAULT_MARGIN: Duration = Duration::from_millis(500);
 
-/// The part of a run that shows its failure. Operations and faults are identified by their index in the run.
+/// The operations and faults that demonstrate a run's failure. Each is identified by its index in the run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Witnesses {
-    /// For each of the [`CONTEXT_SIZES`], the witnesses and the writes before them. `None` marks an operation that
-    /// cannot be pinned.
-    stages: Vec<BTreeMap<usize, Option<PinnedOperation>>>,
-    /// The faults that were active between the first witness and the last, with their times.
+    /// One set of operations for each of the [`CONTEXT_SIZES`]: the witnesses and the writes that precede them. `None`
+    /// marks an operation that cannot be pinned, that is, replayed as a fixed operation.
+    operation_sets: Vec<BTreeMap<usize, Option<PinnedOperation>>>,
+    /// The faults that were active between the first and last witnesses, with their time intervals.
     faults: BTreeMap<usize, RangeInclusive<Duration>>,
 }
 
@@ -45,10 +46,11 @@ pub(super) struct Excerpt {
 }
 
 impl Witnesses {
-    /// Finds the operations that `entries` refer to, in the history of a run with `threads` client threads.
+    /// Collects the witnesses from a history. `entries` holds their indices in the history, and `threads` is the number
+    /// of client threads in the run.
     pub fn of(history: &History, entries: &[usize], threads: usize) -> Witnesses {
         let mut witnesses = Witnesses {
-            stages: vec![BTreeMap::new(); CONTEXT_SIZES.len()],
+            operation_sets: vec![BTreeMap::new(); CONTEXT_SIZES.len()],
             faults: BTreeMap::new(),
         };
         let (mut times, mut writes) = (BTreeSet::new(), Vec::new());
@@ -56,23 +58,23 @@ impl Witnesses {
             let is_listed = |entry: &Operation| entries.contains(&entry.index);
             if is_listed(invocation) || completion.is_some_and(is_listed) {
                 times.extend([invocation.time, completion.unwrap_or(invocation).time]);
-                for (stage, context) in witnesses.stages.iter_mut().zip(CONTEXT_SIZES) {
-                    let before = writes.iter().rev().take(context).copied();
-                    for (position, invocation) in before.chain([(position, invocation)]) {
-                        stage.insert(position, PinnedOperation::of(invocation, threads));
+                for (operation_set, context_size) in
+                    witnesses.operation_sets.iter_mut().zip(CONTEXT_SIZES)
+                {
+                    let preceding_writes = writes.iter().rev().take(context_size).copied();
+                    for (position, invocation) in preceding_writes.chain([(position, invocation)]) {
+                        operation_set.insert(position, PinnedOperation::of(invocation, threads));
                     }
                 }
             }
-            if completion
-                .is_some_and(|completed| completed.kind == Kind::Ok && completed.f != "read")
-            {
+            if completion.is_some_and(|entry| entry.kind == Kind::Ok && entry.f != "read") {
                 writes.push((position, invocation));
             }
         }
         if let Some((&from, &to)) = times.first().zip(times.last()) {
             let faults = fault_intervals(history);
-            // Number the faults by their distinct start entries, because a fault on several nodes has several
-            // intervals.
+            // Number the faults by the history entry that starts them, because a fault that affects several nodes has
+            // one interval per node.
             let starts: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
             let active_faults = faults.iter().filter(|fault| fault.is_between(from, to));
             witnesses.faults = active_faults
@@ -82,37 +84,38 @@ impl Witnesses {
         witnesses
     }
 
-    /// Returns the excerpts in the order in which to try them. `count` is the number of operations in the main phase.
-    /// The final phase's operations come after them and are always performed.
-    pub fn excerpts(&self, count: usize) -> Vec<Excerpt> {
-        let mut stages: Vec<Vec<PinnedOperation>> = self
-            .stages
+    /// Returns the excerpts in the order in which they should be tried. `main_phase_ops` is the number of operations in
+    /// the main phase. Operations beyond that index belong to the final phase, which always runs.
+    pub fn excerpts(&self, main_phase_ops: usize) -> Vec<Excerpt> {
+        let mut operation_sets: Vec<Vec<PinnedOperation>> = self
+            .operation_sets
             .iter()
-            .filter_map(|stage| {
-                stage
-                    .range(..count)
+            .filter_map(|operation_set| {
+                operation_set
+                    .range(..main_phase_ops)
                     .map(|(_, operation)| operation.clone())
                     .collect()
             })
             .collect();
-        stages.retain(|operations| !operations.is_empty() && 2 * operations.len() <= count);
-        stages.dedup();
-        let last = self.faults.last_key_value();
-        let mut faults: Vec<BTreeSet<usize>> = vec![
-            last.iter().map(|(position, _)| **position).collect(),
+        operation_sets
+            .retain(|operations| !operations.is_empty() && 2 * operations.len() <= main_phase_ops);
+        operation_sets.dedup();
+        let last_fault = self.faults.last_key_value();
+        let mut fault_sets: Vec<BTreeSet<usize>> = vec![
+            last_fault.iter().map(|(position, _)| **position).collect(),
             self.faults.keys().copied().collect(),
         ];
-        faults.dedup();
+        fault_sets.dedup();
 
-        let first_attempts = stages.iter().flat_map(|operations| {
-            faults.iter().map(|faults| Excerpt {
+        let first_attempts = operation_sets.iter().flat_map(|operations| {
+            fault_sets.iter().map(|faults| Excerpt {
                 operations: operations.clone(),
                 faults: faults.clone(),
                 is_retry: false,
             })
         });
-        let move_from_fault = |operation: &PinnedOperation| match last {
-            Some((_, interval)) => operation.away_from(interval, MARGIN),
+        let shift_away_from_fault = |operation: &PinnedOperation| match last_fault {
+            Some((_, interval)) => operation.away_from(interval, FAULT_MARGIN),
             None => operation.clone(),
         };
         let retries = first_attempts
@@ -120,7 +123,11 @@ impl Witnesses {
             .cycle()
             .take(RETRIES)
             .map(|excerpt| Excerpt {
-                operations: excerpt.operations.iter().map(move_from_fault).collect(),
+                operations: excerpt
+                    .operations
+                    .iter()
+                    .map(shift_away_from_fault)
+                    .collect(),
                 is_retry: true,
                 ..excerpt
             });
@@ -135,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn first_excerpt_has_only_the_witnesses_and_the_last_fault_between_them() {
+    fn first_excerpt_keeps_only_witnesses_and_last_fault() {
         let partition = "nemesis info start-partition :one
             nemesis info start-partition [:isolated {\"n2\" #{\"n0\"}}]
             nemesis info stop-partition nil
@@ -175,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn run_that_is_small_already_has_no_excerpts() {
+    fn small_run_has_no_excerpts() {
         let history =
             notation::history("0 invoke write 1\n0 ok write 1\n0 invoke read nil\n0 ok read 2");
         assert_eq!(Witnesses::of(&history, &[1, 3], 1).excerpts(2), []);

@@ -7,22 +7,24 @@ use crate::trace::{MessageTable, StateLog};
 
 pub use crate::explanation::EVENTS_MAX;
 
-/// Returns a line for each event that shows what went wrong, in chronological order. For a run without an anomaly,
-/// lists its first operations and its faults.
+/// Returns one line for each event that led to the run's anomaly, in chronological order. If the run has no anomaly,
+/// the lines list its first operations and its faults.
 ///
 /// The run must have recorded all messages.
 pub fn story(run: &Run) -> Vec<String> {
     explanation_of(run).lines()
 }
 
-/// Explains a failing run, and tests the cause by replays. `perform` must produce the same run on every call.
-pub fn explain(perform: impl Fn() -> Run) -> Option<Explanation> {
-    let run = reduced_run::explained(&Reduction::default(), &|| drop(perform()))?;
+/// Explains a failing run, and verifies the suspected cause by replaying the run. `simulate` must produce the same run
+/// on every call.
+pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
+    let run = reduced_run::run_and_explain(&Reduction::default(), &|| drop(simulate()))?;
     run.results().explained().cloned()
 }
 
-/// Attaches an explanation to a reduced run, and tests its cause. `replay` repeats the run with a different reduction.
-pub(super) fn test_cause(
+/// Attaches an explanation to a shrunk run, and verifies the suspected cause with replays. `replay` repeats the run
+/// with a different reduction.
+pub(super) fn explain_and_verify(
     run: &mut Run,
     reduction: &Reduction,
     replay: impl Fn(Reduction) -> Option<Run>,
@@ -38,22 +40,22 @@ pub(super) fn test_cause(
         });
 }
 
-/// Returns an explanation of a run, whatever its verdict.
+/// Returns an explanation of a run, regardless of its verdict.
 pub(super) fn explanation_of(run: &Run) -> Explanation {
     let table = run.message_table();
     let (results, history) = (run.results(), run.history());
     let anomaly = Explanation::of(results, history, Some(&table));
     anomaly.unwrap_or_else(|| {
-        let claim = match run.failure() {
+        let headline = match run.failure() {
             Some(failure) => format!("the run was aborted: {failure:#}"),
             None => format!("the verdict is {}", run.verdict().name()),
         };
-        Explanation::of_operations(results, history, Some(&table), claim)
+        Explanation::of_operations(results, history, Some(&table), headline)
     })
 }
 
 impl<'a> Recording<'a> {
-    /// Creates the recording of a simulated run, with the states that its nodes reported.
+    /// Creates a recording of a simulated run, including the states that its nodes reported.
     pub fn of(
         run: &'a Run,
         table: &'a MessageTable,

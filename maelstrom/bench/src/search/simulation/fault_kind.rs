@@ -49,7 +49,7 @@ impl FaultKind {
         FaultKind::ClockSkew,
     ];
 
-    /// The kinds that affect messages between nodes.
+    /// The fault kinds that affect the links between nodes.
     pub const OF_LINKS: [FaultKind; 5] = [
         FaultKind::Partition,
         FaultKind::OneWay,
@@ -58,7 +58,7 @@ impl FaultKind {
         FaultKind::Delays,
     ];
 
-    /// Returns the name that `--nemesis` takes, such as `one-way`.
+    /// Returns the name of this kind in the `--nemesis` option, such as `one-way`.
     pub fn option_name(self) -> &'static str {
         match self {
             FaultKind::OneWay => "one-way",
@@ -89,21 +89,22 @@ impl FaultKind {
         }
     }
 
-    /// Returns how often this kind of fault had an effect.
-    pub(super) fn effects(self, tally: &Totals) -> u64 {
+    /// Returns the number of times this kind of fault had an effect.
+    pub(super) fn effect_count(self, totals: &Totals) -> u64 {
         match self {
-            FaultKind::Partition | FaultKind::OneWay => tally.dropped,
-            FaultKind::Loss => tally.lost,
-            FaultKind::Duplication => tally.duplicated,
-            FaultKind::Delays => tally.delayed,
-            FaultKind::Kill => tally.kills,
-            FaultKind::Pause => tally.pauses,
-            FaultKind::ClockSkew => tally.clock_bumps,
+            FaultKind::Partition | FaultKind::OneWay => totals.dropped,
+            FaultKind::Loss => totals.lost,
+            FaultKind::Duplication => totals.duplicated,
+            FaultKind::Delays => totals.delayed,
+            FaultKind::Kill => totals.kills,
+            FaultKind::Pause => totals.pauses,
+            FaultKind::ClockSkew => totals.clock_bumps,
         }
     }
 
-    /// Samples a severity and a timing before `end`. The fault is periodic, periodic but brief, or occurs once.
-    pub(super) fn draw(self, end: Duration, rng: &mut ChaCha8Rng) -> ScheduledFault {
+    /// Samples a severity and a timing for a fault that is active before `end`. The timing is one of three patterns:
+    /// periodic, periodic with brief activations, or a single activation.
+    pub(super) fn sample(self, end: Duration, rng: &mut ChaCha8Rng) -> ScheduledFault {
         let end_ms = end.as_millis() as u64;
         let severity = rng.random::<f64>();
         let interval = ms(rng.random_range(500..=1000.max(end_ms / 3)));
@@ -111,9 +112,9 @@ impl FaultKind {
             0 => Timing::Every(interval, interval),
             1 => Timing::Every(interval, ms(rng.random_range(1..=BRIEF_MS_MAX))),
             _ => {
-                let from = rng.random_range(0..=end_ms / 2);
-                let to = from + rng.random_range(1..=end_ms / 2);
-                Timing::Between(ms(from), Some(ms(to)))
+                let start_ms = rng.random_range(0..=end_ms / 2);
+                let stop_ms = start_ms + rng.random_range(1..=end_ms / 2);
+                Timing::Between(ms(start_ms), Some(ms(stop_ms)))
             }
         };
         ScheduledFault {
@@ -138,9 +139,10 @@ impl ScheduledFault {
         // Round to whole percentages and milliseconds, so that the printed values are exact.
         let probability = |max: f64| (1.0 + self.severity * (max - 1.0)).round() / 100.0;
         let millis = |max: f64| (10.0 + self.severity * (max - 10.0)).round();
-        let target = match self.severity < 0.5 {
-            true => Target::One,
-            false => Target::Minority,
+        let target = if self.severity < 0.5 {
+            Target::One
+        } else {
+            Target::Minority
         };
         let fault: Box<dyn Fault> = match self.kind {
             FaultKind::Partition => Box::new(Partition::any()),

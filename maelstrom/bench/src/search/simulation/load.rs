@@ -17,11 +17,11 @@ pub struct Load {
     /// The settings that do not depend on the nodes or the network.
     pub(super) settings: Settings,
     pub(super) fault_free_tail: Duration,
-    /// The number of client threads; `None` for the workload's default.
+    /// The number of client threads, or `None` for the workload's default.
     pub(super) concurrency: Option<usize>,
     pub(super) final_operation: Option<Invocation>,
-    /// The node and the operations of each scripted client.
-    clients: Vec<(usize, Vec<Invocation>)>,
+    /// The target node and the operations of each scripted client.
+    scripted_clients: Vec<(usize, Vec<Invocation>)>,
 }
 
 impl Load {
@@ -44,7 +44,7 @@ impl Load {
             fault_free_tail: Duration::ZERO,
             concurrency: None,
             final_operation: None,
-            clients: Vec::new(),
+            scripted_clients: Vec::new(),
         }
     }
 
@@ -58,14 +58,14 @@ impl Load {
         let specs = self.workload.options();
         let spec = specs.iter().find(|spec| spec.name == name);
         let spec = spec.unwrap_or_else(|| panic!("{} has no option {name}", self.workload.name()));
-        if let Err(problem) = spec.accept(&value) {
-            panic!("option {name} {problem}, not {value}");
+        if let Err(error) = spec.accept(&value) {
+            panic!("option {name} {error}, not {value}");
         }
         self.settings.options.set(name, value);
         self
     }
 
-    /// Sets the number of operations per second, over all clients.
+    /// Sets the number of operations per second, across all clients.
     pub fn rate(mut self, rate: f64) -> Load {
         self.settings.rate = rate;
         self
@@ -77,7 +77,8 @@ impl Load {
         self
     }
 
-    /// Sets the length of the fault-free period at the end of the main phase, in which the cluster must work again.
+    /// Sets the length of the fault-free period at the end of the main phase. The cluster must recover during this
+    /// period.
     pub fn fault_free_tail(self, fault_free_tail: Duration) -> Load {
         Load {
             fault_free_tail,
@@ -85,7 +86,7 @@ impl Load {
         }
     }
 
-    /// Sets the number of client threads. Thread *i* sends to node *i* mod the number of nodes.
+    /// Sets the number of client threads. Thread `i` sends its requests to node `i % node_count`.
     pub fn concurrency(self, concurrency: usize) -> Load {
         Load {
             concurrency: Some(concurrency),
@@ -99,10 +100,10 @@ impl Load {
         self
     }
 
-    /// Adds a scripted client that sends these operations to `node`, in order. Scripted clients replace the random
-    /// operations. There is then no final phase unless [`final_operation`](Load::final_operation) sets one.
+    /// Adds a scripted client that sends these operations to `node`, in order. Scripted clients replace the workload's
+    /// random operations. They also disable the final phase, unless [`final_operation`](Load::final_operation) is set.
     ///
-    /// An operation is written as in a history: its function, and its value in EDN, such as `write [0 1]`.
+    /// Each operation is written as in a history: the function name followed by an EDN value, such as `write [0 1]`.
     ///
     /// # Panics
     ///
@@ -113,34 +114,34 @@ impl Load {
         operations: impl IntoIterator<Item = O>,
     ) -> Load {
         let operations = operations.into_iter().map(|text| text.as_ref().into());
-        self.clients.push((node, operations.collect()));
+        self.scripted_clients.push((node, operations.collect()));
         self
     }
 
-    pub(super) fn has_clients(&self) -> bool {
-        !self.clients.is_empty()
+    pub(super) fn has_scripted_clients(&self) -> bool {
+        !self.scripted_clients.is_empty()
     }
 
-    /// Returns the script of the scripted clients, if any, for a cluster of this size. Thread *i* sends to node *i* mod
-    /// the number of nodes, so some threads are idle.
-    pub(super) fn script(&mut self, nodes: usize) -> Option<Script> {
-        if !self.has_clients() {
+    /// Assigns the scripted clients to threads, and updates the concurrency to match. Returns `None` if there are no
+    /// scripted clients. Thread `i` always sends to node `i % node_count`, so some threads may stay idle.
+    pub(super) fn build_script(&mut self, node_count: usize) -> Option<Script> {
+        if !self.has_scripted_clients() {
             return None;
         }
-        let mut threads: Vec<Vec<Invocation>> = vec![Vec::new(); nodes];
-        for (node, operations) in &self.clients {
+        let mut threads: Vec<Vec<Invocation>> = vec![Vec::new(); node_count];
+        for (node, operations) in &self.scripted_clients {
             assert!(
-                *node < nodes,
-                "a client of n{node}, in a cluster of {nodes} nodes"
+                *node < node_count,
+                "a client of n{node}, in a cluster of {node_count} nodes"
             );
-            let node_threads = (*node..).step_by(nodes);
+            let node_threads = (*node..).step_by(node_count);
             let existing_threads = node_threads.take_while(|&thread| thread < threads.len());
             let idle_thread = existing_threads
                 .into_iter()
                 .find(|&thread| threads[thread].is_empty());
             let thread = idle_thread.unwrap_or_else(|| {
-                threads.resize(threads.len() + nodes, Vec::new());
-                threads.len() - nodes + node
+                threads.resize(threads.len() + node_count, Vec::new());
+                threads.len() - node_count + node
             });
             threads[thread].clone_from(operations);
         }
@@ -148,7 +149,7 @@ impl Load {
         Some(Script::new(threads))
     }
 
-    /// Sets the number of active keys at a time.
+    /// Sets the number of keys that are active at the same time.
     pub fn key_count(self, key_count: usize) -> Load {
         self.option("key-count", key_count)
     }
@@ -163,23 +164,23 @@ impl Load {
         self.option("max-writes-per-key", max_writes_per_key)
     }
 
-    /// Sets the topology that broadcast proposes.
+    /// Sets the topology that the broadcast workload suggests to the nodes.
     pub fn topology(self, topology: Topology) -> Load {
         self.option("topology", topology)
     }
 
-    /// Sets the operation of the final phase, in place of the workload's own: every client thread
-    /// performs it once, after all faults are over and the cluster had time to recover. The history marks it as
-    /// `:final? true`.
+    /// Replaces the workload's final-phase operation. Every client thread executes this operation once, after all
+    /// faults have ended and the cluster has had time to recover. The history marks the operation with `:final? true`.
     ///
-    /// An operation can be written as for [`client`](Load::client), such as `read`.
+    /// The operation can be a string such as `read`, in the same syntax as for [`client`](Load::client).
     pub fn final_operation(self, invocation: impl Into<Invocation>) -> Load {
         let invocation = invocation.into();
-        let is_marked = invocation.extra.iter().any(|(name, _)| name == "final?");
+        let is_marked_final = invocation.extra.iter().any(|(name, _)| name == "final?");
         Load {
-            final_operation: Some(match is_marked {
-                true => invocation,
-                false => invocation.with("final?", true),
+            final_operation: Some(if is_marked_final {
+                invocation
+            } else {
+                invocation.with("final?", true)
             }),
             ..self
         }

@@ -1,4 +1,4 @@
-//! Simulated runs: the same nodes, network, workloads, nemesis and checkers, in virtual time.
+//! Runs tests in virtual time, with the same nodes, network, workloads, nemesis and checkers as in real time.
 //!
 //! ```
 //! use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
@@ -124,9 +124,9 @@ pub type Test = Builder<Load>;
 
 /// Describes one run: its seed, its nodes, its network and its faults.
 ///
-/// Use this type through one of its two aliases. A [`Test`] takes its workload when it is created, and returns errors.
-/// A [`Simulation`] has the same options, but takes its load when it runs, and panics on errors. `Simulation` suits
-/// scenarios that run several loads on the same cluster configuration.
+/// Use this type through one of its two aliases. A [`Test`] receives its workload at construction, and returns errors.
+/// A [`Simulation`] has the same options, but receives its load as an argument to `run`, and panics on errors. Use
+/// `Simulation` to run several loads on the same cluster configuration.
 #[must_use = "a test does nothing until it runs"]
 #[cfg_attr(
     not(unix),
@@ -135,9 +135,9 @@ pub type Test = Builder<Load>;
 pub struct Builder<L> {
     load: L,
     seed: Seed,
-    count: usize,
-    factory: Option<NodeFactory>,
-    /// The program with its arguments, if the nodes are processes.
+    node_count: usize,
+    node_factory: Option<NodeFactory>,
+    /// The program and its arguments, if the nodes run as processes.
     program: Option<(PathBuf, Vec<String>)>,
     latency: Latency,
     in_flight: Option<InFlight>,
@@ -145,7 +145,7 @@ pub struct Builder<L> {
     schedules: Vec<Schedule>,
     commands: Option<steering::Schedule>,
     services: ServiceOptions,
-    scripts: Vec<FaultScript>,
+    fault_scripts: Vec<FaultScript>,
     recording: Recording,
     watches_states: bool,
     checks_convergence: bool,
@@ -155,11 +155,11 @@ pub struct Builder<L> {
     reduction: Reduction,
     order: Option<Order>,
     /// The operations of the scripted clients, if an exhaustive search controls when each one starts.
-    script: Option<Script>,
+    client_script: Option<Script>,
 }
 
 impl Simulation {
-    /// Creates a run without nodes, latency or faults.
+    /// Creates a simulation with no nodes, latency or faults.
     pub fn new(seed: impl Into<Seed>) -> Simulation {
         Builder::with_load(()).seed(seed)
     }
@@ -171,7 +171,7 @@ impl Simulation {
     /// Panics if no nodes were given, or if the workload cannot run with these settings.
     pub fn run(mut self, load: Load) -> Run {
         match self.order.take() {
-            Some(order) => explore::perform(self, load, &order),
+            Some(order) => explore::run_schedule(self, load, &order),
             None => self.simulate(load),
         }
     }
@@ -183,15 +183,15 @@ impl<L> Builder<L> {
             load,
             seed: Seed(0),
             program: None,
-            count: 0,
-            factory: None,
+            node_count: 0,
+            node_factory: None,
             latency: Latency::constant(Duration::ZERO),
             in_flight: None,
             faults: Rc::default(),
             schedules: Vec::new(),
             commands: None,
             services: ServiceOptions::default(),
-            scripts: Vec::new(),
+            fault_scripts: Vec::new(),
             recording: Recording::First(0),
             watches_states: false,
             checks_convergence: false,
@@ -200,7 +200,7 @@ impl<L> Builder<L> {
             notes: Vec::new(),
             reduction: Reduction::default(),
             order: None,
-            script: None,
+            client_script: None,
         }
     }
 
@@ -214,16 +214,16 @@ impl<L> Builder<L> {
     }
 
     /// Sets the number of nodes.
-    pub fn node_count(self, count: usize) -> Self {
-        Self { count, ..self }
+    pub fn node_count(self, node_count: usize) -> Self {
+        Self { node_count, ..self }
     }
 
-    /// Runs these Rust nodes in virtual time.
+    /// Sets the function that creates the nodes, which then run in-process in virtual time.
     pub fn simulated<M: IntoNode + 'static>(
         mut self,
         make_node: impl Fn(&Context) -> M + Clone + 'static,
     ) -> Self {
-        self.factory = Some(NodeFactory::new(make_node));
+        self.node_factory = Some(NodeFactory::new(make_node));
         self.program = None;
         self
     }
@@ -234,19 +234,20 @@ impl<L> Builder<L> {
         self
     }
 
-    /// Sets how long messages between servers take.
+    /// Sets the latency of messages between servers.
     pub fn latency(self, latency: Latency) -> Self {
         Self { latency, ..self }
     }
 
-    /// Delivers messages between servers independently, so that every order can occur. By default a message can wait
-    /// behind a later one, as in Maelstrom's network. The default keeps metrics comparable with Maelstrom's, but rules
-    /// out many orders.
+    /// Delivers messages between servers independently of each other, so that they can arrive in any order. By default,
+    /// a message can be blocked behind one that is due later, as in Maelstrom's network. The default keeps metrics
+    /// comparable with Maelstrom's, but rules out many delivery orders.
     pub fn reordering(self) -> Self {
         self.in_flight(InFlight::default())
     }
 
-    /// Like [`reordering`](Self::reordering), but `in_flight` can list and control the messages in transit.
+    /// Like [`reordering`](Self::reordering), but the caller can list and control the messages in transit through the
+    /// `in_flight` handle.
     pub fn in_flight(self, in_flight: InFlight) -> Self {
         let in_flight = Some(in_flight);
         Self { in_flight, ..self }
@@ -258,13 +259,13 @@ impl<L> Builder<L> {
         self
     }
 
-    /// Follows a schedule of commands, such as one recorded from a live cluster.
+    /// Executes a schedule of commands during the run, such as a schedule recorded from a live cluster.
     pub fn commands(self, commands: steering::Schedule) -> Self {
         let commands = Some(commands);
         Self { commands, ..self }
     }
 
-    /// Sets how the services behave, such as whether replicas of `lww-kv` converge.
+    /// Configures the built-in services, for example whether the replicas of `lww-kv` converge.
     pub fn services(self, services: ServiceOptions) -> Self {
         Self { services, ..self }
     }
@@ -274,12 +275,12 @@ impl<L> Builder<L> {
         mut self,
         script: impl FnOnce(NetworkControl) -> F + 'static,
     ) -> Self {
-        self.scripts
+        self.fault_scripts
             .push(Box::new(move |network| Box::pin(script(network))));
         self
     }
 
-    /// Keeps every message, so that two runs can be compared.
+    /// Records every message, so that two runs can be compared.
     pub fn record_all_messages(self) -> Self {
         Self {
             recording: Recording::All,
@@ -295,9 +296,9 @@ impl<L> Builder<L> {
         }
     }
 
-    /// Checks after the run that the cluster [recovers](Run::recovery), as `eddy test` does. A cluster that is slow,
-    /// stuck or has lost a value adds a [warning](Run::warnings). The nodes keep running during the check, and that
-    /// time counts toward the [virtual time](Run::virtual_time).
+    /// Checks that the cluster [recovers](Run::recovery) after the run, as `eddy test` does. The run gets a
+    /// [warning](Run::warnings) if the cluster is slow to recover, is stuck, or has lost a value. The nodes keep
+    /// running during the check, which adds to the run's [virtual time](Run::virtual_time).
     pub fn check_convergence(self) -> Self {
         Self {
             checks_convergence: true,
@@ -320,35 +321,35 @@ impl<L> Builder<L> {
         self
     }
 
-    /// Simulates the run, without the parts that a shrinker leaves out.
+    /// Simulates the run. If the run is being shrunk, applies the active reduction first.
     fn simulate(mut self, mut load: Load) -> Run {
         let reduction = reduced_run::next_reduction();
         let is_reduced = reduction.is_some();
         if let Some(reduction) = reduction {
             self.reduce(reduction, &mut load);
         }
-        let has_scripts = !self.scripts.is_empty();
-        let mut host = self.host();
-        for script in std::mem::take(&mut self.scripts) {
+        let has_fault_scripts = !self.fault_scripts.is_empty();
+        let mut host = self.create_host();
+        for script in std::mem::take(&mut self.fault_scripts) {
             let faults = self.faults.clone();
             host.spawn(script(NetworkControl { faults }));
         }
         let run = self.run_on(&mut host, load);
         if is_reduced {
-            reduced_run::observe(run, has_scripts)
+            reduced_run::intercept_if_probing(run, has_fault_scripts)
         } else {
             run
         }
     }
 
-    /// Applies a reduction. The nodes and the commands must already be set.
+    /// Applies a reduction, which removes parts of the run. The nodes and the commands must already be set.
     #[doc(hidden)]
     pub fn reduce(&mut self, reduction: Reduction, load: &mut Load) {
         // Resolve the client count first, so that it does not shrink with the node count.
         load.settings = self.settings(load);
         reduction.bound(&mut load.settings, &mut load.fault_free_tail);
         load.concurrency = Some(load.settings.concurrency);
-        self.count = load.settings.nodes.len();
+        self.node_count = load.settings.nodes.len();
         self.commands = self
             .commands
             .take()
@@ -362,10 +363,11 @@ impl<L> Builder<L> {
     ///
     /// # Errors
     ///
-    /// Returns an error that describes the workload's requirements if they are not met.
+    /// Returns an error if the settings do not meet the workload's requirements. The error describes those
+    /// requirements.
     pub fn validate(&self, load: &Load) -> Result<()> {
         // A workload's requirements apply only to its generated operations, not to scripted clients.
-        if load.has_clients() {
+        if load.has_scripted_clients() {
             return Ok(());
         }
         let validation = load.workload.validate(&self.settings(load));
@@ -374,21 +376,23 @@ impl<L> Builder<L> {
 
     fn settings(&self, load: &Load) -> Settings {
         Settings {
-            nodes: self.names(),
+            nodes: self.node_names(),
             concurrency: self.client_count(load),
             latency: self.latency.mean(),
             ..load.settings.clone()
         }
     }
 
-    fn names(&self) -> Vec<String> {
-        (0..self.count).map(|node| format!("n{node}")).collect()
+    fn node_names(&self) -> Vec<String> {
+        (0..self.node_count)
+            .map(|node| format!("n{node}"))
+            .collect()
     }
 
-    /// Performs the run on a host and checks it. This function does not handle scripts or clock skew, which the
-    /// simulated host implements.
+    /// Executes the run on a host and checks it. Fault scripts and clock skew are implemented by the simulated host,
+    /// not by this function.
     fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
-        let (plan, check_outcome) = self.plan(load);
+        let (plan, check_outcome) = self.into_plan(load);
         let outcome = runner::run(plan, host, &mut NoopObserver);
         check_outcome(outcome, host.now())
     }
@@ -396,16 +400,16 @@ impl<L> Builder<L> {
     /// Simulates the run and checks it, like [`Simulation::run`] without replay, reduction or exploration.
     #[doc(hidden)]
     pub fn run_once(mut self, load: Load) -> Run {
-        let mut host = self.host();
+        let mut host = self.create_host();
         self.run_on(&mut host, load)
     }
 
-    /// Creates the host of the nodes.
-    fn host(&mut self) -> SimulatedHost {
-        let factory = self.factory.take().expect("a simulation needs nodes");
+    /// Creates the simulated host that runs the nodes.
+    fn create_host(&mut self) -> SimulatedHost {
+        let factory = self.node_factory.take().expect("a simulation needs nodes");
         let host = SimulatedHost::new(
             factory,
-            &self.names(),
+            &self.node_names(),
             self.reduction.seed_of_nodes(self.seed),
         );
         host.expect("a runtime without I/O can be built")
@@ -413,24 +417,28 @@ impl<L> Builder<L> {
             .watch_states(self.watches_states)
     }
 
-    /// Performs the run with `count` nodes on a host that may be [pending](Host::poll_wait), and checks it.
+    /// Executes the run with `count` nodes on an asynchronous host (see [`Host::poll_wait`]), and checks it.
     #[doc(hidden)]
     pub async fn run_elsewhere<H: Host>(self, count: usize, host: &mut H, load: Load) -> Run {
-        let (plan, check_outcome) = self.node_count(count).plan(load);
+        let (plan, check_outcome) = self.node_count(count).into_plan(load);
         let outcome = runner::run_on(plan, host, &mut NoopObserver).await;
         check_outcome(outcome, host.now())
     }
 
-    /// Returns the plan, and a function that checks its outcome given the elapsed virtual time.
-    fn plan(mut self, mut load: Load) -> (Plan, impl FnOnce(Outcome, Duration) -> Run) {
-        let script = self.script.take().or_else(|| load.script(self.count));
+    /// Returns the plan for the runner, and a function that checks the outcome. That function also takes the elapsed
+    /// virtual time.
+    fn into_plan(mut self, mut load: Load) -> (Plan, impl FnOnce(Outcome, Duration) -> Run) {
+        let script = self
+            .client_script
+            .take()
+            .or_else(|| load.build_script(self.node_count));
         let description = self.describe(&load);
-        tally::announce(self.seed, &description);
-        if let Err(problem) = self.validate(&load) {
+        tally::record_run_start(self.seed, &description);
+        if let Err(error) = self.validate(&load) {
             if reduced_run::is_probing() {
                 reduced_run::end_probe();
             }
-            panic!("{problem:#}");
+            panic!("{error:#}");
         }
         let settings = self.settings(&load);
         let mut plan = Plan {
@@ -450,41 +458,40 @@ impl<L> Builder<L> {
             ..Plan::new(load.workload, settings, self.seed)
         };
         self.reduction.filter(&mut plan);
-        let mut started = StartedRun::new(&plan, description);
+        let mut started_run = StartedRun::new(&plan, description);
         if self.recording == Recording::All {
-            started.log_messages(&mut plan);
+            started_run.log_messages(&mut plan);
         }
         let check_outcome = move |outcome: Outcome, virtual_time| {
-            let run = started.check(outcome, virtual_time);
-            tally::count(&run);
+            let run = started_run.check(outcome, virtual_time);
+            tally::record_run_end(&run);
             run
         };
         (plan, check_outcome)
     }
 
     fn client_count(&self, load: &Load) -> usize {
-        let default = || load.workload.default_concurrency(self.count);
-        load.concurrency.unwrap_or_else(default)
+        let default_count = || load.workload.default_concurrency(self.node_count);
+        load.concurrency.unwrap_or_else(default_count)
     }
 
     /// Describes the run in one line.
     fn describe(&self, load: &Load) -> String {
         let mut parts = vec![
             load.workload.name().to_owned(),
-            format!("{} nodes", self.count),
+            format!("{} nodes", self.node_count),
             format!("{} clients", self.client_count(load)),
             match self.in_flight {
                 Some(_) => format!("latency {}, any order", self.latency),
                 None => format!("latency {}", self.latency),
             },
-            match load.has_clients() {
-                true => "operations of their own".to_owned(),
-                false => {
-                    let Settings {
-                        rate, time_limit, ..
-                    } = load.settings;
-                    format!("{rate:.0} op/s for {time_limit:?}")
-                }
+            if load.has_scripted_clients() {
+                "operations of their own".to_owned()
+            } else {
+                let Settings {
+                    rate, time_limit, ..
+                } = load.settings;
+                format!("{rate:.0} op/s for {time_limit:?}")
             },
         ];
         if !load.fault_free_tail.is_zero() {

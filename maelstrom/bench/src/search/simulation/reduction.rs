@@ -1,8 +1,9 @@
 //! Describes which parts of a run are kept when it is shrunk.
 //!
-//! A run makes numbered decisions: its operations, the starts of its faults, the adversary's moves, and the messages
-//! that a fault loses, duplicates, delays or cuts off. A [`Reduction`] keeps a subset of each, and bounds the node
-//! count, the client count and the duration. A reduction and a seed together determine the run.
+//! A run consists of numbered decisions of several kinds: operations, fault activations, the adversary's moves, and
+//! message faults (a single message being lost, duplicated, delayed or blocked). A [`Reduction`] keeps a subset of each
+//! kind, and bounds the node count, the client count and the duration. A reduction and a seed together determine the
+//! run. The text form of a reduction is called a replay token.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -19,14 +20,15 @@ use crate::seed::Seed;
 use crate::steering::{Schedule, ScheduledCommand, Steering};
 use crate::workload::Settings;
 
-/// The largest index in a token. The limit keeps a mistyped range from exhausting memory. No real run makes this many
-/// decisions.
+/// The largest index allowed in a replay token. The limit keeps a mistyped range from exhausting memory. No real run
+/// has this many decisions.
 const INDEX_MAX: u64 = 10_000_000;
 
 /// The parts of a run that remain after shrinking.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reduction {
-    /// The zero-based index of the reduced run in its scenario. The other runs are unchanged.
+    /// The zero-based index of the run to reduce, since a scenario may execute several runs. The other runs are
+    /// unchanged.
     pub run: u64,
     /// The maximum number of nodes.
     pub nodes: Option<usize>,
@@ -34,7 +36,8 @@ pub struct Reduction {
     pub clients: Option<usize>,
     /// The maximum length of the main phase.
     pub time_limit: Option<Duration>,
-    /// Operations that replace the workload's generated operations, unless the list is empty.
+    /// Fixed operations that replace the workload's generated ones. If the list is empty, operations are generated as
+    /// usual.
     pub pinned: Vec<PinnedOperation>,
     /// The operations to keep.
     pub operations: Kept,
@@ -46,17 +49,17 @@ pub struct Reduction {
     pub moves: Kept,
     /// The scheduled commands to keep.
     pub commands: Kept,
-    /// A number that changes the random choices of the nodes and the adversary's choice of targets. With 0, they are
-    /// the same as in the original run. Operations, faults and the adversary's rounds stay the same.
+    /// A salt for the random choices of the nodes and for the adversary's choice of targets. With 0, those choices are
+    /// the same as in the original run. The salt does not affect operations, faults or the adversary's rounds.
     pub variation: u64,
-    /// The change that a replay makes to test a suspected cause. It is not part of the token.
+    /// A change that a replay makes to verify a suspected cause. It is not part of the replay token.
     pub intervention: Option<Intervention>,
 }
 
 impl Reduction {
-    /// Lowers the number of nodes, the number of clients and the time limit to this reduction's bounds. Faults still
-    /// end at the same time, so a shorter run has a shorter fault-free tail. If only an adversary's moves are left, the
-    /// rate becomes 0, and the main phase ends with its last round.
+    /// Caps the node count, the client count and the time limit at this reduction's bounds. Faults still end at the
+    /// same time, so a shorter run has a shorter fault-free tail. If the reduction keeps some adversary moves but no
+    /// operations, the rate becomes 0, and the main phase ends with the adversary's last round.
     pub fn bound(&self, settings: &mut Settings, fault_free_tail: &mut Duration) {
         if let Some(nodes) = self.nodes {
             settings.nodes.truncate(nodes);
@@ -74,7 +77,7 @@ impl Reduction {
         }
     }
 
-    /// Returns the seed of the nodes in the run of `seed`.
+    /// Derives the seed for the nodes' randomness from the run's `seed`.
     pub fn seed_of_nodes(&self, seed: Seed) -> Seed {
         match self.variation {
             0 => seed,
@@ -82,7 +85,7 @@ impl Reduction {
         }
     }
 
-    /// Makes a plan skip the operations, faults and message faults that this reduction leaves out.
+    /// Configures `plan` to skip the operations, faults and message faults that this reduction omits.
     pub fn filter(&self, plan: &mut Plan) {
         plan.pinned_operations.clone_from(&self.pinned);
         plan.kept_operations = self.operations.clone();
@@ -95,12 +98,15 @@ impl Reduction {
         }
     }
 
-    /// Returns the commands of a schedule that this reduction keeps.
+    /// Returns the scheduled commands that this reduction keeps.
     pub fn kept_commands(&self, mut schedule: Schedule) -> Vec<ScheduledCommand> {
         let commands = std::iter::from_fn(|| {
-            let at = schedule.next_at()?;
-            let command = schedule.next(at)?.command;
-            Some(ScheduledCommand { at, command })
+            let due_at = schedule.next_at()?;
+            let command = schedule.next(due_at)?.command;
+            Some(ScheduledCommand {
+                at: due_at,
+                command,
+            })
         });
         (0..)
             .zip(commands)
@@ -111,9 +117,10 @@ impl Reduction {
 }
 
 impl fmt::Display for Reduction {
-    /// Writes the token. For example, `0,n3,c2,t1500,o3.7-9,f,m12` is run 0 with 3 nodes, 2 clients, 1.5 s, operations
-    /// 3 and 7 to 9, no faults, and one affected message. `s` lists commands, `a` lists the adversary's moves, and `v`
-    /// selects a variation. Each pinned operation follows a semicolon.
+    /// Writes the replay token. For example, `0,n3,c2,t1500,o3.7-9,f,m12` means run 0 with 3 nodes, 2 clients, a time
+    /// limit of 1.5 s, operations 3 and 7 to 9, no faults, and message fault 12. The prefix `s` lists commands, `a`
+    /// lists the adversary's moves, and `v` selects a variation. Pinned operations come last, each preceded by a
+    /// semicolon.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.run)?;
         let time_limit_ms = self.time_limit.map(|limit| limit.as_millis() as usize);
@@ -122,15 +129,15 @@ impl fmt::Display for Reduction {
                 write!(f, ",{name}{bound}")?;
             }
         }
-        for (name, kept) in [
+        for (name, selection) in [
             ('o', &self.operations),
             ('f', &self.faults),
             ('m', &self.messages),
             ('s', &self.commands),
             ('a', &self.moves),
         ] {
-            if let Kept::Only(indices) = kept {
-                write!(f, ",{name}{}", ranges(indices))?;
+            if let Kept::Only(indices) = selection {
+                write!(f, ",{name}{}", format_ranges(indices))?;
             }
         }
         if self.variation != 0 {
@@ -158,19 +165,23 @@ impl FromStr for Reduction {
         };
         for part in parts {
             let (name, value) = part.split_at_checked(1).ok_or_else(invalid_token)?;
-            let bound = || value.parse::<u64>().map_err(|_| invalid_token());
-            let count = || value.parse::<NonZeroUsize>().map_err(|_| invalid_token());
-            let kept = || indices(value).map(Kept::Only).ok_or_else(invalid_token);
+            let parse_number = || value.parse::<u64>().map_err(|_| invalid_token());
+            let parse_count = || value.parse::<NonZeroUsize>().map_err(|_| invalid_token());
+            let parse_selection = || {
+                parse_ranges(value)
+                    .map(Kept::Only)
+                    .ok_or_else(invalid_token)
+            };
             match name {
-                "n" => reduction.nodes = Some(count()?.get()),
-                "c" => reduction.clients = Some(count()?.get()),
-                "t" => reduction.time_limit = Some(Duration::from_millis(bound()?)),
-                "o" => reduction.operations = kept()?,
-                "f" => reduction.faults = kept()?,
-                "m" => reduction.messages = kept()?,
-                "s" => reduction.commands = kept()?,
-                "a" => reduction.moves = kept()?,
-                "v" => reduction.variation = bound()?,
+                "n" => reduction.nodes = Some(parse_count()?.get()),
+                "c" => reduction.clients = Some(parse_count()?.get()),
+                "t" => reduction.time_limit = Some(Duration::from_millis(parse_number()?)),
+                "o" => reduction.operations = parse_selection()?,
+                "f" => reduction.faults = parse_selection()?,
+                "m" => reduction.messages = parse_selection()?,
+                "s" => reduction.commands = parse_selection()?,
+                "a" => reduction.moves = parse_selection()?,
+                "v" => reduction.variation = parse_number()?,
                 _ => return Err(invalid_token()),
             }
         }
@@ -178,8 +189,8 @@ impl FromStr for Reduction {
     }
 }
 
-/// Writes indices as `3.7-9`.
-fn ranges(indices: &BTreeSet<u64>) -> String {
+/// Formats indices as dot-separated ranges, such as `3.7-9`.
+fn format_ranges(indices: &BTreeSet<u64>) -> String {
     let mut ranges: Vec<(u64, u64)> = Vec::new();
     for &index in indices {
         match ranges.last_mut() {
@@ -187,15 +198,18 @@ fn ranges(indices: &BTreeSet<u64>) -> String {
             _ => ranges.push((index, index)),
         }
     }
-    let ranges = ranges.iter().map(|(first, last)| match first == last {
-        true => first.to_string(),
-        false => format!("{first}-{last}"),
+    let ranges = ranges.iter().map(|(first, last)| {
+        if first == last {
+            first.to_string()
+        } else {
+            format!("{first}-{last}")
+        }
     });
     ranges.collect::<Vec<_>>().join(".")
 }
 
-/// Parses the output of [`ranges`]. Returns `None` if it is malformed.
-fn indices(text: &str) -> Option<BTreeSet<u64>> {
+/// Parses the output of [`format_ranges`]. Returns `None` if the text is malformed.
+fn parse_ranges(text: &str) -> Option<BTreeSet<u64>> {
     let mut indices = BTreeSet::new();
     for range in text.split('.').filter(|range| !range.is_empty()) {
         let (first, last) = range.split_once('-').unwrap_or((range, range));
@@ -240,7 +254,7 @@ mod tests {
             "0,o0-99999999999",
         ] {
             let result = text.parse::<Reduction>();
-            assert!(result.is_err_and(|problem| problem.contains("expected a token")));
+            assert!(result.is_err_and(|error| error.contains("expected a token")));
         }
     }
 }

@@ -27,8 +27,8 @@ pub struct Run {
     pub(super) outcome: Outcome,
     pub(super) results: Results,
     pub(super) virtual_time: Duration,
-    /// The messages, if all of them are recorded.
-    pub(super) messages: Option<TextLog>,
+    /// The message log, if all messages were recorded.
+    pub(super) messages: Option<MemoryLog>,
     /// Whether the clients were scripted.
     pub(super) has_scripted_clients: bool,
 }
@@ -39,12 +39,12 @@ pub(super) struct StartedRun {
     description: String,
     settings: Settings,
     workload: AnyWorkload,
-    messages: Option<TextLog>,
+    messages: Option<MemoryLog>,
     has_scripted_clients: bool,
 }
 
 impl StartedRun {
-    /// Saves the parameters of a plan.
+    /// Copies the run's parameters from `plan`.
     pub(super) fn new(plan: &Plan, description: String) -> StartedRun {
         StartedRun {
             seed: plan.seed,
@@ -56,17 +56,22 @@ impl StartedRun {
         }
     }
 
-    /// Makes the plan keep all messages and log lines in memory.
+    /// Configures `plan` to keep all messages and log lines in memory.
     pub(super) fn log_messages(&mut self, plan: &mut Plan) {
-        let log = self.messages.insert(TextLog::default());
+        let log = self.messages.insert(MemoryLog::default());
         plan.message_log = Some(MessageLog::new(log.clone()));
         plan.keeps_log = true;
     }
 
-    /// Checks the outcome of a run that took this much virtual time.
+    /// Checks the outcome of the run, which took `virtual_time`.
     pub(super) fn check(self, outcome: Outcome, virtual_time: Duration) -> Run {
-        let net = outcome.journal.to_edn(outcome.operations());
-        let results = check::check(&outcome.history, &*self.workload, &self.settings, Some(net));
+        let net_stats = outcome.journal.to_edn(outcome.operations());
+        let results = check::check(
+            &outcome.history,
+            &*self.workload,
+            &self.settings,
+            Some(net_stats),
+        );
         Run {
             seed: self.seed,
             description: self.description,
@@ -83,9 +88,9 @@ impl StartedRun {
 
 /// A log that is kept in memory.
 #[derive(Clone, Default)]
-pub(super) struct TextLog(Rc<RefCell<Vec<u8>>>);
+pub(super) struct MemoryLog(Rc<RefCell<Vec<u8>>>);
 
-impl io::Write for TextLog {
+impl io::Write for MemoryLog {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.borrow_mut().write(bytes)
     }
@@ -97,24 +102,26 @@ impl io::Write for TextLog {
 
 /// Returns the first index at which two lists differ, and their items at that index.
 fn first_difference<T: PartialEq>([a, b]: [&[T]; 2]) -> Option<(usize, [Option<&T>; 2])> {
-    let pairs = (0..a.len().max(b.len())).map(|at| (at, [a.get(at), b.get(at)]));
+    let pairs = (0..a.len().max(b.len())).map(|index| (index, [a.get(index), b.get(index)]));
     pairs.into_iter().find(|(_, [a, b])| a != b)
 }
 
 impl Run {
-    /// Performs a plan on any host and checks the outcome. All messages are kept in memory.
+    /// Executes a plan on any host and checks the outcome. All messages are kept in memory.
     #[doc(hidden)]
     pub fn perform(mut plan: Plan, mut host: impl Host, description: String) -> Run {
-        let mut started = StartedRun::new(&plan, description);
-        started.log_messages(&mut plan);
+        let mut started_run = StartedRun::new(&plan, description);
+        started_run.log_messages(&mut plan);
         let outcome = runner::run(plan, &mut host, &mut NoopObserver);
         let virtual_time = host.now();
-        // Drop the host before checking. It may have pinned this thread to one core, and the checkers use all cores.
+        // Drop the host before checking. The host may have pinned this thread to one core, but the checkers use all
+        // cores.
         drop(host);
-        started.check(outcome, virtual_time)
+        started_run.check(outcome, virtual_time)
     }
 
-    /// Returns the run, or its failure if `is_fatal` holds for that failure.
+    /// Converts a fatal failure into an error, and otherwise returns the run unchanged. `is_fatal` decides which
+    /// failures are fatal.
     ///
     /// # Errors
     ///
@@ -133,31 +140,33 @@ impl Run {
     /// Returns the content of `messages.jsonl`, if all messages were recorded.
     #[doc(hidden)]
     pub fn message_log(&self) -> Option<Ref<'_, Vec<u8>>> {
-        self.messages.as_ref().map(|TextLog(log)| log.borrow())
+        self.messages.as_ref().map(|MemoryLog(log)| log.borrow())
     }
 
-    /// Panics unless the run completed and its verdict is valid. The message explains what was wrong.
+    /// Panics unless the run completed and its verdict is valid. The panic message explains the failure.
     pub fn assert_valid(&self) {
-        self.assert_ended();
+        self.assert_not_aborted();
         self.assert_verdict(self.verdict(), self.results.explanation());
     }
 
-    /// Panics unless the run completed and the workload's own checker finds it valid. Frequent faults can prevent
-    /// progress, so some kinds of operation may never succeed, and the verdict may be unknown if fewer than two
-    /// operations succeeded. With [scripted clients](super::Load::client), an unknown verdict is always accepted,
-    /// because some schedules produce a history with nothing to check.
+    /// Panics unless the run completed and the workload's own checker accepts it.
+    ///
+    /// This is weaker than `assert_valid`, because frequent faults can prevent progress. Some kinds of operation may
+    /// never succeed, and an unknown verdict is accepted if fewer than two operations succeeded. With [scripted
+    /// clients](super::Load::client), an unknown verdict is always accepted, because some schedules produce a history
+    /// with nothing to check.
     pub fn assert_safe(&self) {
-        self.assert_ended();
+        self.assert_not_aborted();
         let analysis = self.results.workload();
-        let succeeded = self.history().iter().filter(|op| op.kind == Kind::Ok);
-        let may_be_unknown = self.has_scripted_clients || succeeded.take(2).count() < 2;
+        let ok_operations = self.history().iter().filter(|op| op.kind == Kind::Ok);
+        let may_be_unknown = self.has_scripted_clients || ok_operations.take(2).count() < 2;
         if analysis.verdict() == Verdict::Unknown && may_be_unknown {
             return;
         }
         self.assert_verdict(analysis.verdict(), analysis.explanation());
     }
 
-    fn assert_ended(&self) {
+    fn assert_not_aborted(&self) {
         if let Some(failure) = &self.outcome.failure {
             panic!(
                 "seed {}: {}\nthe run was aborted: {failure:#}",
@@ -167,13 +176,13 @@ impl Run {
     }
 
     fn assert_verdict(&self, verdict: Verdict, explanation: Option<String>) {
-        let finding = match verdict {
+        let summary = match verdict {
             Verdict::Valid => return,
             Verdict::Invalid => "the run is invalid",
             Verdict::Unknown => "it is unknown whether the run is valid",
         };
         panic!(
-            "seed {}: {}\n{finding}: {}",
+            "seed {}: {}\n{summary}: {}",
             self.seed,
             self.description,
             explanation.unwrap_or_default()
@@ -185,17 +194,17 @@ impl Run {
     pub fn assert_same(&self, other: &Run) {
         let seed = self.seed;
         let events = [self, other].map(|run| run.journal().events());
-        if let Some((at, [this, that])) = first_difference(events) {
-            panic!("seed {seed}: event {at} differs: {this:?} and {that:?}");
+        if let Some((index, [left, right])) = first_difference(events) {
+            panic!("seed {seed}: event {index} differs: {left:?} and {right:?}");
         }
         let operations = [self, other].map(|run| run.history().iter().collect::<Vec<_>>());
-        if let Some((at, [this, that])) = first_difference([&operations[0], &operations[1]]) {
-            panic!("seed {seed}: operation {at} differs: {this:?} and {that:?}");
+        if let Some((index, [left, right])) = first_difference([&operations[0], &operations[1]]) {
+            panic!("seed {seed}: operation {index} differs: {left:?} and {right:?}");
         }
         assert_eq!(self.virtual_time, other.virtual_time, "seed {seed}");
     }
 
-    /// Returns the verdict, which is invalid if the run aborted.
+    /// Returns the verdict. An aborted run is invalid.
     pub fn verdict(&self) -> Verdict {
         match self.outcome.failure {
             Some(_) => Verdict::Invalid,
@@ -203,7 +212,7 @@ impl Run {
         }
     }
 
-    /// Returns why the run aborted, if it did.
+    /// Returns the error that aborted the run, if any.
     pub fn failure(&self) -> Option<&anyhow::Error> {
         self.outcome.failure.as_ref()
     }
@@ -213,7 +222,7 @@ impl Run {
         &self.results
     }
 
-    /// Returns the results with their history; `None` if the run aborted.
+    /// Returns the checker results and the history, or `None` if the run aborted.
     #[doc(hidden)]
     pub fn into_checked_history(self) -> Option<(Results, History)> {
         self.outcome
@@ -222,24 +231,25 @@ impl Run {
             .then_some((self.results, self.outcome.history))
     }
 
-    /// Returns the operations of the clients.
+    /// Returns the history of client operations.
     pub fn history(&self) -> &History {
         &self.outcome.history
     }
 
-    /// Returns the messages on the network.
+    /// Returns the journal of network messages.
     pub fn journal(&self) -> &Journal {
         &self.outcome.journal
     }
 
-    /// Returns the states that nodes reported, in chronological order, if the run was
-    /// [watched](super::Simulation::watch_states).
+    /// Returns the states that the nodes reported, in chronological order. States are recorded only with
+    /// [`watch_states`](super::Simulation::watch_states).
     #[doc(hidden)]
     pub fn states(&self) -> &[NodeState] {
         &self.outcome.states
     }
 
-    /// Returns all messages with their fates if they were recorded, or else the messages in the journal.
+    /// Returns a table of all messages and their delivery outcomes. Falls back to the journal if the run did not record
+    /// all messages.
     #[doc(hidden)]
     pub fn message_table(&self) -> MessageTable {
         let table = self
@@ -248,7 +258,7 @@ impl Run {
         table.unwrap_or_else(|| MessageTable::of_journal(self.journal()))
     }
 
-    /// Returns how many messages the faults of the network affected.
+    /// Returns the number of messages affected by each kind of network fault.
     pub fn net(&self) -> FaultCounts {
         self.outcome.fault_counts
     }
@@ -277,19 +287,19 @@ impl Run {
             counts.received,
             self.virtual_time.as_nanos() as u64,
         ]);
-        parts.fold(0, |sum: u64, part| {
-            sum.rotate_left(5).wrapping_mul(31).wrapping_add(part)
+        parts.fold(0, |hash: u64, part| {
+            hash.rotate_left(5).wrapping_mul(31).wrapping_add(part)
         })
     }
 
-    /// Returns the number of decisions that a replay can omit.
-    pub(super) fn decisions(&self) -> DecisionCounts {
+    /// Returns the number of operations, faults and message faults that the shrinker can omit from a replay.
+    pub(super) fn decision_counts(&self) -> DecisionCounts {
         self.outcome.decisions
     }
 
-    /// Writes the run's record, history and results to a new directory in the store `root`, and returns the path of its
-    /// `results.json`. The messages are included if the run [recorded](super::Simulation::record_all_messages) them. To
-    /// render the run's pages too, use `eddy::write_report`, or run `eddy analyze --report` later.
+    /// Writes the run's metadata, history and results to a new directory under `root`, and returns the path of its
+    /// `results.json`. The messages are included if they were [recorded](super::Simulation::record_all_messages). To
+    /// render the HTML report too, use `eddy::write_report`, or run `eddy analyze --report` later.
     ///
     /// # Errors
     ///
@@ -298,7 +308,7 @@ impl Run {
         self.store(root, &self.record(None), None)
     }
 
-    /// Returns the record of the run. `command` replays it.
+    /// Returns the run's metadata. `command` is the command line that replays the run.
     #[doc(hidden)]
     pub fn record(&self, command: Option<&str>) -> RunRecord {
         RunRecord {
@@ -308,8 +318,8 @@ impl Run {
         }
     }
 
-    /// Writes the run like [`write_report`](Self::write_report), with this record and the pages that
-    /// `draw` makes. Returns the path of the first page, or of the results.
+    /// Like [`write_report`](Self::write_report), but stores `record` as the metadata, and renders an HTML report if
+    /// `render_pages` is given. Returns the path of `index.html`, or of `results.json` if there is no report.
     ///
     /// # Errors
     ///
@@ -319,12 +329,12 @@ impl Run {
         &self,
         root: &Path,
         record: &RunRecord,
-        draw: Option<store::DrawPages>,
+        render_pages: Option<store::DrawPages>,
     ) -> anyhow::Result<std::path::PathBuf> {
         let mut directory = RunDirectory::create(root, self.workload.name())?;
         directory.begin(record)?;
         let mut problems = directory.write_history(self.history());
-        if let Some(TextLog(messages)) = &self.messages {
+        if let Some(MemoryLog(messages)) = &self.messages {
             std::fs::write(directory.file(store::MESSAGES_FILE), &*messages.borrow())?;
         }
         let states = StateLog::of(self.states());
@@ -344,8 +354,8 @@ impl Run {
             warnings: self.warnings(),
             ..RunSummary::of(record, history)
         };
-        let page = if let Some(draw) = draw {
-            problems.extend(draw(directory.path(), &summary, Some(&mut results)));
+        let output_path = if let Some(render_pages) = render_pages {
+            problems.extend(render_pages(directory.path(), &summary, Some(&mut results)));
             directory.file("index.html")
         } else {
             results.explain(history, Some(&self.message_table()));
@@ -353,17 +363,17 @@ impl Run {
             results.quote_log(history, &self.outcome.log);
             directory.file("results.json")
         };
-        let json = RunResults {
+        let run_results = RunResults {
             results: &results,
             history,
             record: Some(record),
             warnings: self.warnings(),
-            page: draw.map(|_| &*page),
+            page: render_pages.map(|_| &*output_path),
         };
-        problems.extend(directory.write_results(&results, &json.to_json()));
+        problems.extend(directory.write_results(&results, &run_results.to_json()));
         match problems.first() {
             Some(problem) => anyhow::bail!("{problem}"),
-            None => Ok(page),
+            None => Ok(output_path),
         }
     }
 
@@ -377,7 +387,7 @@ impl Run {
         self.outcome.pauses
     }
 
-    /// Returns the warnings, such as late replies. They are independent of the verdict.
+    /// Returns the warnings, for example about late replies. Warnings do not affect the verdict.
     pub fn warnings(&self) -> &[Warning] {
         &self.outcome.warnings
     }
@@ -406,7 +416,7 @@ impl Run {
         self.outcome.protocol_violations()
     }
 
-    /// Returns how much time passed for the nodes.
+    /// Returns the virtual time that elapsed during the run.
     pub fn virtual_time(&self) -> Duration {
         self.virtual_time
     }
@@ -436,18 +446,19 @@ impl Run {
     ///
     /// Panics if the workload is not a set, or if no value ever became stable.
     pub fn stable_latency(&self, quantile: f64) -> Duration {
-        let set = self.results.workload_as::<SetAnalysis>();
-        let set = set.expect("the workload is a set");
-        set.stable_latency(quantile)
+        let set_analysis = self.results.workload_as::<SetAnalysis>();
+        let set_analysis = set_analysis.expect("the workload is a set");
+        set_analysis
+            .stable_latency(quantile)
             .expect("some value became stable")
     }
 
-    /// Returns the fraction of operations that ended ok.
+    /// Returns the fraction of operations that succeeded.
     pub fn ok_fraction(&self) -> f64 {
         f64::from(self.results.availability().ok_fraction())
     }
 
-    /// Returns a quantile of the latency of the successful operations with function `f`.
+    /// Returns a latency quantile over the successful operations whose function is `f`, such as `read`.
     ///
     /// # Panics
     ///

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-/// Returns whether a smaller run fails in the same way as the original. The arguments are the names of the anomalies
-/// and the names of the faults that the explanation blames. In each pair, the smaller run comes first.
+/// Returns whether a smaller run fails in the same way as the original. The first argument holds the anomaly names of
+/// both runs, and the second holds the fault kinds that their explanations cite as causes. In each pair, the smaller
+/// run comes first.
 ///
 /// The smaller run must show at least one of the original's anomalies, and no new ones. If the original's explanation
-/// blames faults, the smaller run's explanation must not blame any new kind of fault.
+/// cites any faults, the smaller run's explanation must not cite a new fault kind.
 pub fn is_same_failure(
     [anomalies, original_anomalies]: [&BTreeSet<String>; 2],
     [faults, original_faults]: [&BTreeSet<String>; 2],
@@ -21,20 +22,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_anomaly_or_another_kind_of_fault_is_another_failure() {
+    fn new_anomaly_or_fault_kind_is_a_different_failure() {
         let set = |names: &str| names.split_whitespace().map(str::to_owned).collect();
-        for (anomalies, faults, is_same) in [
+        for (anomalies, faults, expected) in [
             ("lost", "partition", true),
             ("lost stale", "", true),
             ("", "partition", false),
             ("lost duplicate", "partition", false),
             ("lost", "kill", false),
         ] {
-            let found = is_same_failure(
+            let actual = is_same_failure(
                 [&set(anomalies), &set("lost stale")],
                 [&set(faults), &set("partition")],
             );
-            assert_eq!(found, is_same, "{anomalies}, {faults}");
+            assert_eq!(actual, expected, "{anomalies}, {faults}");
         }
     }
 }

@@ -13,7 +13,7 @@ use indicatif::ProgressBar;
 use serde_json::{Value as Json, json};
 
 use super::explore::{self, Explored};
-use super::seeds::message;
+use super::seeds::panic_message;
 use super::shard::{Shard, ShardResult};
 use super::shrink::SmallestRun;
 use super::tally::{LastRun, Totals};
@@ -21,16 +21,16 @@ use crate::progress;
 use crate::seed::Seed;
 
 /// The hint that is printed if a replay differs from the original run.
-pub(super) const WHY_RUNS_DIFFER: &str = "A node may use only its own randomness and clocks: `select!` needs `biased;`, \
+pub(super) const NONDETERMINISM_HINT: &str = "A node may use only its own randomness and clocks: `select!` needs `biased;`, \
      and a HashMap's order changes between runs.";
 
-/// A test that runs many seeds.
+/// A test that runs many seeds. This type reports the test's progress and result.
 pub(super) struct Scenario {
-    /// The path of the test within its test binary.
+    /// The test's module path and name, such as `faults::nothing_is_lost`.
     pub(super) name: String,
     /// The command that runs the test binary.
     command: String,
-    /// The heading in the report: the package name, followed by the name of the test binary if the two differ.
+    /// The heading in the report: the package name, followed by the name of the test binary if that is different.
     heading: String,
     is_reporting: bool,
     started_at: Instant,
@@ -41,13 +41,13 @@ pub(super) struct Failure {
     pub(super) seed: Seed,
     /// The seed's last run, if there was one.
     pub(super) last_run: Option<LastRun>,
-    /// The number of runs that the scenario performed before it panicked.
+    /// The number of runs that the scenario executed before it panicked.
     pub(super) runs: u64,
     pub(super) panic: Box<dyn Any + Send>,
     /// Whether replaying the seed produces the same run.
     pub(super) is_repeatable: bool,
     /// The smallest run that fails in the same way, if the failure was shrunk.
-    pub(super) smallest: Option<SmallestRun>,
+    pub(super) smallest_run: Option<SmallestRun>,
 }
 
 impl Scenario {
@@ -66,13 +66,15 @@ impl Scenario {
         let package = std::env::var("CARGO_PKG_NAME").ok();
         let (command, heading) = match package {
             Some(package) => (
-                match is_integration_test(&program) {
-                    true => format!("cargo test -q -p {package} --test {program}"),
-                    false => format!("cargo test -q -p {package}"),
+                if is_integration_test(&program) {
+                    format!("cargo test -q -p {package} --test {program}")
+                } else {
+                    format!("cargo test -q -p {package}")
                 },
-                match program == package.replace('-', "_") {
-                    true => package,
-                    false => format!("{package}, {program}"),
+                if program == package.replace('-', "_") {
+                    package
+                } else {
+                    format!("{package}, {program}")
                 },
             ),
             None => (executable.display().to_string(), program),
@@ -86,13 +88,14 @@ impl Scenario {
         }
     }
 
-    /// Returns the command that runs one seed again.
-    pub(super) fn replay(&self, seed: Seed) -> String {
-        self.replay_of(&format!("EDDY_SEED={seed}"))
+    /// Returns the command that replays one seed.
+    pub(super) fn replay_command(&self, seed: Seed) -> String {
+        self.replay_command_with_env(&format!("EDDY_SEED={seed}"))
     }
 
-    /// Returns the command that reruns this test with `env_assignment`, such as `EDDY_SEED=7`, which selects the run.
-    pub(super) fn replay_of(&self, env_assignment: &str) -> String {
+    /// Returns the command that reruns this test with an environment variable set. `env_assignment` selects the run, as
+    /// in `EDDY_SEED=7`.
+    pub(super) fn replay_command_with_env(&self, env_assignment: &str) -> String {
         let Scenario { name, command, .. } = self;
         let separator = if command.starts_with("cargo ") {
             "-- "
@@ -102,12 +105,12 @@ impl Scenario {
         format!("{env_assignment} {command} {name} {separator}--exact --nocapture")
     }
 
-    /// Exits the process because a seed hangs and its thread cannot be stopped.
-    pub(super) fn give_up(&self, seed: Seed) -> ! {
+    /// Reports a hung seed and exits the process, because the seed's thread cannot be stopped.
+    pub(super) fn exit_on_hang(&self, seed: Seed) -> ! {
         write_stderr(&format!(
             "\nseed {seed} of {} does not end\nreplay: {}\n",
             self.name,
-            self.replay(seed)
+            self.replay_command(seed)
         ));
         std::process::exit(101);
     }
@@ -115,7 +118,7 @@ impl Scenario {
     /// Returns a progress bar that counts seeds. It is hidden if there is no terminal.
     pub(super) fn progress_bar(&self, seeds: u64) -> ProgressBar {
         if self.is_reporting {
-            self.begin();
+            self.print_heading();
         }
         let bar = progress::bar(seeds, "seeds", !self.is_reporting);
         bar.set_message(self.name.clone());
@@ -123,118 +126,127 @@ impl Scenario {
     }
 
     /// Prints the heading once, before the test binary's first scenario.
-    fn begin(&self) {
+    fn print_heading(&self) {
         static HEADING: Once = Once::new();
         HEADING.call_once(|| write_stderr(&format!("\n{}\n", self.heading)));
     }
 
-    /// Prints the scenario's summary line, followed by a description of the failure if there is one.
-    pub(super) fn end(&self, tally: &Totals, failure: Option<&Failure>) {
-        let runs = match tally.runs {
+    /// Prints the summary line of a seeded scenario, followed by a description of the failure if there is one.
+    pub(super) fn report_seeds(&self, totals: &Totals, failure: Option<&Failure>) {
+        let runs = match totals.runs {
             1 => "1 run ".to_owned(),
             runs => format!("{runs} runs"),
         };
-        let virtual_s = tally.virtual_time.as_secs_f64();
-        let conclusion = Conclusion {
-            runs: tally.runs,
+        let virtual_s = totals.virtual_time.as_secs_f64();
+        let summary = ScenarioSummary {
+            runs: totals.runs,
             schedules: None,
             virtual_s,
-            amount: format!("{runs:>9} {virtual_s:>8.0} s virtual"),
-            effects: format!(": {tally}"),
+            work_summary: format!("{runs:>9} {virtual_s:>8.0} s virtual"),
+            fault_summary: format!(": {totals}"),
             failure: failure.map(|failure| {
-                let (seed, message) = (failure.seed, message(&*failure.panic));
-                let replay = self.replay(seed);
+                let (seed, message) = (failure.seed, panic_message(&*failure.panic));
+                let replay = self.replay_command(seed);
                 let result = json!({ "seed": seed.0, "message": message, "replay": replay });
-                (result, paragraph(failure, &replay))
+                (result, describe_failure(failure, &replay))
             }),
         };
-        self.conclude(conclusion);
+        self.report_summary(summary);
     }
 
     /// Prints the summary line of an exhaustive search, followed by a description of the failure if there is one.
-    pub(super) fn end_search(
+    pub(super) fn report_search(
         &self,
-        explored: &Explored,
+        search_result: &Explored,
         failure: Option<(&explore::Failure, &(dyn Any + Send))>,
     ) {
         let failure = failure.map(|(failure, panic)| {
-            let (message, replay) = (message(panic), &failure.replay);
+            let (message, replay) = (panic_message(panic), &failure.replay_command);
             let headline = format!(
                 "a schedule fails, after {} that do not:",
-                explored.schedules
+                search_result.schedules
             );
             let mut lines = vec![headline];
-            let numbered = failure.steps.iter().enumerate();
-            lines.extend(numbered.map(|(at, line)| format!("{:>3}  {line}", at + 1)));
+            let numbered_steps = failure.steps.iter().enumerate();
+            lines.extend(numbered_steps.map(|(index, line)| format!("{:>3}  {line}", index + 1)));
             lines.extend(message.lines().map(str::to_owned));
             lines.push(format!("replay: {replay}"));
-            lines.extend(failure.page.iter().map(|page| format!("its page: {page}")));
+            lines.extend(
+                failure
+                    .report_hint
+                    .iter()
+                    .map(|hint| format!("its page: {hint}")),
+            );
             (json!({ "message": message, "replay": replay }), lines)
         });
-        let conclusion = Conclusion {
-            runs: explored.runs,
-            schedules: Some(explored.schedules),
+        let summary = ScenarioSummary {
+            runs: search_result.runs,
+            schedules: Some(search_result.schedules),
             virtual_s: 0.0,
-            amount: explored.to_string(),
-            effects: String::new(),
+            work_summary: search_result.to_string(),
+            fault_summary: String::new(),
             failure,
         };
-        self.conclude(conclusion);
+        self.report_summary(summary);
     }
 
-    fn conclude(&self, conclusion: Conclusion) {
-        let (amount, effects) = (conclusion.amount, conclusion.effects);
-        let (name, wall) = (&self.name, self.started_at.elapsed().as_secs_f64());
-        let (failure, paragraph) = conclusion.failure.unzip();
+    fn report_summary(&self, summary: ScenarioSummary) {
+        let (work_summary, fault_summary) = (summary.work_summary, summary.fault_summary);
+        let (name, wall_secs) = (&self.name, self.started_at.elapsed().as_secs_f64());
+        let (failure, failure_lines) = summary.failure.unzip();
         let verdict = if failure.is_none() { "ok" } else { "FAILED" };
         let result = ShardResult {
             scenario: format!("{}: {name}", self.heading),
             shard: Shard::from_env(),
-            runs: conclusion.runs,
-            schedules: conclusion.schedules,
-            virtual_s: conclusion.virtual_s,
-            wall_s: wall,
+            runs: summary.runs,
+            schedules: summary.schedules,
+            virtual_s: summary.virtual_s,
+            wall_s: wall_secs,
             failure,
         };
         if let Err(error) = result.append() {
             panic!("{error:#}");
         }
         if self.is_reporting {
-            self.begin();
+            self.print_heading();
             write_stderr(&format!(
-                "  {verdict:<6} {amount} {wall:>7.1} s wall   {name}{effects}\n"
+                "  {verdict:<6} {work_summary} {wall_secs:>7.1} s wall   {name}{fault_summary}\n"
             ));
         }
-        let Some(lines) = paragraph else {
+        let Some(lines) = failure_lines else {
             return;
         };
-        let indented = lines.iter().map(|line| format!("\n         {line}"));
-        let text: String = indented.collect();
-        match self.is_reporting {
-            true => write_stderr(&format!("{text}\n\n")),
-            false => eprintln!("{text}"),
+        let indented_lines = lines.iter().map(|line| format!("\n         {line}"));
+        let text: String = indented_lines.collect();
+        if self.is_reporting {
+            write_stderr(&format!("{text}\n\n"));
+        } else {
+            eprintln!("{text}");
         }
     }
 }
 
-/// The outcome of a scenario.
-struct Conclusion {
+/// The outcome of a scenario, ready to be reported.
+struct ScenarioSummary {
     runs: u64,
     /// The number of schedules, if the scenario is an exhaustive search.
     schedules: Option<u64>,
     virtual_s: f64,
-    /// The amount of work done, such as the number of runs.
-    amount: String,
-    /// The summary of fault effects that follows the scenario's name.
-    effects: String,
+    /// A description of the work done, such as the number of runs.
+    work_summary: String,
+    /// The counts of the faults that had an effect. This text is printed after the scenario's name.
+    fault_summary: String,
     /// The failure, both as JSON and as lines of text.
     failure: Option<(Json, Vec<String>)>,
 }
 
 /// Returns the lines that describe a failure.
-fn paragraph(failure: &Failure, replay: &str) -> Vec<String> {
+fn describe_failure(failure: &Failure, replay: &str) -> Vec<String> {
     let mut lines = Vec::new();
-    let (headline, message) = (format!("seed {}", failure.seed), message(&*failure.panic));
+    let (headline, message) = (
+        format!("seed {}", failure.seed),
+        panic_message(&*failure.panic),
+    );
     if !message.starts_with(&headline) {
         lines.push(match &failure.last_run {
             Some(LastRun { description, .. }) => format!("{headline}: {description}"),
@@ -245,23 +257,31 @@ fn paragraph(failure: &Failure, replay: &str) -> Vec<String> {
     lines.push(format!("replay: {replay}"));
     if !failure.is_repeatable {
         lines.push(format!(
-            "THE RUN IS NOT DETERMINISTIC, so a replay may pass. {WHY_RUNS_DIFFER}"
+            "THE RUN IS NOT DETERMINISTIC, so a replay may pass. {NONDETERMINISM_HINT}"
         ));
     }
-    if let Some(smallest) = &failure.smallest {
+    if let Some(smallest_run) = &failure.smallest_run {
         lines.push(format!(
             "the smallest run that was found to fail in the same way ({} runs tried): {}",
-            smallest.trials, smallest.description
+            smallest_run.trials, smallest_run.description
         ));
-        let explanation = smallest.explanation.iter().flat_map(|text| text.lines());
+        let explanation = smallest_run
+            .explanation
+            .iter()
+            .flat_map(|text| text.lines());
         lines.extend(explanation.map(str::to_owned));
-        lines.push(format!("replay it: {}", smallest.command));
-        lines.extend(smallest.page.iter().map(|page| format!("its page: {page}")));
+        lines.push(format!("replay it: {}", smallest_run.command));
+        lines.extend(
+            smallest_run
+                .report_hint
+                .iter()
+                .map(|hint| format!("its page: {hint}")),
+        );
     }
     lines
 }
 
-/// Writes to stderr directly: the harness captures `eprintln`, and drops it if the test passes.
+/// Writes to stderr directly, because the test harness captures `eprintln!` output and discards it if the test passes.
 fn write_stderr(text: &str) {
     // A closed stderr should not fail the test.
     let _ = std::io::stderr().write_all(text.as_bytes());
@@ -277,9 +297,10 @@ fn program_name(executable: &Path) -> String {
 }
 
 fn is_integration_test(program: &str) -> bool {
-    let package = std::env::var("CARGO_MANIFEST_DIR").unwrap_or_default();
-    let tests = Path::new(&package).join("tests");
-    tests.join(program).join("main.rs").exists() || tests.join(format!("{program}.rs")).exists()
+    let package_dir = std::env::var("CARGO_MANIFEST_DIR").unwrap_or_default();
+    let tests_dir = Path::new(&package_dir).join("tests");
+    tests_dir.join(program).join("main.rs").exists()
+        || tests_dir.join(format!("{program}.rs")).exists()
 }
 
 #[cfg(test)]
@@ -297,17 +318,20 @@ mod tests {
             runs: 1,
             panic: Box::new(message),
             is_repeatable: true,
-            smallest: None,
+            smallest_run: None,
         }
     }
 
     #[test]
-    fn failure_begins_with_the_seed_and_the_options_and_ends_with_the_replay() {
+    fn failure_report_has_seed_message_and_replay_command() {
         let assertion_failure = failure("too slow");
         let expected = ["seed 7: echo, 3 nodes", "too slow", "replay: …"];
-        assert_eq!(paragraph(&assertion_failure, "…"), expected);
+        assert_eq!(describe_failure(&assertion_failure, "…"), expected);
         let checker_failure = failure("seed 7: echo, 3 nodes\ninvalid");
-        assert_eq!(paragraph(&checker_failure, "…")[0], "seed 7: echo, 3 nodes");
+        assert_eq!(
+            describe_failure(&checker_failure, "…")[0],
+            "seed 7: echo, 3 nodes"
+        );
     }
 
     #[test]
@@ -318,7 +342,7 @@ mod tests {
             ..Scenario::current()
         };
         assert_eq!(
-            scenario.replay(Seed(7)),
+            scenario.replay_command(Seed(7)),
             "EDDY_SEED=7 cargo test -q -p g-set --test g_set faults::nothing_is_lost -- --exact --nocapture"
         );
         assert_eq!(program_name(Path::new("/deps/g_set-0a1b2c")), "g_set");

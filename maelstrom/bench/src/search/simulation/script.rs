@@ -1,4 +1,4 @@
-//! Scripted clients, which perform fixed operations instead of a workload's random ones.
+//! Scripted clients, which execute fixed operations instead of a workload's random ones.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -7,7 +7,7 @@ use std::rc::Rc;
 use crate::generator::{Generator, Invocation, Next, Stagger, Turn};
 use crate::history::{Kind, Operation, Process};
 
-/// The operations of each client thread. Clones share them.
+/// The operations of each client thread. All clones of a script share the same state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Script(Rc<RefCell<State>>);
 
@@ -15,18 +15,18 @@ pub(super) struct Script(Rc<RefCell<State>>);
 struct State {
     operations: Vec<VecDeque<Invocation>>,
     /// Whether a thread must be released before each operation.
-    is_controlled: bool,
+    has_manual_release: bool,
     /// The thread that was released to start its next operation.
-    released: Option<usize>,
-    has_begun: bool,
-    is_over: bool,
+    released_thread: Option<usize>,
+    has_started: bool,
+    is_finished: bool,
     is_free: Vec<bool>,
     /// The client entries added to the history since they were last taken.
     new_entries: Vec<Operation>,
 }
 
 impl Script {
-    /// Creates a script in which every thread performs its operations one after the other.
+    /// Creates a script in which each thread executes its operations sequentially.
     pub(super) fn new(operations: Vec<Vec<Invocation>>) -> Script {
         let operations: Vec<VecDeque<Invocation>> =
             operations.into_iter().map(VecDeque::from).collect();
@@ -38,50 +38,51 @@ impl Script {
     }
 
     /// Returns the number of client threads.
-    pub(super) fn threads(&self) -> usize {
+    pub(super) fn thread_count(&self) -> usize {
         self.0.borrow().operations.len()
     }
 
-    /// Makes each thread wait for [`release`](Script::release) before it starts an operation.
-    pub(super) fn control(&self) {
-        self.0.borrow_mut().is_controlled = true;
+    /// Makes each thread wait for [`release_thread`](Script::release_thread) before it starts an operation.
+    pub(super) fn enable_manual_release(&self) {
+        self.0.borrow_mut().has_manual_release = true;
     }
 
-    /// Returns the generator of the operations. Unless the script is controlled, it starts `rate` operations per
-    /// second.
+    /// Returns a generator for the script's operations. Unless threads are released manually, the generator starts
+    /// `rate` operations per second.
     pub(super) fn into_generator(self, rate: f64) -> Box<dyn Generator> {
-        let is_controlled = self.0.borrow().is_controlled;
-        match is_controlled {
-            true => Box::new(self),
-            false => Box::new(Stagger::new(rate, self)),
+        let has_manual_release = self.0.borrow().has_manual_release;
+        if has_manual_release {
+            Box::new(self)
+        } else {
+            Box::new(Stagger::new(rate, self))
         }
     }
 
-    /// Lets a thread that is ready begin its next operation.
-    pub(super) fn release(&self, thread: usize) {
-        self.0.borrow_mut().released = Some(thread);
+    /// Allows a ready thread to start its next operation.
+    pub(super) fn release_thread(&self, thread: usize) {
+        self.0.borrow_mut().released_thread = Some(thread);
     }
 
     /// Ends the script and skips the remaining operations.
-    pub(super) fn end(&self) {
-        self.0.borrow_mut().is_over = true;
+    pub(super) fn finish(&self) {
+        self.0.borrow_mut().is_finished = true;
     }
 
-    /// Returns whether the nodes are set up, so that operations can begin.
-    pub(super) fn has_begun(&self) -> bool {
-        self.0.borrow().has_begun
+    /// Returns whether the main phase has started, which means that the nodes are set up and operations can begin.
+    pub(super) fn has_started(&self) -> bool {
+        self.0.borrow().has_started
     }
 
     /// Returns the threads that could begin their next operation.
-    pub(super) fn ready(&self) -> Vec<usize> {
+    pub(super) fn ready_threads(&self) -> Vec<usize> {
         let state = self.0.borrow();
         let is_ready =
             |thread: &usize| state.is_free[*thread] && !state.operations[*thread].is_empty();
         (0..state.operations.len()).filter(is_ready).collect()
     }
 
-    /// Returns the next operation of a thread.
-    pub(super) fn next_of(&self, thread: usize) -> Option<Invocation> {
+    /// Returns the next operation of a thread without removing it.
+    pub(super) fn peek_operation(&self, thread: usize) -> Option<Invocation> {
         self.0.borrow().operations.get(thread)?.front().cloned()
     }
 
@@ -92,22 +93,22 @@ impl Script {
 }
 
 impl Generator for Script {
-    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
+    fn next(&mut self, context: &mut Turn<'_>) -> Next {
         let mut state = self.0.borrow_mut();
-        state.has_begun = true;
-        state.is_free = (0..turn.threads.len())
-            .map(|thread| turn.threads.is_free(thread))
+        state.has_started = true;
+        state.is_free = (0..context.threads.len())
+            .map(|thread| context.threads.is_free(thread))
             .collect();
-        if state.is_over || state.operations.iter().all(VecDeque::is_empty) && !state.is_controlled
+        if state.is_finished
+            || state.operations.iter().all(VecDeque::is_empty) && !state.has_manual_release
         {
             return Next::Done;
         }
-        let thread = match state.is_controlled {
-            true => state.released.take(),
-            false => {
-                let is_ready = |thread: usize| !state.operations[thread].is_empty();
-                turn.threads.random_free_among(turn.rng, is_ready)
-            }
+        let thread = if state.has_manual_release {
+            state.released_thread.take()
+        } else {
+            let is_ready = |thread: usize| !state.operations[thread].is_empty();
+            context.threads.random_free_among(context.rng, is_ready)
         };
         let invocation =
             thread.and_then(|thread| Some((thread, state.operations[thread].pop_front()?)));
@@ -116,7 +117,7 @@ impl Generator for Script {
                 state.is_free[thread] = false;
                 Next::Invoke {
                     thread,
-                    at: turn.now,
+                    at: context.now,
                     invocation,
                 }
             }
@@ -126,7 +127,7 @@ impl Generator for Script {
 
     fn observe(&mut self, operation: &Operation) {
         let mut state = self.0.borrow_mut();
-        if state.is_controlled && matches!(operation.process, Process::Client(_)) {
+        if state.has_manual_release && matches!(operation.process, Process::Client(_)) {
             state.new_entries.push(operation.clone());
         }
     }

@@ -1,13 +1,13 @@
-//! Runs one scenario with many seeds.
+//! Runs a scenario (the body of a test) with many seeds.
 //!
-//! The default is a small fixed range of seeds. `EDDY_SEED=7319` replays one seed, `EDDY_SEEDS=1000` runs 1,000, and
-//! `EDDY_SEEDS_PERCENT=33` runs a third of each scenario's default range. `EDDY_SHARD=3/16` runs the third of sixteen
-//! shards, and `EDDY_RESULTS=FILE` appends the outcome of each scenario as a line of JSON. Seeds run in parallel on all
-//! cores. A failure reports its seed and the command that replays it.
+//! By default, a scenario runs with a small fixed range of seeds. `EDDY_SEED=7319` replays one seed, `EDDY_SEEDS=1000`
+//! runs 1,000 seeds, and `EDDY_SEEDS_PERCENT=33` runs a third of each scenario's default range. `EDDY_SHARD=3/16` runs
+//! shard 3 of 16, and `EDDY_RESULTS=FILE` appends the outcome of each scenario to `FILE` as a line of JSON. Seeds run
+//! in parallel on all cores. A failure is reported with its seed and a replay command.
 //!
-//! A run replays only if the seed is its sole source of randomness. A `select!` without `biased;` picks its first
-//! branch with a generator that cannot be seeded, and the iteration order of a `HashMap` varies. A failing run is
-//! therefore replayed, and any difference is reported.
+//! A run is reproducible only if the seed is its sole source of randomness. Two common violations are `select!` without
+//! `biased;`, which uses a random generator that cannot be seeded, and iteration over a `HashMap`. To detect them,
+//! every failing run is replayed, and any difference is reported.
 
 use std::any::Any;
 use std::ops::ControlFlow;
@@ -47,33 +47,33 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
     let seeds = match number_from_env("EDDY_SEED") {
         Some(seed) => vec![seed],
         None => {
-            let count = number_from_env("EDDY_SEEDS").unwrap_or_else(|| scaled(count));
+            let count = number_from_env("EDDY_SEEDS").unwrap_or_else(|| scale_seed_count(count));
             Shard::from_env().seeds(&reporter.name, count).collect()
         }
     };
-    let replayed = replayed_reduction();
-    let is_replay = replayed.is_some();
-    let (total, mut failure) = match replayed {
+    let env_reduction = reduction_from_env();
+    let is_replay = env_reduction.is_some();
+    let (totals, mut failure) = match env_reduction {
         Some(reduction) => {
-            reduced_run::with_reduction(reduction, || run_all(&seeds, &reporter, &scenario))
+            reduced_run::with_reduction(reduction, || run_seeds(&seeds, &reporter, &scenario))
         }
-        None => run_all(&seeds, &reporter, &scenario),
+        None => run_seeds(&seeds, &reporter, &scenario),
     };
     if let Some(failure) = failure.as_mut().filter(|_| !is_replay) {
         failure.is_repeatable = is_repeatable(failure, &scenario);
         if failure.is_repeatable {
-            failure.smallest = smallest(failure, &reporter, &scenario);
+            failure.smallest_run = shrink_failure(failure, &reporter, &scenario);
         }
     }
-    reporter.end(&total, failure.as_ref());
+    reporter.report_seeds(&totals, failure.as_ref());
     if let Some(Failure { panic, .. }) = failure {
         resume_unwind(panic);
     }
-    total
+    totals
 }
 
 /// Scales a default number of seeds by `EDDY_SEEDS_PERCENT`, rounding up.
-fn scaled(count: u64) -> u64 {
+fn scale_seed_count(count: u64) -> u64 {
     match number_from_env("EDDY_SEEDS_PERCENT") {
         None => count,
         Some(0) => panic!("EDDY_SEEDS_PERCENT must be at least 1, not 0"),
@@ -81,73 +81,80 @@ fn scaled(count: u64) -> u64 {
     }
 }
 
-/// Returns the reduction in `EDDY_SHRUNK`, if it is set.
-fn replayed_reduction() -> Option<Reduction> {
+/// Parses the reduction in `EDDY_SHRUNK`, if that variable is set. A reduction describes a shrunk run.
+fn reduction_from_env() -> Option<Reduction> {
     let token = std::env::var("EDDY_SHRUNK").ok()?;
     assert!(
         std::env::var_os("EDDY_SEED").is_some(),
         "EDDY_SHRUNK needs EDDY_SEED, the seed that was shrunk"
     );
     let reduction = token.parse();
-    Some(reduction.unwrap_or_else(|problem| panic!("EDDY_SHRUNK: {problem}")))
+    Some(reduction.unwrap_or_else(|error| panic!("EDDY_SHRUNK: {error}")))
 }
 
-/// Returns whether a seed's last run replays identically. Returns true if that run did not finish.
+/// Returns whether the failing seed's last run replays identically. Returns `true` if that run did not finish.
 fn is_repeatable(failure: &Failure, scenario: &impl Fn(Seed)) -> bool {
-    let fingerprint = failure.last_run.as_ref().and_then(|last| last.fingerprint);
-    let (Some(run), Some(fingerprint)) = (failure.runs.checked_sub(1), fingerprint) else {
+    let fingerprint = failure
+        .last_run
+        .as_ref()
+        .and_then(|last_run| last_run.fingerprint);
+    let (Some(run_index), Some(fingerprint)) = (failure.runs.checked_sub(1), fingerprint) else {
         return true;
     };
-    let unreduced = Reduction {
-        run,
+    let empty_reduction = Reduction {
+        run: run_index,
         ..Reduction::default()
     };
-    let replay_summary = reduced_run::probe(unreduced, &|| scenario(failure.seed));
+    let replay_summary = reduced_run::probe(empty_reduction, &|| scenario(failure.seed));
     replay_summary.is_some_and(|replay_summary| replay_summary.fingerprint == fingerprint)
 }
 
-/// Returns the smallest run that fails like a seed's last run, if the scenario failed because of that run's verdict.
-fn smallest(
+/// Shrinks the failing seed's last run. Returns `None` unless the scenario failed because of that run's verdict.
+fn shrink_failure(
     failure: &Failure,
     reporter: &Scenario,
     scenario: &impl Fn(Seed),
 ) -> Option<SmallestRun> {
-    let run = failure.runs.checked_sub(1)?;
+    let run_index = failure.runs.checked_sub(1)?;
     let seed = failure.seed;
-    let replay = reporter.replay(seed);
-    let budget = shrink::shrink_budget().unwrap_or_else(|problem| panic!("{problem}"));
-    shrink::smallest(run, budget, &replay, &|| scenario(seed))
+    let replay_command = reporter.replay_command(seed);
+    let budget = shrink::shrink_budget().unwrap_or_else(|error| panic!("{error}"));
+    shrink::shrink_and_report(run_index, budget, &replay_command, &|| scenario(seed))
 }
 
-/// Runs the seeds until one fails. Seeds start in order and always finish, so the smallest failing seed is reported.
-fn run_all(
+/// Runs the seeds until one fails. Seeds start in order and always run to completion, so the lowest failing seed is the
+/// one reported.
+fn run_seeds(
     seeds: &[u64],
     reporter: &Scenario,
     scenario: &(impl Fn(Seed) + Sync),
 ) -> (Totals, Option<Failure>) {
-    const UNPOISONED: &str = "the lock is not held while a scenario runs";
+    const NOT_POISONED: &str = "the lock is not held while a scenario runs";
     let bar = reporter.progress_bar(seeds.len() as u64);
     let totals_and_failure = Mutex::new((Totals::default(), None::<Failure>));
     let watchdog = Watchdog::default();
-    let work = |seed| {
-        watchdog.begin(seed);
+    let run_seed = |seed| {
+        watchdog.add_seed(seed);
         let outcome = catch_unwind(AssertUnwindSafe(|| scenario(Seed(seed))));
-        watchdog.end(seed);
+        watchdog.remove_seed(seed);
         bar.inc(1);
-        let (tally, last_run) = tally::take();
-        let (total, failure) = &mut *totals_and_failure.lock().expect(UNPOISONED);
-        total.add(&tally);
+        let (seed_totals, last_run) = tally::take_totals();
+        let (totals, failure) = &mut *totals_and_failure.lock().expect(NOT_POISONED);
+        totals.add(&seed_totals);
         let Err(panic) = outcome else {
             return ControlFlow::Continue(());
         };
-        if failure.as_ref().is_none_or(|first| Seed(seed) < first.seed) {
+        if failure
+            .as_ref()
+            .is_none_or(|lowest_failure| Seed(seed) < lowest_failure.seed)
+        {
             *failure = Some(Failure {
                 seed: Seed(seed),
                 last_run,
-                runs: tally.runs,
+                runs: seed_totals.runs,
                 panic,
                 is_repeatable: true,
-                smallest: None,
+                smallest_run: None,
             });
         }
         ControlFlow::Break(())
@@ -155,30 +162,30 @@ fn run_all(
     let (done_sender, done_receiver) = channel();
     std::thread::scope(|scope| {
         scope.spawn(|| {
-            if let Some(seed) = watchdog.watch(done_receiver) {
-                reporter.give_up(Seed(seed));
+            if let Some(seed) = watchdog.wait_for_stuck_seed(done_receiver) {
+                reporter.exit_on_hang(Seed(seed));
             }
         });
-        on_all_cores(seeds.iter().copied(), work);
+        on_all_cores(seeds.iter().copied(), run_seed);
         drop(done_sender);
     });
-    totals_and_failure.into_inner().expect(UNPOISONED)
+    totals_and_failure.into_inner().expect(NOT_POISONED)
 }
 
 /// Returns the message of a panic.
-pub(super) fn message(panic: &(dyn Any + Send)) -> &str {
+pub(super) fn panic_message(panic: &(dyn Any + Send)) -> &str {
     let literal = panic.downcast_ref::<&str>().copied();
     literal
         .or(panic.downcast_ref::<String>().map(String::as_str))
         .unwrap_or("it panicked without a message")
 }
 
-/// Returns the number in an environment variable, if it is set.
+/// Parses an environment variable as a number. Returns `None` if the variable is unset, and panics if it is malformed.
 pub(super) fn number_from_env(name: &str) -> Option<u64> {
-    try_number_from_env(name).unwrap_or_else(|problem| panic!("{problem}"))
+    try_number_from_env(name).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// Returns the number in an environment variable, if it is set, or an error if it is malformed.
+/// Like `number_from_env`, but returns an error instead of panicking.
 pub(super) fn try_number_from_env(name: &str) -> Result<Option<u64>, String> {
     let parse = |text: String| {
         text.parse()

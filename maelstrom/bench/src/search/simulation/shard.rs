@@ -1,8 +1,8 @@
-//! Splits seeds into shards, for work that is spread over several machines.
+//! Splits seeds into shards, so that the work can be spread over several machines.
 //!
-//! `EDDY_SHARD=3/16` runs the third of sixteen shards. A seed's shard depends only on the seed and the scenario's name,
-//! so every seed belongs to exactly one shard. Scenarios start at different shards, so that scenarios with few seeds do
-//! not all land on the first machine.
+//! `EDDY_SHARD=3/16` runs shard 3 of 16. A seed's shard depends only on the seed and the scenario's name, so every seed
+//! belongs to exactly one shard. The assignment is offset by a hash of the name, so that scenarios with few seeds do
+//! not all run on the first machine.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -24,7 +24,7 @@ pub struct Shard {
 
 impl Shard {
     /// The single shard that contains all seeds.
-    const WHOLE: Shard = Shard {
+    const ALL_SEEDS: Shard = Shard {
         number: 1,
         count: 1,
     };
@@ -36,16 +36,16 @@ impl Shard {
     /// Returns an error if `EDDY_SHARD` does not have the form `3/16`.
     pub fn try_from_env() -> Result<Shard, String> {
         match std::env::var("EDDY_SHARD") {
-            Ok(text) if !text.is_empty() => text
-                .parse()
-                .map_err(|problem| format!("EDDY_SHARD: {problem}")),
-            _ => Ok(Shard::WHOLE),
+            Ok(text) if !text.is_empty() => {
+                text.parse().map_err(|error| format!("EDDY_SHARD: {error}"))
+            }
+            _ => Ok(Shard::ALL_SEEDS),
         }
     }
 
-    /// Like [`Shard::try_from_env`], but panics on an error. It is meant for tests.
+    /// Like [`Shard::try_from_env`], but panics on an error. For use in tests.
     pub(super) fn from_env() -> Shard {
-        Shard::try_from_env().unwrap_or_else(|problem| panic!("{problem}"))
+        Shard::try_from_env().unwrap_or_else(|error| panic!("{error}"))
     }
 
     /// Returns whether this shard contains all seeds.
@@ -74,7 +74,7 @@ impl Shard {
     }
 }
 
-/// The result of one shard of a scenario. It is one line of the file that `scripts/merge-seeds` reads.
+/// The result of running one shard of a scenario. Each result is one line in the input of `scripts/merge-seeds`.
 #[derive(Debug, Serialize)]
 pub struct ShardResult {
     /// The name of the scenario, which is the same on all machines.
@@ -88,14 +88,14 @@ pub struct ShardResult {
     pub schedules: Option<u64>,
     /// The virtual time of all runs, in seconds.
     pub virtual_s: f64,
-    /// The real time that the shard took, in seconds.
+    /// The wall-clock time that the shard took, in seconds.
     pub wall_s: f64,
     /// The `seed`, `message` and `replay` command of the first failure.
     pub failure: Option<Json>,
 }
 
 impl ShardResult {
-    /// Appends the result to the file that `EDDY_RESULTS` names, if the variable is set.
+    /// Appends the result to the file named by `EDDY_RESULTS`, if that variable is set.
     ///
     /// # Errors
     ///
@@ -149,28 +149,28 @@ mod tests {
 
     #[test]
     fn shards_divide_the_seeds_evenly_and_completely() {
-        let mut all = Vec::new();
+        let mut all_seeds = Vec::new();
         for number in 1..=16 {
             let shard = Shard { number, count: 16 };
             let seeds: Vec<u64> = shard.seeds("swarm", 1000).collect();
             assert!((62..=63).contains(&seeds.len()), "{shard}: {}", seeds.len());
-            all.extend(seeds);
+            all_seeds.extend(seeds);
         }
-        all.sort_unstable();
-        assert_eq!(all, (0..1000).collect::<Vec<u64>>());
+        all_seeds.sort_unstable();
+        assert_eq!(all_seeds, (0..1000).collect::<Vec<u64>>());
     }
 
     #[test]
     fn scenarios_begin_at_different_shards() {
-        let first = Shard {
+        let first_shard = Shard {
             number: 1,
             count: 4,
         };
         let names = ["a", "b", "c", "d", "e", "f", "g", "h"];
-        let in_first_shard = names
+        let scenarios_in_first_shard = names
             .iter()
-            .filter(|name| first.seeds(name, 1).next().is_some());
-        assert!((1..=4).contains(&in_first_shard.count()));
+            .filter(|name| first_shard.seeds(name, 1).next().is_some());
+        assert!((1..=4).contains(&scenarios_in_first_shard.count()));
     }
 
     #[test]

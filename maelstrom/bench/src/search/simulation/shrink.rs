@@ -1,18 +1,18 @@
 //! Shrinks a failing run to the smallest run that fails in the same way.
 //!
-//! The search first tries only the operations and faults that show the failure. It then replays the failing run with
-//! fewer faults, nodes, clients, operations and affected messages, and with less time. Any run that still fails is
-//! reduced further. Lists are reduced with [`delta_debug`]. The search is deterministic. It ends when nothing smaller
-//! fails, or when its budget is used up.
+//! The search first tries a run with only the operations and faults that demonstrate the failure. It then replays the
+//! failing run with fewer faults, nodes, clients, operations and message faults, and with a shorter time limit. Any run
+//! that still fails is reduced further. Lists are reduced with [`delta_debug`]. The search is deterministic. It ends
+//! when no smaller run fails, or when its budget is exhausted.
 //!
-//! The attack of an adversary is reduced [by sampling](super::smaller_attack) instead.
+//! An adversary's attack is reduced [by sampling](super::smaller_attack) instead.
 //!
 //! A smaller run must show the same failure. It must also be a fair test that correct nodes can pass, so the recovery
-//! period and the final phase are never shortened. Finally, it must not fail because of a kind of fault that played no
-//! part in the original failure.
+//! period and the final phase are never shortened. Finally, the smaller run's failure must not depend on a fault kind
+//! that played no part in the original failure.
 //!
-//! The search takes any function that replays a run with a reduction. For a scenario in a test, that function is
-//! in [`reduced_run`].
+//! The search works with any function that replays a run with a reduction. Module [`reduced_run`] provides that
+//! function for test scenarios.
 
 mod search;
 
@@ -27,9 +27,9 @@ use search::search;
 /// The default search budget, in multiples of the failing run's cost. `EDDY_SHRINK` overrides it.
 const DEFAULT_BUDGET: u64 = 60;
 
-/// The smallest run that was found to fail in the same way as another.
+/// A report on the smallest run that reproduces a failure.
 pub(super) struct SmallestRun {
-    /// How many runs the search took.
+    /// The number of runs that the search tried.
     pub(super) trials: u64,
     /// A one-line description of the run.
     pub(super) description: String,
@@ -37,11 +37,12 @@ pub(super) struct SmallestRun {
     pub(super) explanation: Vec<String>,
     /// The command that replays the run.
     pub(super) command: String,
-    /// The path of its page, if one was written.
-    pub(super) page: Option<String>,
+    /// A message on how to view the run's report, or on why the run could not be stored.
+    pub(super) report_hint: Option<String>,
 }
 
-/// Returns the search budget from `EDDY_SHRINK`, in multiples of the failing run's cost. 0 disables shrinking.
+/// Returns the search budget from `EDDY_SHRINK`, in multiples of the failing run's cost. A budget of 0 disables
+/// shrinking.
 ///
 /// # Errors
 ///
@@ -50,41 +51,41 @@ pub fn shrink_budget() -> Result<u64, String> {
     Ok(super::seeds::try_number_from_env("EDDY_SHRINK")?.unwrap_or(DEFAULT_BUDGET))
 }
 
-/// Shrinks the failing run of a scenario, explains it, and writes it to the store that `EDDY_REPORT_DIR` names, by
-/// default `store`. `replay` is the command that replays the full run. Returns `None` if the scenario failed for a
-/// reason other than the run's verdict, or if the budget is 0.
-pub(super) fn smallest(
-    run: u64,
+/// Shrinks the failing run of a scenario, explains the result, and stores it under `EDDY_REPORT_DIR` (default:
+/// `store`). `replay_command` replays the original run. Returns `None` if the scenario failed for a reason other than
+/// the run's verdict, or if the budget is 0.
+pub(super) fn shrink_and_report(
+    run_index: u64,
     budget: u64,
-    replay: &str,
+    replay_command: &str,
     scenario: &dyn Fn(),
 ) -> Option<SmallestRun> {
-    let Shrunk { reduction, trials } = search_scenario(run, budget, scenario)?;
-    let command = format!("EDDY_SHRUNK='{reduction}' {replay}");
-    let mut smallest = reduced_run::explained(&reduction, scenario)?;
-    let explanation = super::explain::explanation_of(&smallest);
-    smallest
+    let Shrunk { reduction, trials } = search_scenario(run_index, budget, scenario)?;
+    let command = format!("EDDY_SHRUNK='{reduction}' {replay_command}");
+    let mut smallest_run = reduced_run::run_and_explain(&reduction, scenario)?;
+    let explanation = super::explain::explanation_of(&smallest_run);
+    smallest_run
         .results
-        .quote_log(&smallest.outcome.history, &smallest.outcome.log);
+        .quote_log(&smallest_run.outcome.history, &smallest_run.outcome.log);
     Some(SmallestRun {
         trials,
-        description: smallest.description().to_owned(),
+        description: smallest_run.description().to_owned(),
         explanation: [explanation.headline()]
             .into_iter()
             .chain(explanation.lines())
             .chain(explanation.replay_summary())
-            .chain(smallest.results.log_lines())
+            .chain(smallest_run.results.log_lines())
             .collect(),
-        page: Some(reduced_run::write_page(&smallest, &command)),
+        report_hint: Some(reduced_run::store_run(&smallest_run, &command)),
         command,
     })
 }
 
-/// Replays a failing run with more and more parts removed. Returns the smallest run found that fails in the same way,
-/// with all its messages recorded, or `None` if the run is valid.
+/// Replays a failing run with more and more parts removed. Returns the smallest run that still fails in the same way,
+/// with all its messages recorded. Returns `None` if the original run is valid.
 ///
-/// The runs together cost at most `budget` times as many messages and operations as the first. `perform` must produce
-/// the same run on every call.
+/// The total cost of the replays, counted in messages and operations, is at most `budget` times the cost of the
+/// original run. `simulate` must produce the same run on every call.
 ///
 /// ```
 /// # use eddy_bench::simulation::{Load, Run, Simulation, secs, shrink, story};
@@ -99,36 +100,36 @@ pub(super) fn smallest(
 /// #         Ok(json!({"type": "echo_ok", "echo": "something else"}))
 /// #     }
 /// # }
-/// let perform = || -> Run {
+/// let simulate = || -> Run {
 ///     let load = Load::of(Echo).rate(50.0).time_limit(secs(5));
 ///     Simulation::new(1).nodes(3, |_: &glomers::Context| Wrong).run(load)
 /// };
-/// let smallest = shrink(60, perform).expect("the run is not valid");
+/// let smallest = shrink(60, simulate).expect("the run is not valid");
 /// assert_eq!(story(&smallest).len(), 1);
 /// ```
-pub fn shrink(budget: u64, perform: impl Fn() -> Run) -> Option<Run> {
-    let [smallest, _] = shrink_beside(budget, &perform, &perform)?;
-    Some(smallest)
+pub fn shrink(budget: u64, simulate: impl Fn() -> Run) -> Option<Run> {
+    let [smallest_run, _] = shrink_beside(budget, &simulate, &simulate)?;
+    Some(smallest_run)
 }
 
-/// Shrinks a run as [`shrink`] does, and applies the same reduction to `other`, a run with different nodes. Callers use
-/// this to check that correct nodes can still pass the reduced test.
+/// Shrinks a run as [`shrink`] does, and applies the same reduction to `simulate_other`, which runs a different node
+/// implementation. Callers use this to check that correct nodes still pass the reduced test.
 #[doc(hidden)]
 pub fn shrink_beside(
     budget: u64,
-    perform: impl Fn() -> Run,
-    other: impl Fn() -> Run,
+    simulate: impl Fn() -> Run,
+    simulate_other: impl Fn() -> Run,
 ) -> Option<[Run; 2]> {
-    let scenario = || drop(perform());
+    let scenario = || drop(simulate());
     let reduction = search_scenario(0, budget, &scenario)?.reduction;
-    let mut smallest = with_reduction(reduction.clone(), &perform);
-    super::explain::test_cause(&mut smallest, &reduction, |modified_reduction| {
-        Some(with_reduction(modified_reduction, &perform))
+    let mut smallest_run = with_reduction(reduction.clone(), &simulate);
+    super::explain::explain_and_verify(&mut smallest_run, &reduction, |modified_reduction| {
+        Some(with_reduction(modified_reduction, &simulate))
     });
-    Some([smallest, with_reduction(reduction, other)])
+    Some([smallest_run, with_reduction(reduction, simulate_other)])
 }
 
-/// The result of a search.
+/// The result of shrinking a run.
 #[derive(Debug)]
 pub struct Shrunk {
     /// The reduction that produces the smallest run.
@@ -137,30 +138,35 @@ pub struct Shrunk {
     pub trials: u64,
 }
 
-/// Shrinks a failing run on any deterministic host. `replay` performs the run with a reduction, and the search begins
-/// with `start`. Commands of a schedule are left out only if `start` lists them. The budget is as for [`shrink`].
+/// Shrinks a failing run on any deterministic host. `replay` executes the run with a given reduction, and the search
+/// begins at `initial_reduction`. Scheduled commands can be removed only if `initial_reduction` lists them explicitly.
+/// `budget` has the same meaning as in [`shrink`].
 ///
-/// If `replay` returns an error, that reduction is rejected. The error [`Interrupted`] ends the search with the
-/// smallest run so far. Returns `None` if the run has no failure that can be shrunk.
+/// If `replay` returns an error, the reduction is rejected. An [`Interrupted`] error ends the search with the smallest
+/// run found so far. Returns `None` if the run has no failure that can be shrunk.
 pub fn shrink_replays(
     budget: u64,
-    start: Reduction,
+    initial_reduction: Reduction,
     replay: &dyn Fn(&Reduction) -> Result<Run>,
 ) -> Option<Shrunk> {
-    search(start, budget, &|reduction| match replay(reduction) {
-        Ok(run) => Ok(Some(TrialSummary::of(&run, false))),
-        Err(error) if error.is::<Interrupted>() => Err(Interrupted),
-        Err(_) => Ok(None),
-    })
+    search(
+        initial_reduction,
+        budget,
+        &|reduction| match replay(reduction) {
+            Ok(run) => Ok(Some(TrialSummary::of(&run, false))),
+            Err(error) if error.is::<Interrupted>() => Err(Interrupted),
+            Err(_) => Ok(None),
+        },
+    )
 }
 
-/// Shrinks the scenario's run with index `run`.
-fn search_scenario(run: u64, budget: u64, scenario: &dyn Fn()) -> Option<Shrunk> {
-    let unreduced = Reduction {
-        run,
+/// Shrinks the run at `run_index` in a scenario.
+fn search_scenario(run_index: u64, budget: u64, scenario: &dyn Fn()) -> Option<Shrunk> {
+    let empty_reduction = Reduction {
+        run: run_index,
         ..Reduction::default()
     };
-    search(unreduced, budget, &|reduction| {
+    search(empty_reduction, budget, &|reduction| {
         Ok(probe(reduction.clone(), scenario))
     })
 }

@@ -38,22 +38,23 @@ use crate::net::Latency;
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::workload::{AnyWorkload, Workload};
 
-/// The sanity-check threshold: if a kind of fault is sampled at least this many times, it must have had an effect in
-/// some run.
-const SAMPLED_OFTEN: usize = 5;
+/// A sanity-check threshold. A fault kind that was sampled at least this many times must have had an effect in some
+/// run.
+const MIN_SAMPLES_FOR_EFFECT_CHECK: usize = 5;
 
-/// The cluster sizes for runs with the adversary. Repeated sizes are more likely to be chosen. Three nodes reach rare
-/// states with the fewest messages, but some bugs need five. The size that the swarm originally sampled is also a
-/// candidate, with weight one.
+/// The candidate cluster sizes for runs with the adversary. A size's weight is the number of times it is listed. Three
+/// nodes reach rare states with the fewest messages, but some bugs need five. The size that the swarm originally
+/// sampled is also a candidate, with weight one.
 const ADVERSARY_CLUSTER_SIZES: [usize; 7] = [3, 3, 3, 3, 3, 5, 5];
 
-/// The maximum mean latency under the adversary. With higher latency, a round ends before its messages take effect.
+/// The maximum mean latency in runs with the adversary. With higher latency, a round of the attack would end before its
+/// messages take effect.
 const ADVERSARY_LATENCY_MAX: Duration = ms(25);
 
-/// The share of the adversary's runs in which it is the only client. The workload's own writes tend to overwrite the
+/// The probability that the adversary, if present, is the only client. The workload's own writes tend to overwrite the
 /// evidence of rare bugs. The remaining runs still include the workload, because the adversary does not use every kind
 /// of operation.
-const ADVERSARY_ONLY_SHARE: f64 = 0.8;
+const ADVERSARY_ONLY_PROBABILITY: f64 = 0.8;
 
 /// The ranges from which configurations are sampled.
 #[derive(Clone, Debug)]
@@ -64,14 +65,14 @@ pub struct Swarm {
     clients_per_node: RangeInclusive<usize>,
     rate: RangeInclusive<f64>,
     latency_max: Duration,
-    kinds: Vec<FaultKind>,
-    adversary_share: f64,
+    fault_kinds: Vec<FaultKind>,
+    adversary_probability: f64,
 }
 
 impl Swarm {
-    /// Creates a swarm with the default ranges. Clusters have one to seven nodes, with up to three clients each.
-    /// Clients send 10 to 100 operations per second for 15 s, and the last 5 s are free of faults. Latencies have any
-    /// distribution, with a mean of up to 100 ms. Every kind of fault can occur.
+    /// Creates a swarm with the default ranges. Clusters have one to seven nodes, with up to three clients per node.
+    /// Clients send 10 to 100 operations per second for 15 s, and the last 5 s are free of faults. Latency is constant,
+    /// uniform or exponential, with a mean of up to 100 ms. Every kind of fault can occur.
     pub fn of(workload: impl Workload + 'static) -> Swarm {
         Swarm::of_any(Arc::new(workload))
     }
@@ -86,8 +87,8 @@ impl Swarm {
             clients_per_node: 1..=3,
             rate: 10.0..=100.0,
             latency_max: ms(100),
-            kinds: FaultKind::ALL.to_vec(),
-            adversary_share: 0.0,
+            fault_kinds: FaultKind::ALL.to_vec(),
+            adversary_probability: 0.0,
         }
     }
 
@@ -117,38 +118,38 @@ impl Swarm {
         }
     }
 
-    /// Sets how long the main phase lasts, and how much of its end is free of faults.
+    /// Sets the length of the main phase, and of the fault-free period at its end.
     pub fn time_limit(self, time_limit: Duration, fault_free_tail: Duration) -> Swarm {
         let load = self.load.time_limit(time_limit);
         let load = load.fault_free_tail(fault_free_tail);
         Swarm { load, ..self }
     }
 
-    /// Leaves out kinds of faults that the nodes do not claim to survive.
+    /// Excludes fault kinds that the nodes are not designed to tolerate.
     pub fn without(mut self, kinds: &[FaultKind]) -> Swarm {
-        self.kinds.retain(|kind| !kinds.contains(kind));
+        self.fault_kinds.retain(|kind| !kinds.contains(kind));
         self
     }
 
     /// Sets the fraction of configurations, from 0 to 1, that use the [`Adversary`] instead of random partitions, loss,
-    /// delays and kills. The adversary kills nodes only if kills are not [left out](Swarm::without). Most of these
-    /// configurations have three or five nodes, low latency, and only the adversary's requests.
+    /// delays and kills. The adversary kills nodes only if kills are not [excluded](Swarm::without). Most of these
+    /// configurations have three or five nodes, low latency, and no requests other than the adversary's.
     ///
     /// # Panics
     ///
-    /// Panics if the share is not between 0 and 1.
+    /// Panics if `share` is not between 0 and 1.
     pub fn adversary(self, share: f64) -> Swarm {
         assert!(
             (0.0..=1.0).contains(&share),
             "the adversary's share must be between 0 and 1, not {share}"
         );
         Swarm {
-            adversary_share: share,
+            adversary_probability: share,
             ..self
         }
     }
 
-    /// Samples the configuration of a seed.
+    /// Samples a configuration from a seed.
     pub fn draw(&self, seed: Seed) -> Configuration {
         let mut rng = seed.stream("configuration");
         let nodes = rng.random_range(self.nodes.clone());
@@ -157,11 +158,11 @@ impl Swarm {
         let latency = sample_latency(self.latency_max, &mut rng);
         let time_limit = self.load.settings.time_limit;
         let faults_end = time_limit.saturating_sub(self.load.fault_free_tail);
-        let faults = self.kinds.iter().filter_map(|kind| {
+        let faults = self.fault_kinds.iter().filter_map(|kind| {
             // Each kind has its own random stream, so that adding or removing a kind does not change the others.
             let mut rng = seed.stream(kind.name());
             let is_included: bool = rng.random();
-            is_included.then(|| kind.draw(faults_end, &mut rng))
+            is_included.then(|| kind.sample(faults_end, &mut rng))
         });
         let configuration = Configuration {
             seed,
@@ -176,29 +177,29 @@ impl Swarm {
                 .rate(rate)
                 .concurrency(nodes * clients_per_node),
         };
-        if rng.random_bool(self.adversary_share) {
+        if rng.random_bool(self.adversary_probability) {
             self.with_adversary(configuration, &mut rng)
         } else {
             configuration
         }
     }
 
-    /// Returns a configuration in which the adversary replaces the kinds of fault that it injects itself.
-    fn with_adversary(&self, mut sampled: Configuration, rng: &mut ChaCha8Rng) -> Configuration {
-        let mut sizes = [&ADVERSARY_CLUSTER_SIZES[..], &[sampled.nodes]].concat();
+    /// Adds the adversary to a configuration, and removes the fault kinds that the adversary injects itself.
+    fn with_adversary(&self, mut config: Configuration, rng: &mut ChaCha8Rng) -> Configuration {
+        let mut sizes = [&ADVERSARY_CLUSTER_SIZES[..], &[config.nodes]].concat();
         sizes.retain(|size| self.nodes.contains(size));
         let nodes = *sizes.choose(rng).expect("the sampled size is in range");
-        let clients = nodes * sampled.clients_per_node();
-        let mut load = sampled.load.concurrency(clients);
+        let client_count = nodes * config.clients_per_node();
+        let mut load = config.load.concurrency(client_count);
         let probe = load.workload.probe(Access::Read(0), "n0", &load.settings);
-        if !probe.is_empty() && rng.random_bool(ADVERSARY_ONLY_SHARE) {
+        if !probe.is_empty() && rng.random_bool(ADVERSARY_ONLY_PROBABILITY) {
             load = load.rate(0.0).fault_free_tail(Duration::ZERO);
         }
-        let has_kills = sampled
+        let has_kills = config
             .faults
             .iter()
             .any(|fault| fault.kind == FaultKind::Kill);
-        sampled
+        config
             .faults
             .retain(|fault| !fault.kind.is_made_by_adversary() && fault.kind != FaultKind::Kill);
         Configuration {
@@ -210,7 +211,7 @@ impl Swarm {
                 Adversary::new()
             }),
             load,
-            ..sampled
+            ..config
         }
     }
 
@@ -218,42 +219,45 @@ impl Swarm {
     ///
     /// # Panics
     ///
-    /// Panics if the scenario panics, or if a kind of fault was sampled several times and never had an effect.
+    /// Panics if the scenario panics, or if a fault kind was sampled several times but never had an effect.
     pub fn for_each(&self, seeds: u64, scenario: impl Fn(&Configuration) + Sync) {
-        let sampled: Mutex<BTreeMap<FaultKind, usize>> = Mutex::default();
-        let total = for_seeds(seeds, |seed| {
+        let sample_counts: Mutex<BTreeMap<FaultKind, usize>> = Mutex::default();
+        let totals = for_seeds(seeds, |seed| {
             let configuration = self.draw(seed);
-            let mut counts = sampled.lock().expect("counting does not panic");
+            let mut counts = sample_counts.lock().expect("counting does not panic");
             for fault in &configuration.faults {
                 *counts.entry(fault.kind).or_default() += 1;
             }
             drop(counts);
             scenario(&configuration);
         });
-        for (kind, count) in sampled.into_inner().expect("counting does not panic") {
+        for (kind, count) in sample_counts.into_inner().expect("counting does not panic") {
             assert!(
-                count < SAMPLED_OFTEN || kind.effects(&total) > 0,
-                "{} was sampled {count} times and never had an effect: {total}",
+                count < MIN_SAMPLES_FOR_EFFECT_CHECK || kind.effect_count(&totals) > 0,
+                "{} was sampled {count} times and never had an effect: {totals}",
                 kind.name()
             );
         }
     }
 
-    /// Checks that two runs of a seed send identical messages. This holds if nodes use only their own randomness and
-    /// clocks.
+    /// Asserts that two runs with the same seed send identical messages. This holds if the nodes use only the simulated
+    /// randomness and clocks.
     ///
     /// # Panics
     ///
-    /// Panics with the first difference if two runs of a seed differ.
+    /// Panics if the two runs differ. The panic message shows the first difference.
     pub fn assert_repeatable(&self, seeds: u64, run: impl Fn(&Configuration) -> Run + Sync) {
         for_seeds(seeds, |seed| {
             let configuration = Configuration {
                 records_all_messages: true,
                 ..self.draw(seed)
             };
-            let first = run(&configuration);
-            assert!(!first.journal().events().is_empty(), "no message was sent");
-            first.assert_same(&run(&configuration));
+            let first_run = run(&configuration);
+            assert!(
+                !first_run.journal().events().is_empty(),
+                "no message was sent"
+            );
+            first_run.assert_same(&run(&configuration));
         });
     }
 }
@@ -267,7 +271,7 @@ fn sample_latency(mean_max: Duration, rng: &mut ChaCha8Rng) -> Latency {
     }
 }
 
-/// The configuration of one seed.
+/// The cluster, load and faults that a swarm sampled from one seed.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Configuration {
@@ -283,7 +287,7 @@ pub struct Configuration {
 }
 
 impl Configuration {
-    /// Returns the simulation, to which nodes must be added.
+    /// Returns a simulation with this configuration. The caller must add the nodes.
     pub fn simulation(&self) -> Simulation {
         let simulation = Simulation::new(self.seed).latency(self.latency);
         let mut simulation = simulation.reordering();
@@ -301,11 +305,11 @@ impl Configuration {
     /// Returns the schedule of each fault.
     pub fn schedules(&self) -> impl Iterator<Item = Schedule> {
         let adversary = self.adversary.map(Adversary::always);
-        let timed = self.faults.iter().map(ScheduledFault::schedule);
-        adversary.into_iter().chain(timed)
+        let scheduled_faults = self.faults.iter().map(ScheduledFault::schedule);
+        adversary.into_iter().chain(scheduled_faults)
     }
 
-    /// Returns whether the adversary is among the faults.
+    /// Returns whether this configuration includes the adversary.
     pub fn has_adversary(&self) -> bool {
         self.adversary.is_some()
     }
@@ -315,7 +319,7 @@ impl Configuration {
         self.load.concurrency.unwrap_or(self.nodes) / self.nodes.max(1)
     }
 
-    /// Returns the workload's operations per second. That is 0 if the adversary is the only client.
+    /// Returns the workload's rate in operations per second, or 0 if the adversary is the only client.
     pub fn rate(&self) -> f64 {
         self.load.settings.rate
     }
@@ -349,53 +353,55 @@ mod tests {
     use super::*;
     use crate::workload::GSet;
 
-    fn faults(swarm: &Swarm, seed: u64) -> Vec<String> {
-        let sampled = swarm.draw(Seed(seed));
-        sampled
+    fn fault_descriptions(swarm: &Swarm, seed: u64) -> Vec<String> {
+        let config = swarm.draw(Seed(seed));
+        config
             .schedules()
             .map(|schedule| schedule.to_string())
             .collect()
     }
 
     #[test]
-    fn every_kind_is_sampled_about_half_of_the_time() {
+    fn each_fault_kind_is_sampled_about_half_the_time() {
         let swarm = Swarm::of(GSet);
-        let mut sampled: BTreeMap<FaultKind, usize> = BTreeMap::new();
+        let mut sample_counts: BTreeMap<FaultKind, usize> = BTreeMap::new();
         for seed in 0..400 {
             for fault in swarm.draw(Seed(seed)).faults {
-                *sampled.entry(fault.kind).or_default() += 1;
+                *sample_counts.entry(fault.kind).or_default() += 1;
             }
         }
-        assert_eq!(sampled.len(), FaultKind::ALL.len());
+        assert_eq!(sample_counts.len(), FaultKind::ALL.len());
         assert!(
-            sampled.values().all(|count| (150..250).contains(count)),
-            "{sampled:?}"
+            sample_counts
+                .values()
+                .all(|count| (150..250).contains(count)),
+            "{sample_counts:?}"
         );
     }
 
     #[test]
     fn excluding_a_kind_does_not_change_the_others() {
-        let all = Swarm::of(GSet);
-        let without_loss = all.clone().without(&[FaultKind::Loss]);
+        let full_swarm = Swarm::of(GSet);
+        let without_loss = full_swarm.clone().without(&[FaultKind::Loss]);
         for seed in 0..50 {
-            let mut expected = faults(&all, seed);
+            let mut expected = fault_descriptions(&full_swarm, seed);
             expected.retain(|fault| !fault.starts_with("loss"));
-            assert_eq!(faults(&without_loss, seed), expected);
+            assert_eq!(fault_descriptions(&without_loss, seed), expected);
         }
     }
 
     #[test]
-    fn configurations_stay_within_their_bounds_and_differ() {
+    fn sampled_configurations_vary_within_bounds() {
         let swarm = Swarm::of(GSet)
             .nodes(2..=4)
             .rate(20.0..=30.0)
             .latency_up_to(ms(50));
         let mut sizes = std::collections::BTreeSet::new();
         for seed in 0..100 {
-            let sampled = swarm.draw(Seed(seed));
-            sizes.insert(sampled.nodes);
-            assert!(sampled.latency.mean() <= ms(50));
-            assert!((20.0..=30.0).contains(&sampled.load.settings.rate));
+            let config = swarm.draw(Seed(seed));
+            sizes.insert(config.nodes);
+            assert!(config.latency.mean() <= ms(50));
+            assert!((20.0..=30.0).contains(&config.load.settings.rate));
         }
         assert_eq!(sizes, (2..=4).collect());
     }

@@ -13,30 +13,29 @@ use crate::seed::Seed;
 pub struct Totals {
     /// The number of runs.
     pub runs: u64,
-    /// The time that passed for the nodes.
+    /// The total virtual time.
     pub virtual_time: Duration,
-    /// Messages dropped by a partition.
+    /// The number of messages dropped by partitions.
     pub dropped: u64,
-    /// Messages lost.
+    /// The number of messages dropped by random message loss.
     pub lost: u64,
-    /// Messages delivered twice.
+    /// The number of messages delivered twice.
     pub duplicated: u64,
-    /// Messages held back, or slowed down.
+    /// The number of messages held back or slowed down.
     pub delayed: u64,
-    /// How often a node was killed.
+    /// The number of times a node was killed.
     pub kills: u64,
-    /// How often a node was paused.
+    /// The number of times a node was paused.
     pub pauses: u64,
-    /// How often wall clocks were changed.
+    /// The number of wall-clock changes.
     pub clock_bumps: u64,
 }
 
 /// A record of the runs that the current thread has executed for its current seed.
 #[derive(Default)]
 struct SeedRecord {
-    tally: Totals,
-    /// The last run.
-    run: Option<LastRun>,
+    totals: Totals,
+    last_run: Option<LastRun>,
 }
 
 /// The last run of a seed.
@@ -49,56 +48,56 @@ pub(super) struct LastRun {
 }
 
 thread_local! {
-    static CURRENT_SEED: RefCell<SeedRecord> = RefCell::default();
+    static SEED_RECORD: RefCell<SeedRecord> = RefCell::default();
 }
 
-/// Saves the description of the current thread's new run for the failure report. Prints it immediately if a single seed
-/// is being replayed.
-pub(super) fn announce(seed: Seed, description: &str) {
+/// Saves the description of a run that is starting on this thread, for use in a failure report. If a single seed is
+/// being replayed, also prints the description.
+pub(super) fn record_run_start(seed: Seed, description: &str) {
     if std::env::var_os("EDDY_SEED").is_some() && !super::reduced_run::is_probing() {
         eprintln!("seed {seed}: {description}");
     }
     let description = description.to_owned();
     let fingerprint = None;
-    CURRENT_SEED.with_borrow_mut(|latest| {
-        latest.run = Some(LastRun {
+    SEED_RECORD.with_borrow_mut(|record| {
+        record.last_run = Some(LastRun {
             description,
             fingerprint,
         });
     });
 }
 
-/// Counts a run of the current thread.
-pub(super) fn count(run: &Run) {
-    CURRENT_SEED.with_borrow_mut(|latest| {
-        latest.tally.add(&Totals::of(run));
-        if let Some(last) = &mut latest.run {
-            last.fingerprint = Some(run.fingerprint());
+/// Adds a finished run to this thread's totals.
+pub(super) fn record_run_end(run: &Run) {
+    SEED_RECORD.with_borrow_mut(|record| {
+        record.totals.add(&Totals::of(run));
+        if let Some(last_run) = &mut record.last_run {
+            last_run.fingerprint = Some(run.fingerprint());
         }
     });
 }
 
-/// Takes the current thread's totals since the previous call, and its last run.
-pub(super) fn take() -> (Totals, Option<LastRun>) {
-    let SeedRecord { tally, run } = CURRENT_SEED.take();
-    (tally, run)
+/// Returns this thread's totals and its last run, and resets both.
+pub(super) fn take_totals() -> (Totals, Option<LastRun>) {
+    let SeedRecord { totals, last_run } = SEED_RECORD.take();
+    (totals, last_run)
 }
 
 impl Totals {
     fn of(run: &Run) -> Totals {
-        let net = run.net();
-        let bumps = run.history().iter().filter(|op| op.f == "bump-clock");
+        let fault_counts = run.net();
+        let clock_entries = run.history().iter().filter(|op| op.f == "bump-clock");
         Totals {
             runs: 1,
             virtual_time: run.virtual_time(),
-            dropped: net.dropped,
-            lost: net.lost,
-            duplicated: net.duplicated,
-            delayed: net.delayed,
+            dropped: fault_counts.dropped,
+            lost: fault_counts.lost,
+            duplicated: fault_counts.duplicated,
+            delayed: fault_counts.delayed,
             kills: run.kills() as u64,
             pauses: run.pauses() as u64,
             // Divide by two, because the history has two entries for each clock change.
-            clock_bumps: bumps.count() as u64 / 2,
+            clock_bumps: clock_entries.count() as u64 / 2,
         }
     }
 
@@ -127,15 +126,15 @@ impl fmt::Display for Totals {
             (self.pauses, "pauses"),
             (self.clock_bumps, "clock bumps"),
         ];
-        let effective: Vec<String> = faults
+        let parts: Vec<String> = faults
             .iter()
             .filter(|(count, _)| *count > 0)
             .map(|(count, name)| format!("{count} {name}"))
             .collect();
-        if effective.is_empty() {
+        if parts.is_empty() {
             f.write_str("no faults")
         } else {
-            f.write_str(&effective.join(", "))
+            f.write_str(&parts.join(", "))
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The methods specific to [`Test`], which configure its load and run real processes.
+//! The methods that are specific to [`Test`]: configuring the load and running real processes.
 
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -11,16 +11,16 @@ use crate::host::{Command, ProcessHost, scratch_directory};
 use crate::workload::{AnyWorkload, Settings, Workload};
 
 /// The default number of nodes.
-const NODE_COUNT: usize = 5;
+const DEFAULT_NODE_COUNT: usize = 5;
 
 impl Test {
     /// Creates a test with default settings. The caller only has to add a node implementation. The defaults are five
     /// nodes, `n0` to `n4`, with one client each, 10 operations per second for 10 s, no latency, no faults, and seed 0.
     pub fn new(workload: impl Workload + 'static) -> Test {
-        Builder::with_load(Load::of(workload)).node_count(NODE_COUNT)
+        Builder::with_load(Load::of(workload)).node_count(DEFAULT_NODE_COUNT)
     }
 
-    /// Runs this program as the nodes, one process each, in real time.
+    /// Runs each node as a separate process of `program`, in real time.
     ///
     /// ```no_run
     /// let test = eddy_bench::Test::new(eddy_bench::workload::Broadcast);
@@ -46,7 +46,7 @@ impl Test {
         self.map_load(|load| load.option(name, value))
     }
 
-    /// Sets the operations per second, over all clients.
+    /// Sets the number of operations per second, across all clients.
     pub fn rate(self, rate: f64) -> Test {
         self.map_load(|load| load.rate(rate))
     }
@@ -61,8 +61,8 @@ impl Test {
         self.map_load(|load| load.concurrency(concurrency))
     }
 
-    /// Performs the run and checks it. The standard error of processes is kept until the run ends. If the run aborts,
-    /// the failure includes the last lines of that output.
+    /// Executes the run and checks it. If the nodes are processes, their stderr is kept until the run ends. If the run
+    /// aborts, the failure includes the last lines of that output.
     ///
     /// # Errors
     ///
@@ -74,30 +74,30 @@ impl Test {
         self.validate(&load)?;
         let Some((program, arguments)) = self.program.take() else {
             ensure!(
-                self.factory.is_some(),
+                self.node_factory.is_some(),
                 "a test needs nodes: call command or simulated"
             );
             return Ok(self.simulate(load));
         };
         ensure!(
-            self.scripts.is_empty() && self.outages.is_empty(),
+            self.fault_scripts.is_empty() && self.outages.is_empty(),
             "scripts and outages need virtual time: call simulated instead of command"
         );
         let command = Command::new(&program, arguments)?;
-        let scratch = scratch_directory()?;
-        let logs = scratch.path().join("node-logs");
-        let mut host =
-            ProcessHost::new(command, &self.names(), &logs)?.watch_states(self.watches_states);
+        let scratch_dir = scratch_directory()?;
+        let log_dir = scratch_dir.path().join("node-logs");
+        let mut host = ProcessHost::new(command, &self.node_names(), &log_dir)?
+            .watch_states(self.watches_states);
         Ok(self.run_on(&mut host, load))
     }
 
-    /// Returns the workload with its settings.
+    /// Returns the workload and its resolved settings.
     #[doc(hidden)]
     pub fn setting(&self) -> (AnyWorkload, Settings) {
         (self.load.workload.clone(), self.settings(&self.load))
     }
 
-    /// Performs the run for display, recording all messages and the states that nodes report.
+    /// Executes the run and records all messages and node states, so that the run can be visualized.
     ///
     /// # Errors
     ///
@@ -111,9 +111,9 @@ impl Test {
         self.record_all_messages().watch_states().run()
     }
 
-    fn map_load(self, change: impl FnOnce(Load) -> Load) -> Test {
+    fn map_load(self, update: impl FnOnce(Load) -> Load) -> Test {
         Test {
-            load: change(self.load),
+            load: update(self.load),
             ..self
         }
     }
@@ -124,20 +124,20 @@ mod tests {
     use super::*;
     use crate::workload::{Echo, LinKv};
 
-    fn problem(test: Test) -> String {
+    fn error_message(test: Test) -> String {
         format!("{:#}", test.run().err().expect("the test cannot run"))
     }
 
     #[test]
-    fn test_that_cannot_run_returns_the_reason() {
-        assert!(problem(Test::new(Echo)).contains("call command or simulated"));
-        let missing = Test::new(Echo).command("./no-such-program", [""; 0]);
-        assert!(problem(missing).contains("no-such-program"));
+    fn invalid_test_returns_a_descriptive_error() {
+        assert!(error_message(Test::new(Echo)).contains("call command or simulated"));
+        let missing_program = Test::new(Echo).command("./no-such-program", [""; 0]);
+        assert!(error_message(missing_program).contains("no-such-program"));
         let one_client = Test::new(LinKv).command("./node", [""; 0]).concurrency(1);
-        assert!(problem(one_client).contains("concurrency"));
-        let scripted = Test::new(Echo)
+        assert!(error_message(one_client).contains("concurrency"));
+        let with_script = Test::new(Echo)
             .command("./node", [""; 0])
             .script(|_| async {});
-        assert!(problem(scripted).contains("need virtual time"));
+        assert!(error_message(with_script).contains("need virtual time"));
     }
 }

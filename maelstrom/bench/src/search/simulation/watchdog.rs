@@ -3,7 +3,8 @@
 //! The simulated host detects a node that spins or never yields. The watchdog catches other hangs, such as a scenario
 //! that waits for an event that never happens.
 //!
-//! The watchdog counts checks instead of reading a clock, so that a suspended process is not mistaken for a hung one.
+//! The watchdog counts its periodic checks instead of reading a clock, so that a suspended process is not mistaken for
+//! a hung one.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -13,8 +14,8 @@ use std::time::Duration;
 /// The interval between checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The number of checks after which a seed is considered stuck. This amounts to ten minutes, and a seed normally takes
-/// seconds.
+/// The number of checks after which a seed is considered stuck. This amounts to ten minutes, whereas a seed normally
+/// takes a few seconds.
 const MAX_CHECKS: u32 = 120;
 
 /// Tracks the running seeds of a scenario, with the number of checks since each seed started.
@@ -23,33 +24,33 @@ pub(super) struct Watchdog(Mutex<BTreeMap<u64, u32>>);
 
 impl Watchdog {
     /// Starts watching a seed.
-    pub(super) fn begin(&self, seed: u64) {
+    pub(super) fn add_seed(&self, seed: u64) {
         self.running_seeds().insert(seed, 0);
     }
 
     /// Stops watching a seed that finished or panicked.
-    pub(super) fn end(&self, seed: u64) {
+    pub(super) fn remove_seed(&self, seed: u64) {
         self.running_seeds().remove(&seed);
     }
 
-    /// Waits until a seed is stuck and returns it. Returns `None` once the sender of `done` is dropped.
-    pub(super) fn watch(&self, done: Receiver<()>) -> Option<u64> {
-        while done.recv_timeout(CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-            if let Some(seed) = self.check() {
+    /// Waits until a seed is stuck and returns it. Returns `None` once the sender of `done_receiver` is dropped.
+    pub(super) fn wait_for_stuck_seed(&self, done_receiver: Receiver<()>) -> Option<u64> {
+        while done_receiver.recv_timeout(CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            if let Some(seed) = self.tick() {
                 return Some(seed);
             }
         }
         None
     }
 
-    /// Counts a check. Returns a seed that has run for too long.
-    fn check(&self) -> Option<u64> {
+    /// Increments the check count of every running seed. Returns a seed that has exceeded the limit, if any.
+    fn tick(&self) -> Option<u64> {
         let mut running_seeds = self.running_seeds();
         running_seeds.values_mut().for_each(|checks| *checks += 1);
-        let stuck = running_seeds
+        let stuck_entry = running_seeds
             .iter()
             .find(|(_, checks)| **checks > MAX_CHECKS);
-        stuck.map(|(seed, _)| *seed)
+        stuck_entry.map(|(seed, _)| *seed)
     }
 
     fn running_seeds(&self) -> MutexGuard<'_, BTreeMap<u64, u32>> {
@@ -62,15 +63,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seed_is_stuck_when_it_has_run_for_too_long() {
+    fn seed_is_stuck_after_max_checks() {
         let watchdog = Watchdog::default();
-        watchdog.begin(7);
+        watchdog.add_seed(7);
         for _ in 0..MAX_CHECKS {
-            assert_eq!(watchdog.check(), None);
+            assert_eq!(watchdog.tick(), None);
         }
-        watchdog.begin(8);
-        assert_eq!(watchdog.check(), Some(7));
-        watchdog.end(7);
-        assert_eq!(watchdog.check(), None);
+        watchdog.add_seed(8);
+        assert_eq!(watchdog.tick(), Some(7));
+        watchdog.remove_seed(7);
+        assert_eq!(watchdog.tick(), None);
     }
 }

@@ -1,13 +1,13 @@
 //! Shrinks a failing schedule, and describes the result step by step.
 
-use super::step::{Packet, Step, to_text};
+use super::step::{PacketId, Step, to_text};
 use super::trace::{Strategy, Trace};
 use super::{CheckResult, Order, Scope};
 use crate::edn::json_text;
 use crate::history::{Kind, Operation, Process};
 use crate::panics::quietly;
 use crate::service;
-use crate::simulation::delta_debug::{Tested, delta_debug};
+use crate::simulation::delta_debug::{TestOutcome, delta_debug};
 use crate::simulation::scenario::Scenario;
 use crate::text::shortened;
 use serde_json::Value as Json;
@@ -20,14 +20,14 @@ const ROUNDS_MAX: usize = 4;
 /// The maximum number of characters that are shown per message.
 const EXCERPT_CHARS: usize = 91;
 
-/// A schedule that fails.
+/// The report on a failing schedule.
 pub(in crate::search::simulation) struct Failure {
     /// The command that replays the schedule.
-    pub(in crate::search::simulation) replay: String,
+    pub(in crate::search::simulation) replay_command: String,
     /// A description of each step.
     pub(in crate::search::simulation) steps: Vec<String>,
-    /// The path of the run's page, if it was written.
-    pub(in crate::search::simulation) page: Option<String>,
+    /// A message on how to view the run's report, or on why the run could not be stored.
+    pub(in crate::search::simulation) report_hint: Option<String>,
 }
 
 /// A schedule for which the scenario panicked.
@@ -36,60 +36,74 @@ struct FailedAttempt {
     steps: Vec<Step>,
 }
 
-/// Shrinks a failing schedule, replays the result to write its page, and describes it.
-pub(super) fn smallest(
+/// Shrinks a failing schedule, replays and stores the result, and returns a report on it.
+pub(super) fn shrink_and_report(
     scope: &Scope,
     steps: Vec<Step>,
     reporter: &Scenario,
     scenario: &impl Fn(&Order),
 ) -> Failure {
-    let mut best = shorten(scope, steps, scenario);
-    let order = Order::new(scope, Strategy::only(best.clone()), None);
-    attempt(&order, scenario);
+    let mut best_steps = shrink_schedule(scope, steps, scenario);
+    let order = Order::new(scope, Strategy::fixed(best_steps.clone()), None);
+    try_schedule(&order, scenario);
     if let Some(trace) = order.0.trace.take() {
-        best = causally_grouped(&trace.executed);
+        best_steps = causally_grouped(&trace.executed_steps);
     }
-    let replay = reporter.replay_of(&format!("EDDY_SCHEDULE={}", to_text(&best)));
-    let order = Order::new(scope, Strategy::only(best), Some(replay.clone()));
-    attempt(&order, scenario);
+    let replay_command =
+        reporter.replay_command_with_env(&format!("EDDY_SCHEDULE={}", to_text(&best_steps)));
+    let order = Order::new(
+        scope,
+        Strategy::fixed(best_steps),
+        Some(replay_command.clone()),
+    );
+    try_schedule(&order, scenario);
     let trace = order.0.trace.take().unwrap_or_default();
     Failure {
-        replay,
+        replay_command,
         steps: Failure::describe(&trace),
-        page: order.0.page.take(),
+        report_hint: order.0.report_hint.take(),
     }
 }
 
 /// Removes steps as long as the run still fails in the same way.
-pub(super) fn shorten(scope: &Scope, steps: Vec<Step>, scenario: &impl Fn(&Order)) -> Vec<Step> {
-    let run_schedule = |steps| attempt(&Order::new(scope, Strategy::only(steps), None), scenario);
-    let Some(original) = run_schedule(steps.clone()) else {
+pub(super) fn shrink_schedule(
+    scope: &Scope,
+    steps: Vec<Step>,
+    scenario: &impl Fn(&Order),
+) -> Vec<Step> {
+    let run_schedule =
+        |steps| try_schedule(&Order::new(scope, Strategy::fixed(steps), None), scenario);
+    let Some(original_attempt) = run_schedule(steps.clone()) else {
         return steps;
     };
     // Reverse the list so that delta debugging removes the last steps first. Steps after the failure are the most
     // likely to be unnecessary.
-    let reversed = |steps: Vec<Step>| -> Vec<Step> { steps.into_iter().rev().collect() };
-    let test = |steps| match run_schedule(reversed(steps)) {
-        Some(failed) if failed.check_result.fails_like(&original.check_result) => {
-            Tested::Fails(reversed(failed.steps))
+    let reverse_steps = |steps: Vec<Step>| -> Vec<Step> { steps.into_iter().rev().collect() };
+    let try_steps = |steps| match run_schedule(reverse_steps(steps)) {
+        Some(failed_attempt)
+            if failed_attempt
+                .check_result
+                .fails_like(&original_attempt.check_result) =>
+        {
+            TestOutcome::Fails(reverse_steps(failed_attempt.steps))
         }
-        _ => Tested::Passes,
+        _ => TestOutcome::Passes,
     };
-    let mut best = reversed(original.steps.clone());
+    let mut best_steps = reverse_steps(original_attempt.steps.clone());
     for _ in 0..ROUNDS_MAX {
-        let previous_length = best.len();
-        best = delta_debug(best, test);
-        if best.len() == previous_length {
+        let previous_length = best_steps.len();
+        best_steps = delta_debug(best_steps, try_steps);
+        if best_steps.len() == previous_length {
             break;
         }
     }
-    reversed(best)
+    reverse_steps(best_steps)
 }
 
-/// Runs a schedule. Returns the failure, if there is one.
-fn attempt(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttempt> {
+/// Runs the scenario with one schedule. Returns the failure if the scenario panics.
+fn try_schedule(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttempt> {
     let outcome = quietly(|| scenario(order));
-    crate::simulation::tally::take();
+    crate::simulation::tally::take_totals();
     let steps = order.0.trace.borrow().as_ref().map(Trace::steps)?;
     let check_result = order.0.check_result.take()?;
     outcome.err().map(|_| FailedAttempt {
@@ -102,15 +116,17 @@ impl Failure {
     /// Describes a schedule with one line per step. A request and its reply share a line if they are consecutive.
     pub(super) fn describe(trace: &Trace) -> Vec<String> {
         let mut lines: Vec<String> = Vec::new();
-        for (at, (executed, content)) in trace.executed.iter().zip(&trace.contents).enumerate() {
-            let previous = at
+        for (index, (executed_step, content)) in
+            trace.executed_steps.iter().zip(&trace.contents).enumerate()
+        {
+            let previous_step = index
                 .checked_sub(1)
-                .map(|previous| trace.executed[previous].effect.step);
-            let operations = trace.operations.get(at).map_or(&[][..], Vec::as_slice);
+                .map(|previous_index| trace.executed_steps[previous_index].effect.step);
+            let operations = trace.operations.get(index).map_or(&[][..], Vec::as_slice);
             let operations = describe_operations(operations, trace);
-            match (previous, executed.effect.step, lines.last_mut()) {
+            match (previous_step, executed_step.effect.step, lines.last_mut()) {
                 (Some(Step::Deliver(request)), Step::Deliver(reply), Some(line))
-                    if executed.enabled_by == at.checked_sub(1)
+                    if executed_step.enabled_by == index.checked_sub(1)
                         && (request.src, request.dest) == (reply.dest, reply.src) =>
                 {
                     *line += &format!(" → {}{operations}", describe_body(content));
@@ -123,34 +139,37 @@ impl Failure {
 }
 
 fn describe_step(step: Step, content: &str, nodes: usize) -> String {
-    let name = |endpoint: usize| match endpoint.checked_sub(nodes) {
+    let endpoint_name = |endpoint: usize| match endpoint.checked_sub(nodes) {
         None => format!("n{endpoint}"),
         Some(service) => service::NAMES[service.min(service::NAMES.len() - 1)].to_owned(),
     };
-    let message = |packet: Packet| {
-        let (src, dest) = (name(packet.src), name(packet.dest));
+    let describe_message = |packet: PacketId| {
+        let (src, dest) = (endpoint_name(packet.src), endpoint_name(packet.dest));
         format!("{src} → {dest}: {}", describe_body(content))
     };
     match step {
-        Step::Begin(thread) => format!("client {thread} → {}:", name(thread % nodes)),
-        Step::Deliver(packet) => message(packet),
-        Step::Copy(packet) => format!("{} (which arrives again later)", message(packet)),
-        Step::Drop(packet) => format!("{} is lost", message(packet)),
-        Step::Timeout(node) => format!("{}: time passes until it sends something", name(node)),
-        Step::Crash(node) => format!("{} is killed and starts again", name(node)),
+        Step::Invoke(thread) => format!("client {thread} → {}:", endpoint_name(thread % nodes)),
+        Step::Deliver(packet) => describe_message(packet),
+        Step::Copy(packet) => format!("{} (which arrives again later)", describe_message(packet)),
+        Step::Drop(packet) => format!("{} is lost", describe_message(packet)),
+        Step::Timeout(node) => format!(
+            "{}: time passes until it sends something",
+            endpoint_name(node)
+        ),
+        Step::Crash(node) => format!("{} is killed and starts again", endpoint_name(node)),
     }
 }
 
-/// Describes the operations that began and ended in a step.
+/// Describes the operations that were invoked or completed in a step.
 fn describe_operations(operations: &[Operation], trace: &Trace) -> String {
-    let thread = |operation: &Operation| match operation.process {
+    let thread_of = |operation: &Operation| match operation.process {
         Process::Client(process) => process as usize % trace.threads.max(1),
         Process::Nemesis => 0,
     };
     let mut text = String::new();
     for operation in operations {
         let Operation { f, value, .. } = operation;
-        text += &match (operation.kind, thread(operation)) {
+        text += &match (operation.kind, thread_of(operation)) {
             (Kind::Invoke, _) => format!(" {f} {value}"),
             (Kind::Ok, client) => format!("; client {client}: ok {value}"),
             (Kind::Fail, client) => format!("; client {client}: refused"),
@@ -172,9 +191,10 @@ fn describe_body(content: &str) -> String {
                 .unwrap_or("?")
                 .to_owned();
             body.retain(|name, _| name != "msg_id" && name != "in_reply_to");
-            match body.is_empty() {
-                true => kind,
-                false => format!("{kind} {}", json_text(&Json::Object(body))),
+            if body.is_empty() {
+                kind
+            } else {
+                format!("{kind} {}", json_text(&Json::Object(body)))
             }
         }
         Err(_) => body.to_owned(),

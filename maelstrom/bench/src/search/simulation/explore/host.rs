@@ -1,4 +1,4 @@
-//! The host that runs a schedule. Whenever all nodes are idle, it chooses the next step.
+//! The host that executes a schedule. Whenever all nodes are idle, the host chooses the next step.
 //!
 //! To the runner, this is an ordinary host. A step includes its immediate consequences: the node runs until it is idle,
 //! and clients receive their replies. Messages between servers stay in flight until a step delivers them.
@@ -8,43 +8,44 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 
 use super::clocks::Clocks;
-use super::ledger::Ledger;
+use super::ledger::StepTracker;
 use super::step::{Effect, Step};
-use super::trace::{Continuation, End, Strategy, Trace};
+use super::trace::{Continuation, EndReason, Strategy, Trace};
 use crate::host::{Event, Host};
 use crate::net::InFlight;
 use crate::simulation::script::Script;
 
-/// The duration of a step on the clients' clock, which gives the events of the history distinct times.
-const STEP: Duration = Duration::from_millis(1);
+/// The time that one step takes on the clients' clock. It gives the entries of the history distinct timestamps.
+const STEP_DURATION: Duration = Duration::from_millis(1);
 
 /// The maximum time that passes at a node in one step. A node that sends nothing for this long is assumed to be waiting
 /// for messages.
 const TIMEOUT_MAX: Duration = Duration::from_secs(10);
 
-/// The maximum time that nodes run freely without an event. After that, the run is considered stuck.
+/// The maximum time that nodes may run freely (without a schedule) and produce no event. After this time, the run is
+/// considered stuck.
 const FREE_RUN_MAX: Duration = Duration::from_secs(3600);
 
 /// The maximum number of steps in a schedule.
 const STEPS_MAX: usize = 400;
 
-/// The nodes of a run, and its schedule.
+/// A host whose nodes run according to a schedule.
 pub(super) struct ScheduledHost {
     clocks: Clocks,
     now: Duration,
     /// How long the nodes run freely before the first step.
     warm_up: Duration,
     steps_begin_at: Option<Duration>,
-    is_warm: bool,
+    is_warmed_up: bool,
     /// Whether the nodes run freely after the last step.
     runs_after_last_step: bool,
     strategy: Strategy,
     next_prefix_index: usize,
     /// The sleep set: steps that need not be taken now, because another schedule covers them.
-    asleep: Vec<Effect>,
-    ledger: Ledger,
+    sleep_set: Vec<Effect>,
+    tracker: StepTracker,
     /// How the schedule ended, or `None` while it is running.
-    end: Option<End>,
+    end: Option<EndReason>,
 }
 
 impl ScheduledHost {
@@ -55,40 +56,40 @@ impl ScheduledHost {
         mut strategy: Strategy,
         (warm_up, runs_after_last_step): (Duration, bool),
     ) -> ScheduledHost {
-        script.control();
+        script.enable_manual_release();
         in_flight.hold_new(true);
         if let Continuation::Sample(sampler) = &mut strategy.continuation {
-            sampler.begin(node_count);
+            sampler.set_node_count(node_count);
         }
-        let mut ledger = Ledger::new(node_count, script, in_flight);
+        let mut tracker = StepTracker::new(node_count, script, in_flight);
         if strategy.prefix.is_empty() {
-            ledger.trace.asleep.push(strategy.asleep());
+            tracker.trace.sleep_sets.push(strategy.sleep_set());
         }
         ScheduledHost {
             clocks,
             now: Duration::ZERO,
             warm_up,
             steps_begin_at: None,
-            is_warm: false,
+            is_warmed_up: false,
             runs_after_last_step,
-            asleep: strategy.asleep(),
+            sleep_set: strategy.sleep_set(),
             strategy,
             next_prefix_index: 0,
-            ledger,
+            tracker,
             end: None,
         }
     }
 
     pub(super) fn into_trace(self) -> Trace {
-        let mut trace = self.ledger.into_trace();
+        let mut trace = self.tracker.into_trace();
         trace.end = self.end;
         trace
     }
 
-    /// Lets the nodes run freely. Messages arrive in the order in which they were sent, and time passes if none are in
-    /// flight.
+    /// Lets the nodes run freely, without a schedule. Messages arrive in the order in which they were sent, and time
+    /// advances only when no message is in flight.
     fn run_freely(&mut self, until: Option<Duration>) -> Result<Event> {
-        if self.ledger.in_flight.deliver_first() {
+        if self.tracker.in_flight.deliver_first() {
             return Ok(Event::TimeReached);
         }
         let limit = until.map_or(FREE_RUN_MAX, |until| until.saturating_sub(self.now));
@@ -103,62 +104,76 @@ impl ScheduledHost {
     /// Returns whether the nodes are still running freely before the first step. The warm-up ends when its time has
     /// elapsed and no message is in flight.
     fn is_warming_up(&mut self) -> bool {
-        if !self.is_warm && self.ledger.script.has_begun() {
-            let begin = *self.steps_begin_at.get_or_insert(self.now + self.warm_up);
-            let is_quiet = self.warm_up.is_zero() || self.ledger.in_flight.is_empty();
-            self.is_warm = self.now >= begin && is_quiet;
+        if !self.is_warmed_up && self.tracker.script.has_started() {
+            let warm_up_end = *self.steps_begin_at.get_or_insert(self.now + self.warm_up);
+            let is_quiet = self.warm_up.is_zero() || self.tracker.in_flight.is_empty();
+            self.is_warmed_up = self.now >= warm_up_end && is_quiet;
         }
-        !self.is_warm
+        !self.is_warmed_up
     }
 
-    /// Records the effect of the last step, now that all nodes are idle.
+    /// Records the effect of the last step and updates the sleep set. All nodes must be idle.
     fn close_step(&mut self) {
-        let Some(effect) = self.ledger.close_step() else {
+        let Some(effect) = self.tracker.close_step() else {
             return;
         };
-        if self.ledger.trace.executed.len() >= self.strategy.prefix.len() {
-            self.asleep.retain(|asleep| !asleep.depends_on(&effect));
-            self.ledger.trace.asleep.push(self.asleep.clone());
+        if self.tracker.trace.executed_steps.len() >= self.strategy.prefix.len() {
+            self.sleep_set
+                .retain(|sleeping_effect| !sleeping_effect.depends_on(&effect));
+            self.tracker.trace.sleep_sets.push(self.sleep_set.clone());
         }
     }
 
     /// Returns the next step, or the reason why the schedule ends.
-    fn choose(&mut self) -> Result<Step, End> {
+    fn choose_step(&mut self) -> Result<Step, EndReason> {
         while let Some(&step) = self.strategy.prefix.get(self.next_prefix_index) {
             self.next_prefix_index += 1;
-            if self.ledger.is_possible(step) {
+            if self.tracker.is_enabled(step) {
                 return Ok(step);
             }
             if !matches!(self.strategy.continuation, Continuation::Stop) {
-                return Err(End::Diverged(step));
+                return Err(EndReason::Diverged(step));
             }
         }
-        if self.ledger.trace.executed.len() >= STEPS_MAX {
-            return Err(End::TooLong);
+        if self.tracker.trace.executed_steps.len() >= STEPS_MAX {
+            return Err(EndReason::TooLong);
         }
-        let possible = self.ledger.possible();
-        let steps = possible.iter().map(|(step, _)| *step);
-        self.ledger.trace.possible.push(steps.clone().collect());
+        let enabled_steps = self.tracker.enabled_steps();
+        let steps = enabled_steps.iter().map(|(step, _)| *step);
+        self.tracker
+            .trace
+            .enabled_steps
+            .push(steps.clone().collect());
         match &mut self.strategy.continuation {
-            _ if possible.is_empty() => Err(End::Complete),
-            Continuation::Stop => Err(End::Complete),
+            _ if enabled_steps.is_empty() => Err(EndReason::Complete),
+            Continuation::Stop => Err(EndReason::Complete),
             Continuation::Search { .. } => {
-                let is_awake = |step: &Step| !self.asleep.iter().any(|asleep| asleep.step == *step);
-                steps.clone().find(is_awake).ok_or(End::Asleep)
+                let is_outside_sleep_set =
+                    |step: &Step| !self.sleep_set.iter().any(|effect| effect.step == *step);
+                steps
+                    .clone()
+                    .find(is_outside_sleep_set)
+                    .ok_or(EndReason::SleepSetBlocked)
             }
-            Continuation::Sample(sampler) => Ok(sampler.sample(&possible)),
+            Continuation::Sample(sampler) => Ok(sampler.sample(&enabled_steps)),
         }
     }
 
-    /// Starts a step. The runner and the nodes carry out its consequences.
-    fn take(&mut self, step: Step) -> Result<Event> {
-        let number = self.ledger.open_step(step, self.clocks.is_shared());
-        self.now += STEP;
-        match (step, number) {
-            (Step::Begin(thread), _) => self.ledger.script.release(thread),
-            (Step::Deliver(_), Some(number)) => drop(self.ledger.in_flight.deliver(number)),
-            (Step::Copy(_), Some(number)) => drop(self.ledger.in_flight.deliver_copy(number)),
-            (Step::Drop(_), Some(number)) => drop(self.ledger.in_flight.drop_message(number)),
+    /// Starts a step. The runner and the nodes then carry out the rest of it.
+    fn start_step(&mut self, step: Step) -> Result<Event> {
+        let message_number = self.tracker.open_step(step, self.clocks.is_shared());
+        self.now += STEP_DURATION;
+        match (step, message_number) {
+            (Step::Invoke(thread), _) => self.tracker.script.release_thread(thread),
+            (Step::Deliver(_), Some(message_number)) => {
+                drop(self.tracker.in_flight.deliver(message_number))
+            }
+            (Step::Copy(_), Some(message_number)) => {
+                drop(self.tracker.in_flight.deliver_copy(message_number))
+            }
+            (Step::Drop(_), Some(message_number)) => {
+                drop(self.tracker.in_flight.drop_message(message_number))
+            }
             (Step::Crash(node), _) => return Ok(Event::Crash { node }),
             (Step::Timeout(clock), _) => {
                 let (elapsed, event) = self.clocks.advance(clock, TIMEOUT_MAX)?;
@@ -169,7 +184,7 @@ impl ScheduledHost {
                 }
                 return match event {
                     None if matches!(self.strategy.continuation, Continuation::Search { .. }) => {
-                        self.give_up(End::Silent)
+                        self.abort_run(EndReason::NoOpTimeout)
                     }
                     event => Ok(event.unwrap_or(Event::TimeReached)),
                 };
@@ -182,7 +197,7 @@ impl ScheduledHost {
     }
 
     /// Aborts a run whose verdict is not needed.
-    fn give_up(&mut self, end: End) -> Result<Event> {
+    fn abort_run(&mut self, end: EndReason) -> Result<Event> {
         self.end = Some(end);
         bail!("the rest of this schedule is not needed")
     }
@@ -194,17 +209,17 @@ impl Host for ScheduledHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        let (host, node) = self.clocks.host(node);
+        let (host, node) = self.clocks.host_for_node(node);
         host.start(node)
     }
 
     fn deliver(&mut self, node: usize, line: Vec<u8>) {
-        let (host, node) = self.clocks.host(node);
+        let (host, node) = self.clocks.host_for_node(node);
         host.deliver(node, line);
     }
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
-        if let Some(event) = self.clocks.settle()? {
+        if let Some(event) = self.clocks.run_until_idle()? {
             return Ok(event);
         }
         if self.is_warming_up() {
@@ -213,41 +228,41 @@ impl Host for ScheduledHost {
         }
         if self.end.is_none() {
             self.close_step();
-            match self.choose() {
-                Ok(step) => return self.take(step),
-                Err(End::Complete) => {
-                    self.end = Some(End::Complete);
-                    self.ledger.script.end();
+            match self.choose_step() {
+                Ok(step) => return self.start_step(step),
+                Err(EndReason::Complete) => {
+                    self.end = Some(EndReason::Complete);
+                    self.tracker.script.finish();
                     return Ok(Event::TimeReached);
                 }
-                Err(end) => return self.give_up(end),
+                Err(end) => return self.abort_run(end),
             }
         }
         if self.runs_after_last_step {
             return self.run_freely(until);
         }
-        // Operations that are still open time out.
+        // Let the outstanding operations time out.
         self.now = until.unwrap_or(self.now).max(self.now);
         Ok(Event::TimeReached)
     }
 
     fn kill(&mut self, node: usize) -> Result<()> {
-        let (host, node) = self.clocks.host(node);
+        let (host, node) = self.clocks.host_for_node(node);
         host.kill(node)
     }
 
     fn pause(&mut self, node: usize) -> Result<()> {
-        let (host, node) = self.clocks.host(node);
+        let (host, node) = self.clocks.host_for_node(node);
         host.pause(node)
     }
 
     fn resume(&mut self, node: usize) -> Result<()> {
-        let (host, node) = self.clocks.host(node);
+        let (host, node) = self.clocks.host_for_node(node);
         host.resume(node)
     }
 
     fn set_clock_offset(&mut self, node: usize, offset_ms: i64) {
-        let (host, node) = self.clocks.host(node);
+        let (host, node) = self.clocks.host_for_node(node);
         host.set_clock_offset(node, offset_ms);
     }
 }

@@ -1,4 +1,4 @@
-//! Tracks a running schedule: the effect of each step, and the steps that are possible next.
+//! Tracks the progress of a schedule: the effect of each step so far, and the steps that are enabled next.
 
 use std::collections::BTreeMap;
 
@@ -6,60 +6,60 @@ use glomers::stable_hash_with;
 
 use super::races::ExecutedStep;
 use super::sampler::EnabledStep;
-use super::step::{Effect, Packet, Place, Step};
+use super::step::{Effect, Location, PacketId, Step};
 use super::trace::Trace;
 use crate::history::Process;
 use crate::net::{InFlight, Message};
 use crate::simulation::script::{Script, is_completion};
 
-/// The record of a schedule.
-pub(super) struct Ledger {
+/// The state of a schedule while it runs.
+pub(super) struct StepTracker {
     pub(super) script: Script,
     pub(super) in_flight: InFlight,
     /// The messages in flight, by their sequence number in the network.
-    pending: BTreeMap<u64, Pending>,
-    next_number: u64,
+    pending_messages: BTreeMap<u64, PendingMessage>,
+    next_message_number: u64,
     /// The number of messages sent so far, by sender and receiver.
-    sent: BTreeMap<(usize, usize), usize>,
-    /// For each client thread, the step in which its last operation ended.
-    freed_by: BTreeMap<usize, usize>,
-    /// For each `Place`, such as a node, a hash of all events there so far.
-    local_states: BTreeMap<Place, u64>,
-    /// A hash of the operations that have ended.
-    ended: u64,
+    sent_counts: BTreeMap<(usize, usize), usize>,
+    /// For each client thread, the index of the step in which its last operation completed.
+    last_completion_steps: BTreeMap<usize, usize>,
+    /// For each location, such as a node, a hash of all events that have happened there.
+    local_states: BTreeMap<Location, u64>,
+    /// A hash of the operations that have completed.
+    completions_hash: u64,
     is_step_open: bool,
     pub(super) trace: Trace,
 }
 
-struct Pending {
-    packet: Packet,
+struct PendingMessage {
+    packet: PacketId,
     message: Message,
-    sent_by: Option<usize>,
+    sending_step: Option<usize>,
 }
 
-impl Ledger {
-    pub(super) fn new(nodes: usize, script: Script, in_flight: InFlight) -> Ledger {
+impl StepTracker {
+    pub(super) fn new(nodes: usize, script: Script, in_flight: InFlight) -> StepTracker {
         let trace = Trace {
             nodes,
-            threads: script.threads(),
+            threads: script.thread_count(),
             ..Trace::default()
         };
-        Ledger {
+        StepTracker {
             script,
             in_flight,
-            pending: BTreeMap::new(),
-            next_number: 0,
-            sent: BTreeMap::new(),
-            freed_by: BTreeMap::new(),
+            pending_messages: BTreeMap::new(),
+            next_message_number: 0,
+            sent_counts: BTreeMap::new(),
+            last_completion_steps: BTreeMap::new(),
             local_states: BTreeMap::new(),
-            ended: 0,
+            completions_hash: 0,
             is_step_open: false,
             trace,
         }
     }
 
     pub(super) fn into_trace(mut self) -> Trace {
-        let global_state = self.local_state(Place::Everywhere);
+        let global_state = self.local_state(Location::Everywhere);
         self.trace.states.push(global_state);
         self.trace.fingerprint =
             stable_hash_with(self.trace.fingerprint, &global_state.to_le_bytes());
@@ -69,114 +69,124 @@ impl Ledger {
 
     /// Records and returns the effect of the last step. Call this once all nodes are idle.
     pub(super) fn close_step(&mut self) -> Option<Effect> {
-        let last = self.trace.executed.len().checked_sub(1);
-        for (number, message) in self.in_flight.list_from(self.next_number) {
-            self.next_number = number + 1;
+        let last_step = self.trace.executed_steps.len().checked_sub(1);
+        for (number, message) in self.in_flight.list_from(self.next_message_number) {
+            self.next_message_number = number + 1;
             let (src, dest) = (message.src.index(), message.dest.index());
-            let nth = self.sent.entry((src, dest)).or_default();
-            let packet = Packet {
+            let nth = self.sent_counts.entry((src, dest)).or_default();
+            let packet = PacketId {
                 src,
                 dest,
                 nth: *nth,
             };
             *nth += 1;
-            let pending = Pending {
+            let message_entry = PendingMessage {
                 packet,
                 message,
-                sent_by: last,
+                sending_step: last_step,
             };
-            self.pending.insert(number, pending);
+            self.pending_messages.insert(number, message_entry);
         }
-        let last = last.filter(|_| std::mem::take(&mut self.is_step_open))?;
+        let last_step = last_step.filter(|_| std::mem::take(&mut self.is_step_open))?;
         let operations = self.script.take_new_entries();
         for operation in &operations {
             let Process::Client(process) = operation.process else {
                 continue;
             };
-            let thread = process as usize % self.script.threads();
+            let thread = process as usize % self.script.thread_count();
             if is_completion(operation) {
-                self.trace.executed[last].effect.completes = true;
-                self.freed_by.insert(thread, last);
-                // Adding the hashes makes the result independent of the order in which operations ended.
-                self.ended = self
-                    .ended
+                self.trace.executed_steps[last_step]
+                    .effect
+                    .completes_operation = true;
+                self.last_completion_steps.insert(thread, last_step);
+                // Sum the hashes, so that the result does not depend on the order in which operations completed.
+                self.completions_hash = self
+                    .completions_hash
                     .wrapping_add(stable_hash_with(thread as u64, b"ended"));
             } else {
-                let before = stable_hash_with(thread as u64, &self.ended.to_le_bytes());
-                self.trace.fingerprint = self.trace.fingerprint.wrapping_add(before);
+                let invocation_hash =
+                    stable_hash_with(thread as u64, &self.completions_hash.to_le_bytes());
+                self.trace.fingerprint = self.trace.fingerprint.wrapping_add(invocation_hash);
             }
         }
         self.trace.operations.push(operations);
-        Some(self.trace.executed[last].effect)
+        Some(self.trace.executed_steps[last_step].effect)
     }
 
-    /// Returns the enabled deliveries and invocations, each with the step that enabled it. Unlike faults, these steps
-    /// must happen eventually.
-    pub(super) fn possible(&self) -> Vec<EnabledStep> {
-        let deliveries = self.pending.values();
-        let deliveries = deliveries.map(|entry| (Step::Deliver(entry.packet), entry.sent_by));
-        let invocations = self.script.ready().into_iter();
-        let invocations =
-            invocations.map(|thread| (Step::Begin(thread), self.freed_by.get(&thread).copied()));
+    /// Returns the enabled deliveries and invocations, each with the index of the step that enabled it. Unlike faults,
+    /// these steps must happen eventually.
+    pub(super) fn enabled_steps(&self) -> Vec<EnabledStep> {
+        let deliveries = self.pending_messages.values();
+        let deliveries = deliveries.map(|entry| (Step::Deliver(entry.packet), entry.sending_step));
+        let invocations = self.script.ready_threads().into_iter();
+        let invocations = invocations.map(|thread| {
+            (
+                Step::Invoke(thread),
+                self.last_completion_steps.get(&thread).copied(),
+            )
+        });
         deliveries.chain(invocations).collect()
     }
 
-    pub(super) fn is_possible(&self, step: Step) -> bool {
+    pub(super) fn is_enabled(&self, step: Step) -> bool {
         match step {
-            Step::Begin(thread) => self.script.ready().contains(&thread),
-            Step::Deliver(packet) | Step::Copy(packet) | Step::Drop(packet) => {
-                self.pending.values().any(|entry| entry.packet == packet)
-            }
+            Step::Invoke(thread) => self.script.ready_threads().contains(&thread),
+            Step::Deliver(packet) | Step::Copy(packet) | Step::Drop(packet) => self
+                .pending_messages
+                .values()
+                .any(|entry| entry.packet == packet),
             Step::Timeout(node) | Step::Crash(node) => node < self.trace.nodes,
         }
     }
 
-    /// Records a step and its content before the step runs. Returns the sequence number of its message, if it has one.
+    /// Records a step and its content before the step runs. If the step acts on a message, returns that message's
+    /// sequence number.
     pub(super) fn open_step(&mut self, step: Step, has_shared_clock: bool) -> Option<u64> {
         let nodes = self.trace.nodes;
-        let place = step.place(nodes, has_shared_clock);
-        let pending = |packet: Packet| {
-            let found = self
-                .pending
+        let location = step.location(nodes, has_shared_clock);
+        let find_pending = |packet: PacketId| {
+            let matching_entry = self
+                .pending_messages
                 .iter()
                 .find(|(_, entry)| entry.packet == packet);
-            found.expect("only a message in flight can be chosen")
+            matching_entry.expect("only a message in flight can be chosen")
         };
         let (number, enabled_by, content) = match step {
-            Step::Begin(thread) => {
-                let next = self.script.next_of(thread);
-                let freed_by = self.freed_by.get(&thread).copied();
-                (None, freed_by, format!("{thread} {next:?}"))
+            Step::Invoke(thread) => {
+                let next_operation = self.script.peek_operation(thread);
+                let enabling_step = self.last_completion_steps.get(&thread).copied();
+                (None, enabling_step, format!("{thread} {next_operation:?}"))
             }
             Step::Deliver(packet) | Step::Copy(packet) | Step::Drop(packet) => {
-                let (number, entry) = pending(packet);
+                let (number, entry) = find_pending(packet);
                 let content = format!("{} {}", packet.src, entry.message.body);
-                (Some(*number), entry.sent_by, content)
+                (Some(*number), entry.sending_step, content)
             }
             Step::Timeout(_) => (None, None, "time".to_owned()),
             Step::Crash(_) => (None, None, "crash".to_owned()),
         };
         if let (Step::Deliver(_) | Step::Drop(_), Some(number)) = (step, number) {
-            self.pending.remove(&number);
+            self.pending_messages.remove(&number);
         }
-        let local_state = self.local_state(place);
-        let global_state = self.local_state(Place::Everywhere);
+        let local_state = self.local_state(location);
+        let global_state = self.local_state(Location::Everywhere);
         self.trace.states.push(global_state);
-        let after = stable_hash_with(local_state, content.as_bytes());
-        match place {
-            Place::Network => {}
-            Place::Everywhere => {
-                let places = (0..nodes).map(Place::Node);
-                self.local_states.extend(places.map(|place| (place, after)));
+        let new_state = stable_hash_with(local_state, content.as_bytes());
+        match location {
+            Location::Network => {}
+            Location::Everywhere => {
+                let locations = (0..nodes).map(Location::Node);
+                self.local_states
+                    .extend(locations.map(|location| (location, new_state)));
             }
-            _ => drop(self.local_states.insert(place, after)),
+            _ => drop(self.local_states.insert(location, new_state)),
         }
         let effect = Effect {
             step,
-            place,
-            completes: false,
+            location,
+            completes_operation: false,
         };
-        self.trace.executed.push(ExecutedStep {
+        self.trace.executed_steps.push(ExecutedStep {
             effect,
             enabled_by,
             local_state,
@@ -186,11 +196,17 @@ impl Ledger {
         number
     }
 
-    /// Returns a hash of everything that has happened at a place.
-    fn local_state(&self, place: Place) -> u64 {
-        match place {
-            Place::Everywhere => stable_hash_with(0, format!("{:?}", self.local_states).as_bytes()),
-            _ => self.local_states.get(&place).copied().unwrap_or_default(),
+    /// Returns a hash of everything that has happened at a location.
+    fn local_state(&self, location: Location) -> u64 {
+        match location {
+            Location::Everywhere => {
+                stable_hash_with(0, format!("{:?}", self.local_states).as_bytes())
+            }
+            _ => self
+                .local_states
+                .get(&location)
+                .copied()
+                .unwrap_or_default(),
         }
     }
 }

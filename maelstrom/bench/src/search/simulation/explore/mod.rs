@@ -4,7 +4,7 @@
 //! and its clients send few requests, all orders can be tried. [`explore`] calls a scenario once for each schedule in a
 //! [`Scope`]. A schedule determines which message arrives next and when each operation begins. It can also contain a
 //! bounded number of crashes, timeouts, and lost or duplicated messages at any point. The nodes, the network and the
-//! checkers are the same as in any simulation, but the decisions are enumerated instead of sampled.
+//! checkers are the same as in any simulation, but the scheduling decisions are enumerated instead of sampled.
 //!
 //! ```
 //! use eddy_bench::simulation::Load;
@@ -47,9 +47,12 @@
 //! ```
 //!
 //! Schedules that no node or client can distinguish are tried only once. For example, deliveries to different nodes
-//! commute. The search does not vary three things. A node runs until it is idle before anything else happens. Client
-//! requests and replies arrive immediately, which makes operations as short as possible, so no violation that a checker
-//! could detect is missed. Services such as `seq-kv` sample the staleness of their replies from a fixed seed.
+//! commute.
+//!
+//! Three things are the same in every schedule. First, a node runs until it is idle before anything else happens.
+//! Second, client requests and replies arrive immediately. This makes operations as short as possible, so it hides no
+//! violation that a checker could detect. Third, services such as `seq-kv` sample the staleness of their replies from a
+//! fixed seed.
 
 mod clocks;
 mod failure;
@@ -82,7 +85,7 @@ use crate::seed::Seed;
 use clocks::Clocks;
 use host::ScheduledHost;
 use limits::Limits;
-use trace::{End, Strategy, Trace};
+use trace::{EndReason, Strategy, Trace};
 
 pub(super) use failure::Failure;
 pub use sampler::Sampling;
@@ -91,7 +94,8 @@ pub use search::{explore, sample};
 /// The default number of schedules after which a search gives up. The scope or `EDDY_SCHEDULES` can override it.
 const SCHEDULES_MAX: u64 = 100_000;
 
-/// The bounds of a search: which faults schedules may contain, in addition to reordering messages and operations.
+/// The bounds of a search. A scope defines the faults that a schedule may contain. Messages and operations are always
+/// reordered.
 #[derive(Clone, Debug)]
 pub struct Scope {
     limits: Limits,
@@ -109,7 +113,7 @@ pub struct Explored {
     pub runs: u64,
     /// The number of schedules that were still queued when the search gave up, or 0 if the search was exhaustive.
     pub open: u64,
-    /// The number of schedules that were cut off because they did not terminate.
+    /// The number of schedules that were aborted because they reached the step limit.
     pub endless: u64,
 }
 
@@ -124,7 +128,7 @@ impl Scope {
     pub fn new() -> Scope {
         Scope {
             limits: Limits {
-                is_reduced: true,
+                uses_reduction: true,
                 ..Limits::default()
             },
             warm_up: Duration::ZERO,
@@ -132,40 +136,40 @@ impl Scope {
         }
     }
 
-    /// Allows up to `at_most` crashes per schedule, at any point. A crashed node restarts immediately, and then
+    /// Allows up to `max_count` crashes per schedule, at any point. A crashed node restarts immediately, and then
     /// receives the messages that were in flight to it.
-    pub fn crashes(mut self, at_most: usize) -> Scope {
-        self.limits.crashes = at_most;
+    pub fn crashes(mut self, max_count: usize) -> Scope {
+        self.limits.crashes = max_count;
         self
     }
 
-    /// Allows up to `at_most` timeouts per schedule, at any point. In a timeout, time passes at one node until that
+    /// Allows up to `max_count` timeouts per schedule, at any point. In a timeout, time passes at one node until that
     /// node sends something. Without timeouts, no timer ever fires.
-    pub fn timeouts(mut self, at_most: usize) -> Scope {
-        self.limits.timeouts = at_most;
+    pub fn timeouts(mut self, max_count: usize) -> Scope {
+        self.limits.timeouts = max_count;
         self
     }
 
-    /// Allows up to `at_most` messages between nodes to be lost per schedule.
-    pub fn losses(mut self, at_most: usize) -> Scope {
-        self.limits.losses = at_most;
+    /// Allows up to `max_count` messages between nodes to be lost per schedule.
+    pub fn losses(mut self, max_count: usize) -> Scope {
+        self.limits.losses = max_count;
         self
     }
 
-    /// Allows up to `at_most` messages between nodes to be delivered twice per schedule.
-    pub fn duplicates(mut self, at_most: usize) -> Scope {
-        self.limits.copies = at_most;
+    /// Allows up to `max_count` messages between nodes to be delivered twice per schedule.
+    pub fn duplicates(mut self, max_count: usize) -> Scope {
+        self.limits.duplicates = max_count;
         self
     }
 
-    /// Makes all nodes and clients share one clock, for nodes that depend on clock rates, such as nodes with leases. By
+    /// Makes all nodes and clients share one clock. Use this for nodes that depend on clock rates, as with leases. By
     /// default, a timeout at one node does not advance any other clock.
     pub fn shared_clock(mut self) -> Scope {
         self.limits.has_shared_clock = true;
         self
     }
 
-    /// Lets the nodes run freely for this long before the first operation, for example to elect a leader.
+    /// Lets the nodes run without a schedule for this long before the first operation, for example to elect a leader.
     pub fn warm_up(self, warm_up: Duration) -> Scope {
         Scope { warm_up, ..self }
     }
@@ -178,10 +182,11 @@ impl Scope {
         }
     }
 
-    /// Applies `larger` to the scope in long test runs such as `make sim`, which set `EDDY_SIM_REPORT`.
-    pub fn or_in_sim(self, larger: impl FnOnce(Scope) -> Scope) -> Scope {
+    /// Applies `enlarge` to the scope if `EDDY_SIM_REPORT` is set, as it is in long test runs such as `make sim`.
+    /// Otherwise returns the scope unchanged.
+    pub fn or_in_sim(self, enlarge: impl FnOnce(Scope) -> Scope) -> Scope {
         match std::env::var_os("EDDY_SIM_REPORT") {
-            Some(_) => larger(self),
+            Some(_) => enlarge(self),
             None => self,
         }
     }
@@ -211,20 +216,20 @@ impl fmt::Display for Explored {
     }
 }
 
-/// One schedule of a scope.
+/// A handle to one schedule, that is, one order of events. The search passes it to the scenario.
 #[derive(Clone)]
 pub struct Order(Rc<OrderState>);
 
 struct OrderState {
     scope: Scope,
     strategy: RefCell<Option<Strategy>>,
-    /// The command that replays the run. If it is set, the run's pages are written.
-    command: Option<String>,
+    /// The command that replays the run. If this is set, the run is stored for a report.
+    replay_command: Option<String>,
     trace: RefCell<Option<Trace>>,
-    /// The result of checking the run, once that is known.
+    /// The result of checking the run, or `None` until the run has been checked.
     check_result: RefCell<Option<CheckResult>>,
-    /// Where the pages were written.
-    page: RefCell<Option<String>>,
+    /// A message on how to view the stored run.
+    report_hint: RefCell<Option<String>>,
 }
 
 /// The result of checking a run.
@@ -236,8 +241,8 @@ struct CheckResult {
 }
 
 impl CheckResult {
-    /// Returns whether both runs fail in the same way. The verdicts must match, because a run in which nothing happened
-    /// has an unknown verdict and is not a smaller example of an anomaly.
+    /// Returns whether both runs fail in the same way. The verdicts must match too. Otherwise an empty run, whose
+    /// verdict is unknown, could pass for a smaller example of the failure.
     fn fails_like(&self, other: &CheckResult) -> bool {
         // Exhaustive search does not attribute a failure to faults.
         let faults = BTreeSet::new();
@@ -247,17 +252,17 @@ impl CheckResult {
 }
 
 /// The panic payload that unwinds out of the scenario when a run does not need to be checked.
-struct NotNeeded;
+struct RunAbandoned;
 
 impl Order {
-    fn new(scope: &Scope, strategy: Strategy, command: Option<String>) -> Order {
+    fn new(scope: &Scope, strategy: Strategy, replay_command: Option<String>) -> Order {
         Order(Rc::new(OrderState {
             scope: scope.clone(),
             strategy: RefCell::new(Some(strategy)),
-            command,
+            replay_command,
             trace: RefCell::default(),
             check_result: RefCell::default(),
-            page: RefCell::default(),
+            report_hint: RefCell::default(),
         }))
     }
 
@@ -272,48 +277,54 @@ impl Order {
 }
 
 /// Runs a simulation with the schedule of `order`.
-pub(super) fn perform(simulation: Simulation, mut load: Load, order: &Order) -> Run {
-    let (scope, command) = (&order.0.scope, &order.0.command);
+pub(super) fn run_schedule(simulation: Simulation, mut load: Load, order: &Order) -> Run {
+    let (scope, replay_command) = (&order.0.scope, &order.0.replay_command);
     let strategy = order.0.strategy.take();
     let strategy = strategy.expect("a scenario must run exactly one simulation per order");
     let script = load
-        .script(simulation.count)
+        .build_script(simulation.node_count)
         .expect("exhaustive search needs scripted clients: use Load::client");
     // Set a time limit that no schedule can reach.
     load.settings.time_limit = secs(86_400);
-    let names = simulation.names();
-    let (factory, verbose) = (simulation.factory.as_ref(), simulation.verbose);
+    let names = simulation.node_names();
+    let (factory, verbose) = (simulation.node_factory.as_ref(), simulation.verbose);
     let factory = factory.expect("a simulation needs nodes");
     let has_shared_clock = scope.limits.has_shared_clock;
     let clocks = Clocks::new(factory, &names, simulation.seed, has_shared_clock, verbose);
     let clocks = clocks.expect("a runtime without I/O can be built");
     let in_flight = InFlight::default();
-    let simulation = match command {
+    let simulation = match replay_command {
         Some(_) => simulation.record_all_messages(),
         None => simulation,
     };
     let mut simulation = simulation.in_flight(in_flight.clone());
-    simulation.script = Some(script.clone());
-    let times = (scope.warm_up, load.final_operation.is_some());
-    let mut host = ScheduledHost::new(clocks, names.len(), (script, in_flight), strategy, times);
-    let (plan, check) = simulation.plan(load);
+    simulation.client_script = Some(script.clone());
+    let phase_options = (scope.warm_up, load.final_operation.is_some());
+    let mut host = ScheduledHost::new(
+        clocks,
+        names.len(),
+        (script, in_flight),
+        strategy,
+        phase_options,
+    );
+    let (plan, check_outcome) = simulation.into_plan(load);
     let outcome = runner::run(plan, &mut host, &mut NoopObserver);
     let now = host.now();
     let trace = host.into_trace();
-    let needs_check = matches!(trace.end, None | Some(End::Complete));
+    let needs_check = matches!(trace.end, None | Some(EndReason::Complete));
     order.0.trace.replace(Some(trace));
     if !needs_check {
         // `resume_unwind` does not call the panic hook, so nothing is printed.
-        resume_unwind(Box::new(NotNeeded));
+        resume_unwind(Box::new(RunAbandoned));
     }
-    let run = check(outcome, now);
+    let run = check_outcome(outcome, now);
     order.0.check_result.replace(Some(CheckResult {
         verdict: run.verdict(),
-        failures: super::reduced_run::failures(&run),
+        failures: super::reduced_run::failure_kinds(&run),
     }));
-    if let Some(command) = command {
-        let page = super::reduced_run::write_page(&run, command);
-        order.0.page.replace(Some(page));
+    if let Some(replay_command) = replay_command {
+        let report_hint = super::reduced_run::store_run(&run, replay_command);
+        order.0.report_hint.replace(Some(report_hint));
     }
     run
 }

@@ -1,19 +1,20 @@
 //! Finds the steps of a finished run that could have happened in a different order.
 //!
-//! Two steps race if their order can matter and nothing else forces that order. For each race, the search must also try
-//! the reverse order, which branches off at the state before the first of the two steps. The choice of the branch
-//! follows Flanagan and Godefroid ("Dynamic partial-order reduction for model checking software", 2005) and the source
-//! sets of Abdulla, Aronis, Jonsson and Sagonas ("Optimal dynamic partial order reduction", 2014).
+//! Two steps race if their order can affect the outcome and no causal chain forces that order. For each race, the
+//! search must also try the reverse order, starting from the state before the earlier step. The choice of the branch is
+//! based on Flanagan and Godefroid ("Dynamic partial-order reduction for model checking software", 2005) and on the
+//! source sets of Abdulla, Aronis, Jonsson and Sagonas ("Optimal dynamic partial order reduction", 2014).
 
 use super::step::{Effect, Step};
 
-/// A step of a run.
+/// A step that a run has executed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ExecutedStep {
     pub(super) effect: Effect,
-    /// The step that enabled this one, by sending its message or by ending the client's previous operation.
+    /// The index of the step that enabled this one, either by sending its message or by completing the client's
+    /// previous operation.
     pub(super) enabled_by: Option<usize>,
-    /// A hash of everything that had happened at this step's place before the step.
+    /// A hash of all earlier events at this step's location.
     pub(super) local_state: u64,
 }
 
@@ -21,8 +22,9 @@ pub(super) struct ExecutedStep {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Reversal {
     /// The length of the prefix that stays unchanged.
-    pub(super) at: usize,
-    /// The steps that can follow the prefix. Exploring one of them is enough, and the first is always enabled.
+    pub(super) prefix_len: usize,
+    /// The steps that can come first after the prefix (the "initials" of Abdulla et al.). Exploring one of them is
+    /// enough, and the first in the list is always enabled.
     pub(super) initials: Vec<Step>,
 }
 
@@ -39,8 +41,8 @@ impl Predecessors {
         self.0[step / 64] >> (step % 64) & 1 == 1
     }
 
-    fn extend(&mut self, step: usize, before: &Predecessors) {
-        for (word, other) in self.0.iter_mut().zip(&before.0) {
+    fn insert_with_predecessors(&mut self, step: usize, step_predecessors: &Predecessors) {
+        for (word, other) in self.0.iter_mut().zip(&step_predecessors.0) {
             *word |= other;
         }
         self.0[step / 64] |= 1 << (step % 64);
@@ -48,59 +50,63 @@ impl Predecessors {
 }
 
 /// Returns the happens-before predecessors of each step of a run, and the pairs of steps that race.
-fn order(run: &[ExecutedStep]) -> (Vec<Predecessors>, Vec<(usize, usize)>) {
+fn happens_before(run: &[ExecutedStep]) -> (Vec<Predecessors>, Vec<(usize, usize)>) {
     let mut predecessors: Vec<Predecessors> = Vec::with_capacity(run.len());
     let mut races = Vec::new();
-    for (later, executed) in run.iter().enumerate() {
-        let mut before = Predecessors::new(run.len());
-        // Go backward, so that a step that is already a predecessor through a later step does not count as a race.
+    for (later, executed_step) in run.iter().enumerate() {
+        let mut step_predecessors = Predecessors::new(run.len());
+        // Iterate backward, so that a transitive predecessor is not counted as a race.
         for earlier in (0..later).rev() {
-            if before.contains(earlier) {
+            if step_predecessors.contains(earlier) {
                 continue;
             }
-            let is_enabler = executed.enabled_by == Some(earlier);
-            if is_enabler || executed.effect.depends_on(&run[earlier].effect) {
-                before.extend(earlier, &predecessors[earlier]);
+            let is_enabler = executed_step.enabled_by == Some(earlier);
+            if is_enabler || executed_step.effect.depends_on(&run[earlier].effect) {
+                step_predecessors.insert_with_predecessors(earlier, &predecessors[earlier]);
                 if !is_enabler {
                     races.push((earlier, later));
                 }
             }
         }
-        predecessors.push(before);
+        predecessors.push(step_predecessors);
     }
     (predecessors, races)
 }
 
 /// Returns the reversal of each race in a run.
 pub(super) fn reversals(run: &[ExecutedStep]) -> Vec<Reversal> {
-    let (predecessors, races) = order(run);
-    let reversal = |&(earlier, later): &(usize, usize)| Reversal {
-        at: earlier,
+    let (predecessors, races) = happens_before(run);
+    let to_reversal = |&(earlier, later): &(usize, usize)| Reversal {
+        prefix_len: earlier,
         initials: initials(run, &predecessors, earlier, later),
     };
-    races.iter().map(reversal).collect()
+    races.iter().map(to_reversal).collect()
 }
 
-/// Returns the steps of a run in an equivalent order in which, where possible, each step directly follows the step that
-/// enabled it.
+/// Reorders the steps of a run into an equivalent schedule that is easier to read. Where possible, each step directly
+/// follows the step that enabled it.
 pub(super) fn causally_grouped(run: &[ExecutedStep]) -> Vec<Step> {
-    let (predecessors, _) = order(run);
-    let mut remaining: Vec<usize> = (0..run.len()).collect();
+    let (predecessors, _) = happens_before(run);
+    let mut remaining_steps: Vec<usize> = (0..run.len()).collect();
     let mut steps = Vec::with_capacity(run.len());
-    let mut last = None;
-    while !remaining.is_empty() {
+    let mut last_step = None;
+    while !remaining_steps.is_empty() {
         let is_ready = |&&step: &&usize| {
-            !remaining
+            !remaining_steps
                 .iter()
                 .any(|&other| predecessors[step].contains(other))
         };
-        let is_enabled_by_last = |step: &&usize| last.is_some() && run[**step].enabled_by == last;
-        let next = remaining.iter().filter(is_ready).find(is_enabled_by_last);
-        let next = next.or_else(|| remaining.iter().find(is_ready));
-        let next = *next.expect("the first remaining step has no remaining predecessor");
-        remaining.retain(|&step| step != next);
-        steps.push(run[next].effect.step);
-        last = Some(next);
+        let is_enabled_by_last =
+            |step: &&usize| last_step.is_some() && run[**step].enabled_by == last_step;
+        let next_step = remaining_steps
+            .iter()
+            .filter(is_ready)
+            .find(is_enabled_by_last);
+        let next_step = next_step.or_else(|| remaining_steps.iter().find(is_ready));
+        let next_step = *next_step.expect("the first remaining step has no remaining predecessor");
+        remaining_steps.retain(|&step| step != next_step);
+        steps.push(run[next_step].effect.step);
+        last_step = Some(next_step);
     }
     steps
 }
@@ -114,40 +120,43 @@ fn initials(
     earlier: usize,
     later: usize,
 ) -> Vec<Step> {
-    let mut kept: Vec<usize> = Vec::new();
+    let mut independent_steps: Vec<usize> = Vec::new();
     let mut initials = Vec::new();
     for step in earlier + 1..later {
         if predecessors[step].contains(earlier) {
             continue;
         }
-        if !kept.iter().any(|&other| predecessors[step].contains(other)) {
+        if !independent_steps
+            .iter()
+            .any(|&other| predecessors[step].contains(other))
+        {
             initials.push(run[step].effect.step);
         }
-        kept.push(step);
+        independent_steps.push(step);
     }
-    // Conservatively assume that the later step completes an operation. Once it runs first, it may do so even if it did
-    // not in this run.
-    let last = Effect {
-        completes: true,
+    // Conservatively assume that the later step completes an operation. It may do so after the reordering, even if it
+    // did not in this run.
+    let later_effect = Effect {
+        completes_operation: true,
         ..run[later].effect
     };
-    let is_ready = kept
-        .iter()
-        .all(|&other| !predecessors[later].contains(other) && !last.depends_on(&run[other].effect));
+    let is_ready = independent_steps.iter().all(|&other| {
+        !predecessors[later].contains(other) && !later_effect.depends_on(&run[other].effect)
+    });
     if is_ready {
-        initials.push(last.step);
+        initials.push(later_effect.step);
     }
     initials
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::step::{Packet, Place, to_text};
+    use super::super::step::{Location, PacketId, to_text};
     use super::*;
 
-    /// Returns the delivery to `node` of a message that was sent in step `enabled_by`.
+    /// Returns a step that delivers a message to `node`. The message was sent in step `enabled_by`.
     fn arrival(node: usize, nth: usize, enabled_by: Option<usize>) -> ExecutedStep {
-        let packet = Packet {
+        let packet = PacketId {
             src: 9,
             dest: node,
             nth,
@@ -155,8 +164,8 @@ mod tests {
         ExecutedStep {
             effect: Effect {
                 step: Step::Deliver(packet),
-                place: Place::Node(node),
-                completes: false,
+                location: Location::Node(node),
+                completes_operation: false,
             },
             enabled_by,
             local_state: 0,
@@ -164,10 +173,10 @@ mod tests {
     }
 
     fn race_reversals(run: &[ExecutedStep]) -> Vec<(usize, Vec<String>)> {
-        let texts = |steps: &[Step]| steps.iter().map(Step::to_string).collect();
+        let to_strings = |steps: &[Step]| steps.iter().map(Step::to_string).collect();
         let race_reversals = reversals(run).into_iter();
         race_reversals
-            .map(|reversal| (reversal.at, texts(&reversal.initials)))
+            .map(|reversal| (reversal.prefix_len, to_strings(&reversal.initials)))
             .collect()
     }
 
@@ -180,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn arrivals_at_one_node_race_unless_one_causes_the_other() {
+    fn arrivals_at_one_node_race_unless_causally_ordered() {
         let run = [arrival(0, 0, None), arrival(0, 1, None)];
         assert_eq!(race_reversals(&run), [(0, vec!["d9-0.1".to_owned()])]);
         // The second message to node 0 replies to a message that was sent in the first step.
@@ -208,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn reversal_begins_with_the_step_that_enables_the_later_step() {
+    fn reversal_starts_with_the_enabling_step() {
         // The last message was sent when node 1 received its message.
         let run = [
             arrival(0, 0, None),
@@ -219,14 +228,17 @@ mod tests {
     }
 
     #[test]
-    fn end_of_an_operation_races_with_the_beginning_of_another() {
-        let mut end = arrival(0, 0, None);
-        end.effect.completes = true;
-        let mut begin = arrival(1, 0, None);
-        begin.effect.step = Step::Begin(1);
-        assert_eq!(race_reversals(&[end, begin]), [(0, vec!["b1".to_owned()])]);
+    fn completion_races_with_invocation() {
+        let mut completion = arrival(0, 0, None);
+        completion.effect.completes_operation = true;
+        let mut invocation = arrival(1, 0, None);
+        invocation.effect.step = Step::Invoke(1);
         assert_eq!(
-            race_reversals(&[begin, end]),
+            race_reversals(&[completion, invocation]),
+            [(0, vec!["b1".to_owned()])]
+        );
+        assert_eq!(
+            race_reversals(&[invocation, completion]),
             [(0, vec!["d9-0.0".to_owned()])]
         );
     }

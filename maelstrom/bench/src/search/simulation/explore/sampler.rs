@@ -13,7 +13,7 @@ use crate::seed::{ChaCha8Rng, Seed};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Sampling {
-    /// Chooses each possible step with equal probability.
+    /// Chooses each enabled step with equal probability.
     Uniform,
     /// Assigns priorities to causal chains of steps. At a few random points, the chain that would run next drops to the
     /// lowest priority. Most bugs need only a few such points. See Ozkan et al., "Randomized testing of distributed
@@ -26,13 +26,13 @@ pub enum Sampling {
 }
 
 /// The maximum number of priority change points.
-const CHANGES_MAX: usize = 3;
+const CHANGE_POINTS_MAX: usize = 3;
 
 /// The number of steps over which the priority change points are spread.
 const CHANGE_POINT_RANGE: usize = 40;
 
 /// The probability of taking an optional step, such as a crash, while its limit has not been reached.
-const OPTIONAL_PROBABILITY: f64 = 0.05;
+const OPTIONAL_STEP_PROBABILITY: f64 = 0.05;
 
 /// Samples the steps of one schedule.
 #[derive(Clone, Debug)]
@@ -40,16 +40,17 @@ pub(super) struct Sampler {
     sampling: Sampling,
     rng: ChaCha8Rng,
     limits: Limits,
-    /// The priority of each chain, or of each enabled step.
-    priorities: BTreeMap<Key, f64>,
-    /// The chain of each step taken so far.
-    chains: Vec<usize>,
-    /// The priority change points: the positions at which the chain that would run next drops to the lowest priority.
-    changes: Vec<usize>,
+    /// The priority of each causal chain or enabled step.
+    priorities: BTreeMap<PriorityKey, f64>,
+    /// For each step taken so far, the ID of its causal chain.
+    step_chains: Vec<usize>,
+    /// The priority change points. At each of these step indices, the chain that would run next drops to the lowest
+    /// priority.
+    change_points: Vec<usize>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Key {
+enum PriorityKey {
     Chain(usize),
     Step(Step),
 }
@@ -59,15 +60,15 @@ pub(super) type EnabledStep = (Step, Option<usize>);
 
 impl Sampler {
     /// Creates a sampler that is seeded with the number of the schedule.
-    pub(super) fn new(sampling: Sampling, limits: &Limits, number: u64) -> Sampler {
-        let mut rng = Seed(number).stream("schedule");
-        let changes = rng.random_range(0..=CHANGES_MAX);
+    pub(super) fn new(sampling: Sampling, limits: &Limits, schedule_number: u64) -> Sampler {
+        let mut rng = Seed(schedule_number).stream("schedule");
+        let change_count = rng.random_range(0..=CHANGE_POINTS_MAX);
         Sampler {
             sampling,
             limits: limits.clone(),
             priorities: BTreeMap::new(),
-            chains: Vec::new(),
-            changes: (0..changes)
+            step_chains: Vec::new(),
+            change_points: (0..change_count)
                 .map(|_| rng.random_range(0..CHANGE_POINT_RANGE))
                 .collect(),
             rng,
@@ -75,94 +76,98 @@ impl Sampler {
     }
 
     /// Sets the size of the cluster at the start of a schedule.
-    pub(super) fn begin(&mut self, nodes: usize) {
+    pub(super) fn set_node_count(&mut self, nodes: usize) {
         self.limits.nodes = nodes;
     }
 
-    /// Returns one of the `possible` steps, or an optional step such as a crash.
-    pub(super) fn sample(&mut self, possible: &[EnabledStep]) -> Step {
-        let optional = self.optional(possible);
-        let sampled = match (optional, self.sampling) {
+    /// Returns one of the `enabled_steps`, or an optional step such as a crash.
+    pub(super) fn sample(&mut self, enabled_steps: &[EnabledStep]) -> Step {
+        let optional_step = self.sample_optional_step(enabled_steps);
+        let chosen_step = match (optional_step, self.sampling) {
             (Some(step), _) => (step, None),
-            (None, Sampling::Uniform) => *possible
+            (None, Sampling::Uniform) => *enabled_steps
                 .choose(&mut self.rng)
                 .expect("some step is possible"),
-            (None, Sampling::Priorities) => self.sample_by_chain(possible),
-            (None, Sampling::PartialOrder) => self.sample_by_step(possible),
+            (None, Sampling::Priorities) => self.sample_by_chain(enabled_steps),
+            (None, Sampling::PartialOrder) => self.sample_by_step(enabled_steps),
         };
-        let chain = self.chain(sampled);
-        self.chains.push(chain);
-        sampled.0
+        let chain = self.chain_of(chosen_step);
+        self.step_chains.push(chain);
+        chosen_step.0
     }
 
-    /// Returns the chain of a step. A step extends the chain of the step that enabled it, unless another step has
-    /// already extended that chain. Otherwise it starts a new chain.
-    fn chain(&self, (_, enabled_by): EnabledStep) -> usize {
-        let chain = enabled_by.map(|step| (step, self.chains[step]));
+    /// Returns the ID of a step's causal chain. If the enabling step is the last in its chain, the step extends that
+    /// chain. Otherwise the step starts a new chain.
+    fn chain_of(&self, (_, enabled_by): EnabledStep) -> usize {
+        let chain = enabled_by.map(|step| (step, self.step_chains[step]));
         let is_chain_end =
-            |&(step, chain): &(usize, usize)| !self.chains[step + 1..].contains(&chain);
+            |&(step, chain): &(usize, usize)| !self.step_chains[step + 1..].contains(&chain);
         match chain.filter(is_chain_end) {
             Some((_, chain)) => chain,
-            None => self.chains.len() + 1,
+            None => self.step_chains.len() + 1,
         }
     }
 
-    fn sample_by_chain(&mut self, possible: &[EnabledStep]) -> EnabledStep {
+    fn sample_by_chain(&mut self, enabled_steps: &[EnabledStep]) -> EnabledStep {
         loop {
-            let mut best: Option<(f64, EnabledStep, Key)> = None;
-            for &step in possible {
+            let mut best_candidate: Option<(f64, EnabledStep, PriorityKey)> = None;
+            for &step in enabled_steps {
                 // A step that starts a new chain has no chain number yet, so the step itself is the key.
-                let key = match self.chain(step) {
-                    chain if chain <= self.chains.len() => Key::Chain(chain),
-                    _ => Key::Step(step.0),
+                let key = match self.chain_of(step) {
+                    chain if chain <= self.step_chains.len() => PriorityKey::Chain(chain),
+                    _ => PriorityKey::Step(step.0),
                 };
                 let priority = *self
                     .priorities
                     .entry(key)
                     .or_insert_with(|| self.rng.random());
-                if best.is_none_or(|(highest, ..)| priority > highest) {
-                    best = Some((priority, step, key));
+                if best_candidate.is_none_or(|(best_priority, ..)| priority > best_priority) {
+                    best_candidate = Some((priority, step, key));
                 }
             }
-            let (priority, step, key) = best.expect("some step is possible");
-            let at = self.chains.len();
-            let Some(change) = self.changes.iter().position(|change| *change == at) else {
+            let (priority, step, key) = best_candidate.expect("some step is possible");
+            let step_index = self.step_chains.len();
+            let Some(change_index) = self
+                .change_points
+                .iter()
+                .position(|change| *change == step_index)
+            else {
                 // The chain keeps its priority as it continues.
                 self.priorities
-                    .insert(Key::Chain(self.chain(step)), priority);
+                    .insert(PriorityKey::Chain(self.chain_of(step)), priority);
                 return step;
             };
-            self.changes.remove(change);
+            self.change_points.remove(change_index);
             self.priorities
-                .insert(key, -(at as f64) - self.rng.random::<f64>());
+                .insert(key, -(step_index as f64) - self.rng.random::<f64>());
         }
     }
 
-    fn sample_by_step(&mut self, possible: &[EnabledStep]) -> EnabledStep {
+    fn sample_by_step(&mut self, enabled_steps: &[EnabledStep]) -> EnabledStep {
         let nodes = self.limits.nodes;
         let mut priority = |step: &EnabledStep| {
-            let sampled = self.priorities.entry(Key::Step(step.0));
-            *sampled.or_insert_with(|| self.rng.random())
+            let entry = self.priorities.entry(PriorityKey::Step(step.0));
+            *entry.or_insert_with(|| self.rng.random())
         };
-        let best = possible.iter().map(|step| (priority(step), *step));
-        let best = best.max_by(|(a, _), (b, _)| a.total_cmp(b));
-        let (_, sampled) = best.expect("some step is possible");
-        let place = |step: Step| step.place(nodes, false);
+        let candidates = enabled_steps.iter().map(|step| (priority(step), *step));
+        let best_candidate = candidates.max_by(|(a, _), (b, _)| a.total_cmp(b));
+        let (_, chosen_step) = best_candidate.expect("some step is possible");
+        let location_of = |step: Step| step.location(nodes, false);
         self.priorities.retain(|key, _| match key {
-            Key::Step(step) => place(*step) != place(sampled.0),
-            Key::Chain(_) => true,
+            PriorityKey::Step(step) => location_of(*step) != location_of(chosen_step.0),
+            PriorityKey::Chain(_) => true,
         });
-        sampled
+        chosen_step
     }
 
     /// Occasionally returns an optional step, within the limits of the scope.
-    fn optional(&mut self, possible: &[EnabledStep]) -> Option<Step> {
+    fn sample_optional_step(&mut self, enabled_steps: &[EnabledStep]) -> Option<Step> {
         let nodes = self.limits.nodes;
         let node = self.rng.random_range(0..nodes);
-        if self.should_take(|limits| &mut limits.crashes) {
+        if self.try_spend_budget(|limits| &mut limits.crashes) {
             return Some(Step::Crash(node));
         }
-        if self.should_take(|limits| &mut limits.timeouts) {
+        if self.try_spend_budget(|limits| &mut limits.timeouts) {
             let clock = if self.limits.has_shared_clock {
                 0
             } else {
@@ -170,22 +175,23 @@ impl Sampler {
             };
             return Some(Step::Timeout(clock));
         }
-        let packets = possible
+        let packets = enabled_steps
             .iter()
-            .filter_map(|(step, _)| step.packet_between(nodes));
+            .filter_map(|(step, _)| step.packet_between_nodes(nodes));
         let packets: Vec<_> = packets.collect();
         let packet = *packets.choose(&mut self.rng)?;
-        if self.should_take(|limits| &mut limits.losses) {
+        if self.try_spend_budget(|limits| &mut limits.losses) {
             return Some(Step::Drop(packet));
         }
-        self.should_take(|limits| &mut limits.copies)
+        self.try_spend_budget(|limits| &mut limits.duplicates)
             .then_some(Step::Copy(packet))
     }
 
-    /// Decides at random whether to take an optional step now, and if so decrements the counter that `budget` selects.
-    fn should_take(&mut self, budget: fn(&mut Limits) -> &mut usize) -> bool {
+    /// Decides at random whether to take an optional step now. If so, decrements the counter that `budget` selects and
+    /// returns `true`.
+    fn try_spend_budget(&mut self, budget: fn(&mut Limits) -> &mut usize) -> bool {
         let budget = budget(&mut self.limits);
-        let should_take = *budget > 0 && self.rng.random_bool(OPTIONAL_PROBABILITY);
+        let should_take = *budget > 0 && self.rng.random_bool(OPTIONAL_STEP_PROBABILITY);
         *budget -= usize::from(should_take);
         should_take
     }

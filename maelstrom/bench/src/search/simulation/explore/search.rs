@@ -1,4 +1,4 @@
-//! Runs the search through all schedules, in parallel on all cores.
+//! Drives the search over all schedules, in parallel on all cores.
 
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -7,15 +7,15 @@ use std::sync::{Condvar, Mutex, MutexGuard};
 
 use glomers::stable_hash;
 
-use super::failure::{Failure, smallest};
+use super::failure::{Failure, shrink_and_report};
 use super::limits::{IdleStates, Limits};
 use super::sampler::{Sampler, Sampling};
 use super::step::{self, Step};
-use super::trace::{Continuation, End, Strategy, Trace};
-use super::tree::{Task, grow};
+use super::trace::{Continuation, EndReason, Strategy, Trace};
+use super::tree::{Task, extend_tree};
 use super::{Explored, Order, Scope};
 use crate::simulation::parallel::on_each_core;
-use crate::simulation::scenario::{Scenario, WHY_RUNS_DIFFER};
+use crate::simulation::scenario::{NONDETERMINISM_HINT, Scenario};
 use crate::simulation::seeds::number_from_env;
 use crate::simulation::shard::Shard;
 
@@ -24,22 +24,22 @@ const SHARD_PREFIX_STEPS: usize = 3;
 
 /// Runs a scenario for every schedule in a scope, on all cores.
 ///
-/// The scenario must run the [simulation](Order::simulation) of the given order exactly once, and assert the properties
-/// that it expects. The same order must always produce the same run, so nodes may use only the simulated randomness and
+/// The scenario must run the [simulation](Order::simulation) of the given `Order` exactly once, and then make its
+/// assertions. The same schedule must always produce the same run, so nodes may use only the simulated randomness and
 /// clocks.
 ///
 /// The search stops at the first schedule for which the scenario panics. That schedule is shrunk, printed step by step,
-/// and written to the store. `EDDY_SCHEDULE` replays it. `EDDY_SHARD=3/16` runs the third of sixteen shards.
+/// and stored. Set `EDDY_SCHEDULE` to replay it. `EDDY_SHARD=3/16` runs shard 3 of 16.
 ///
 /// # Panics
 ///
-/// Panics if the scenario panics, or if the same order produces different runs.
+/// Panics if the scenario panics, or if the same schedule produces different runs.
 pub fn explore(scope: &Scope, scenario: impl Fn(&Order) + Sync) -> Explored {
-    search(scope, vec![Job::All(None)], scenario)
+    search(scope, vec![Job::Exhaustive(None)], scenario)
 }
 
-/// Runs a scenario for `count` random schedules, for a scope that is too large for [`explore`]. Failures are reported
-/// in the same way. `EDDY_SCHEDULES` overrides `count`.
+/// Runs a scenario for `count` random schedules. Use this if the scope is too large for [`explore`]. Failures are
+/// reported in the same way. `EDDY_SCHEDULES` overrides `count`.
 ///
 /// # Panics
 ///
@@ -61,34 +61,36 @@ pub fn sample(
 fn search(scope: &Scope, jobs: Vec<Job>, scenario: impl Fn(&Order) + Sync) -> Explored {
     let reporter = Scenario::current();
     if let Some(steps) = schedule_from_env() {
-        return replay(scope, &steps, &scenario);
+        return replay_schedule(scope, &steps, &scenario);
     }
     let search = Search::new(scope, &reporter.name, jobs);
-    on_each_core(usize::MAX, || search.work(&scenario));
+    on_each_core(usize::MAX, || search.run_worker(&scenario));
     let state = search.state.into_inner().expect("searching does not panic");
-    let explored = state.explored();
-    let failed = state.failed.map(|(steps, panic)| {
-        let failure = smallest(scope, steps, &reporter, &scenario);
+    let search_result = state.to_result();
+    let first_failure = state.first_failure.map(|(steps, panic)| {
+        let failure = shrink_and_report(scope, steps, &reporter, &scenario);
         (failure, panic)
     });
-    let failure = failed.as_ref().map(|(failure, panic)| (failure, &**panic));
-    reporter.end_search(&explored, failure);
-    if let Some((_, panic)) = failed {
+    let failure = first_failure
+        .as_ref()
+        .map(|(failure, panic)| (failure, &**panic));
+    reporter.report_search(&search_result, failure);
+    if let Some((_, panic)) = first_failure {
         resume_unwind(panic);
     }
-    explored
+    search_result
 }
 
 /// Returns the schedule in `EDDY_SCHEDULE`, if that variable is set.
 fn schedule_from_env() -> Option<Vec<Step>> {
     let text = std::env::var("EDDY_SCHEDULE").ok()?;
     let steps = step::from_text(&text);
-    Some(steps.unwrap_or_else(|problem| panic!("EDDY_SCHEDULE: {problem}")))
+    Some(steps.unwrap_or_else(|error| panic!("EDDY_SCHEDULE: {error}")))
 }
 
 /// Runs one schedule, and prints its steps.
-fn replay(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) -> Explored {
-    let order = Order::new(scope, Strategy::only(steps.to_vec()), None);
+fn replay_schedule(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) -> Explored {
+    let order = Order::new(scope, Strategy::fixed(steps.to_vec()), None);
     let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
     if let Some(trace) = order.0.trace.take() {
         eprintln!("{}", Failure::describe(&trace).join("\n"));
@@ -107,7 +109,7 @@ fn replay(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) -> Explored
 /// A schedule to run.
 enum Job {
     /// A schedule of the exhaustive search, or `None` for the first one.
-    All(Option<Task>),
+    Exhaustive(Option<Task>),
     /// The random schedule with this number.
     Sampled(Sampling, u64),
 }
@@ -115,8 +117,13 @@ enum Job {
 impl Job {
     fn strategy(&self, limits: &Limits) -> Strategy {
         let (prefix, continuation) = match self {
-            Job::All(Some(task)) => return task.strategy(limits),
-            Job::All(None) => (Vec::new(), Continuation::Search { asleep: Vec::new() }),
+            Job::Exhaustive(Some(task)) => return task.strategy(limits),
+            Job::Exhaustive(None) => (
+                Vec::new(),
+                Continuation::Search {
+                    sleep_set: Vec::new(),
+                },
+            ),
             Job::Sampled(sampling, number) => (
                 Vec::new(),
                 Continuation::Sample(Box::new(Sampler::new(*sampling, limits, *number))),
@@ -137,8 +144,8 @@ struct Search<'a> {
     schedules_max: u64,
     idle_states: IdleStates,
     state: Mutex<State>,
-    /// Notified when there are new tasks, or the search is over.
-    changed: Condvar,
+    /// Notified when jobs are added or the search finishes.
+    state_changed: Condvar,
 }
 
 #[derive(Default)]
@@ -146,16 +153,16 @@ struct State {
     /// The stack of schedules that remain to be run.
     jobs: Vec<Job>,
     /// The number of threads that are running a schedule.
-    busy: usize,
+    busy_threads: usize,
     runs: u64,
     endless: u64,
     fingerprints: BTreeSet<u64>,
-    failed: Option<(Vec<Step>, Box<dyn Any + Send>)>,
-    is_over: bool,
+    first_failure: Option<(Vec<Step>, Box<dyn Any + Send>)>,
+    is_finished: bool,
 }
 
 impl State {
-    fn explored(&self) -> Explored {
+    fn to_result(&self) -> Explored {
         Explored {
             schedules: self.fingerprints.len() as u64,
             runs: self.runs,
@@ -178,83 +185,83 @@ impl<'a> Search<'a> {
                 jobs,
                 ..State::default()
             }),
-            changed: Condvar::new(),
+            state_changed: Condvar::new(),
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn lock_state(&self) -> MutexGuard<'_, State> {
         self.state.lock().expect("searching does not panic")
     }
 
     /// Returns the next schedule to run, or `None` once the search is over.
-    fn next(&self) -> Option<Job> {
-        let mut state = self.state();
+    fn next_job(&self) -> Option<Job> {
+        let mut state = self.lock_state();
         loop {
             if state.fingerprints.len() as u64 >= self.schedules_max {
-                state.is_over = true;
+                state.is_finished = true;
             }
-            if state.is_over {
-                self.changed.notify_all();
+            if state.is_finished {
+                self.state_changed.notify_all();
                 return None;
             }
             if let Some(job) = state.jobs.pop() {
-                state.busy += 1;
+                state.busy_threads += 1;
                 return Some(job);
             }
-            if state.busy == 0 {
-                state.is_over = true;
+            if state.busy_threads == 0 {
+                state.is_finished = true;
                 continue;
             }
-            let wait_result = self.changed.wait(state);
+            let wait_result = self.state_changed.wait(state);
             state = wait_result.expect("searching does not panic");
         }
     }
 
-    fn work(&self, scenario: &(impl Fn(&Order) + Sync)) {
-        while let Some(job) = self.next() {
+    fn run_worker(&self, scenario: &(impl Fn(&Order) + Sync)) {
+        while let Some(job) = self.next_job() {
             let order = Order::new(self.scope, job.strategy(&self.scope.limits), None);
             let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
-            crate::simulation::tally::take();
+            crate::simulation::tally::take_totals();
             let trace = order.0.trace.take();
-            self.record(&job, trace, outcome.err());
+            self.record_outcome(&job, trace, outcome.err());
         }
     }
 
     /// Records the outcome of a schedule, and queues the new schedules that branch off from it.
-    fn record(&self, job: &Job, trace: Option<Trace>, panic: Option<Box<dyn Any + Send>>) {
+    fn record_outcome(&self, job: &Job, trace: Option<Trace>, panic: Option<Box<dyn Any + Send>>) {
         let Some(trace) = trace else {
             let panic = panic.unwrap_or_else(|| Box::new("the scenario ran no simulation"));
-            return self.fail(Vec::new(), panic);
+            return self.record_failure(Vec::new(), panic);
         };
         let steps = trace.steps();
-        if let Some(End::Diverged(step)) = trace.end {
+        if let Some(EndReason::Diverged(step)) = trace.end {
             let text = format!(
-                "the run is not deterministic: step {step} is no longer possible after {}. {WHY_RUNS_DIFFER}",
+                "the run is not deterministic: step {step} is no longer possible after {}. {NONDETERMINISM_HINT}",
                 step::to_text(&steps)
             );
-            return self.fail(steps, Box::new(text));
+            return self.record_failure(steps, Box::new(text));
         }
         match trace.end {
-            Some(End::Silent) => self.idle_states.record(&trace),
-            None | Some(End::Complete) => {
+            Some(EndReason::NoOpTimeout) => self.idle_states.record(&trace),
+            None | Some(EndReason::Complete) => {
                 if let Some(panic) = panic {
-                    return self.fail(steps, panic);
+                    return self.record_failure(steps, panic);
                 }
             }
             _ => {}
         }
         let tasks = match job {
-            Job::All(task) => {
+            Job::Exhaustive(task) => {
                 let limits = Limits {
                     nodes: trace.nodes,
-                    split: if self.shard.is_whole() {
+                    unreduced_steps: if self.shard.is_whole() {
                         0
                     } else {
                         SHARD_PREFIX_STEPS
                     },
                     ..self.scope.limits.clone()
                 };
-                grow(task.as_ref(), &trace, &limits, &self.idle_states)
+                extend_tree(task.as_ref(), &trace, &limits, &self.idle_states)
             }
             Job::Sampled(..) => Vec::new(),
         };
@@ -262,36 +269,36 @@ impl<'a> Search<'a> {
         let own_tasks = tasks
             .into_iter()
             .filter(|task| belongs_to_shard || task.depth() < SHARD_PREFIX_STEPS);
-        self.end_run(|state| {
-            if belongs_to_shard && trace.end == Some(End::Complete) {
+        self.finish_run(|state| {
+            if belongs_to_shard && trace.end == Some(EndReason::Complete) {
                 state.fingerprints.insert(trace.fingerprint);
             }
-            state.endless += u64::from(belongs_to_shard && trace.end == Some(End::TooLong));
+            state.endless += u64::from(belongs_to_shard && trace.end == Some(EndReason::TooLong));
             state
                 .jobs
-                .extend(own_tasks.map(|task| Job::All(Some(task))));
+                .extend(own_tasks.map(|task| Job::Exhaustive(Some(task))));
         });
     }
 
-    fn end_run(&self, record: impl FnOnce(&mut State)) {
-        let mut state = self.state();
-        state.busy -= 1;
+    fn finish_run(&self, update: impl FnOnce(&mut State)) {
+        let mut state = self.lock_state();
+        state.busy_threads -= 1;
         state.runs += 1;
-        record(&mut state);
-        self.changed.notify_all();
+        update(&mut state);
+        self.state_changed.notify_all();
     }
 
     /// Returns whether a schedule belongs to this shard.
     fn belongs_to_shard(&self, steps: &[Step]) -> bool {
-        let first = step::to_text(&steps[..steps.len().min(SHARD_PREFIX_STEPS)]);
-        let name = format!("{} {first}", self.name);
+        let prefix = step::to_text(&steps[..steps.len().min(SHARD_PREFIX_STEPS)]);
+        let name = format!("{} {prefix}", self.name);
         self.shard.contains(stable_hash(name.as_bytes()))
     }
 
-    fn fail(&self, steps: Vec<Step>, panic: Box<dyn Any + Send>) {
-        self.end_run(|state| {
-            state.is_over = true;
-            state.failed.get_or_insert((steps, panic));
+    fn record_failure(&self, steps: Vec<Step>, panic: Box<dyn Any + Send>) {
+        self.finish_run(|state| {
+            state.is_finished = true;
+            state.first_failure.get_or_insert((steps, panic));
         });
     }
 }

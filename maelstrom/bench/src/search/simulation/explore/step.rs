@@ -6,24 +6,24 @@ use std::str::FromStr;
 /// One decision in a schedule. A step includes its immediate consequences, such as the reply to a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) enum Step {
-    /// The next operation of this client thread begins, and its request arrives.
-    Begin(usize),
+    /// This client thread invokes its next operation, and the request arrives.
+    Invoke(usize),
     /// A message arrives.
-    Deliver(Packet),
+    Deliver(PacketId),
     /// A copy of a message arrives, and the original stays in flight.
-    Copy(Packet),
+    Copy(PacketId),
     /// A message is lost.
-    Drop(Packet),
+    Drop(PacketId),
     /// Time passes on this clock until a node produces output.
     Timeout(usize),
     /// This node is killed and restarted.
     Crash(usize),
 }
 
-/// Identifies a message between servers by its sender, its receiver, and the number of earlier messages between the
-/// two. This ID does not depend on events elsewhere in the cluster.
+/// Identifies a message between servers. `nth` is the number of earlier messages from the same sender to the same
+/// receiver, so the ID does not depend on events elsewhere in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(super) struct Packet {
+pub(super) struct PacketId {
     pub(super) src: usize,
     pub(super) dest: usize,
     pub(super) nth: usize,
@@ -31,7 +31,7 @@ pub(super) struct Packet {
 
 /// Where a step has an effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(super) enum Place {
+pub(super) enum Location {
     /// At this node.
     Node(usize),
     /// At the services, which share one source of randomness.
@@ -42,63 +42,65 @@ pub(super) enum Place {
     Network,
 }
 
-/// The effect of a step, as far as it matters for the order of steps.
+/// The properties of an executed step that determine which other steps it commutes with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Effect {
     pub(super) step: Step,
-    pub(super) place: Place,
-    /// Whether an operation ended.
-    pub(super) completes: bool,
+    pub(super) location: Location,
+    /// Whether the step completed a client operation.
+    pub(super) completes_operation: bool,
 }
 
 impl Step {
-    /// Returns the message that this step delivers, if both its ends are among the `nodes` nodes. Faults affect only
-    /// messages between nodes.
-    pub(super) fn packet_between(self, nodes: usize) -> Option<Packet> {
+    /// Returns the message that this step delivers, if both endpoints are nodes rather than services. Faults affect
+    /// only messages between nodes.
+    pub(super) fn packet_between_nodes(self, node_count: usize) -> Option<PacketId> {
         match self {
-            Step::Deliver(packet) if packet.src.max(packet.dest) < nodes => Some(packet),
+            Step::Deliver(packet) if packet.src.max(packet.dest) < node_count => Some(packet),
             _ => None,
         }
     }
 
-    /// Returns where the step has an effect, in a cluster of `nodes` nodes.
-    pub(super) fn place(self, nodes: usize, has_shared_clock: bool) -> Place {
+    /// Returns where the step has an effect.
+    pub(super) fn location(self, node_count: usize, has_shared_clock: bool) -> Location {
         match self {
-            Step::Begin(thread) => Place::Node(thread % nodes),
-            Step::Deliver(packet) | Step::Copy(packet) if packet.dest < nodes => {
-                Place::Node(packet.dest)
+            Step::Invoke(thread) => Location::Node(thread % node_count),
+            Step::Deliver(packet) | Step::Copy(packet) if packet.dest < node_count => {
+                Location::Node(packet.dest)
             }
-            Step::Deliver(_) | Step::Copy(_) => Place::Services,
-            Step::Drop(_) => Place::Network,
-            Step::Timeout(_) if has_shared_clock => Place::Everywhere,
-            Step::Timeout(node) | Step::Crash(node) => Place::Node(node),
+            Step::Deliver(_) | Step::Copy(_) => Location::Services,
+            Step::Drop(_) => Location::Network,
+            Step::Timeout(_) if has_shared_clock => Location::Everywhere,
+            Step::Timeout(node) | Step::Crash(node) => Location::Node(node),
         }
     }
 
-    fn packet(self) -> Option<Packet> {
+    fn packet(self) -> Option<PacketId> {
         match self {
             Step::Deliver(packet) | Step::Copy(packet) | Step::Drop(packet) => Some(packet),
-            Step::Begin(_) | Step::Timeout(_) | Step::Crash(_) => None,
+            Step::Invoke(_) | Step::Timeout(_) | Step::Crash(_) => None,
         }
     }
 }
 
 impl Effect {
-    /// Returns whether the order of two steps can matter. It can if they happen at the same place, if they concern the
-    /// same message, or if one ends an operation and the other begins one. The last case matters because the history
-    /// records the real-time order of operations.
+    /// Returns whether two steps are dependent, which means that their order can matter. Steps are dependent if they
+    /// happen at the same location, if they act on the same message, or if one completes an operation and the other
+    /// invokes one. The last case matters because the history records the real-time order of operations.
     pub(super) fn depends_on(&self, other: &Effect) -> bool {
-        let same_place = self.place == other.place && self.place != Place::Network;
-        let everywhere = [self.place, other.place].contains(&Place::Everywhere);
-        let same_packet = self.step.packet().is_some() && self.step.packet() == other.step.packet();
-        let is_invocation = |step| matches!(step, Step::Begin(_));
-        let real_time = is_invocation(self.step) && other.completes
-            || self.completes && is_invocation(other.step);
-        same_place || everywhere || same_packet || real_time
+        let is_same_location =
+            self.location == other.location && self.location != Location::Network;
+        let is_global = [self.location, other.location].contains(&Location::Everywhere);
+        let is_same_packet =
+            self.step.packet().is_some() && self.step.packet() == other.step.packet();
+        let is_invocation = |step| matches!(step, Step::Invoke(_));
+        let affects_real_time_order = is_invocation(self.step) && other.completes_operation
+            || self.completes_operation && is_invocation(other.step);
+        is_same_location || is_global || is_same_packet || affects_real_time_order
     }
 }
 
-impl fmt::Display for Packet {
+impl fmt::Display for PacketId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}-{}.{}", self.src, self.dest, self.nth)
     }
@@ -109,7 +111,7 @@ impl fmt::Display for Step {
     /// endpoint 0 to endpoint 1 arrives. In `t1`, time passes at node 1.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Step::Begin(client) => write!(f, "b{client}"),
+            Step::Invoke(client) => write!(f, "b{client}"),
             Step::Deliver(packet) => write!(f, "d{packet}"),
             Step::Copy(packet) => write!(f, "c{packet}"),
             Step::Drop(packet) => write!(f, "x{packet}"),
@@ -125,24 +127,24 @@ impl FromStr for Step {
     fn from_str(text: &str) -> Result<Step, String> {
         let parse = || {
             let (kind, rest) = text.split_at_checked(1)?;
-            let number = || rest.parse().ok();
-            let packet = || {
+            let parse_index = || rest.parse().ok();
+            let parse_packet = || {
                 let (src, rest) = rest.split_once('-')?;
                 let (dest, nth) = rest.split_once('.')?;
                 let [src, dest, nth] = [src, dest, nth].map(|number| number.parse().ok());
-                Some(Packet {
+                Some(PacketId {
                     src: src?,
                     dest: dest?,
                     nth: nth?,
                 })
             };
             match kind {
-                "b" => number().map(Step::Begin),
-                "d" => packet().map(Step::Deliver),
-                "c" => packet().map(Step::Copy),
-                "x" => packet().map(Step::Drop),
-                "t" => number().map(Step::Timeout),
-                "k" => number().map(Step::Crash),
+                "b" => parse_index().map(Step::Invoke),
+                "d" => parse_packet().map(Step::Deliver),
+                "c" => parse_packet().map(Step::Copy),
+                "x" => parse_packet().map(Step::Drop),
+                "t" => parse_index().map(Step::Timeout),
+                "k" => parse_index().map(Step::Crash),
                 _ => None,
             }
         };
@@ -173,7 +175,7 @@ mod tests {
         assert_eq!(from_text(""), Ok(Vec::new()));
         for malformed in ["b", "d0", "d0-1", "q1", "ß1", "t-1"] {
             let result = from_text(malformed);
-            assert!(result.is_err_and(|problem| problem.contains("expected a step")));
+            assert!(result.is_err_and(|error| error.contains("expected a step")));
         }
     }
 }

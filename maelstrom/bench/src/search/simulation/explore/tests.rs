@@ -12,8 +12,8 @@ use crate::generator::Invocation;
 use crate::history::{Kind, Process};
 use crate::workload;
 
-/// A node with a local register. A write is sent to all peers. A read also queries the first peer, and waits for its
-/// reply. The node is deliberately incorrect, so that different schedules give different results.
+/// A node with a local register. Each write is sent to all peers. Each read also queries the first peer and waits for
+/// its reply. The node is deliberately incorrect, so that different schedules give different results.
 #[derive(Default)]
 struct Gossip {
     value: RefCell<u64>,
@@ -25,7 +25,7 @@ impl Node for Gossip {
 
     async fn handle(&self, request: Value, cx: &Context) -> Result<Option<Value>> {
         let value = request["value"].as_u64().unwrap_or_default();
-        let next = cx.peers().first().cloned();
+        let first_peer = cx.peers().first().cloned();
         Ok(match request["type"].as_str() {
             Some("write") => {
                 self.value.replace(value);
@@ -36,39 +36,45 @@ impl Node for Gossip {
             }
             Some("learn") => {
                 // This update is not commutative, so reads reveal the order in which values arrived.
-                let before = *self.value.borrow();
-                self.value.replace(10 * before % 1000 + value);
+                let old_value = *self.value.borrow();
+                self.value.replace(10 * old_value % 1000 + value);
                 None
             }
             Some("ask") => Some(json!({ "type": "answer", "value": *self.value.borrow() })),
             _ => {
-                let peer_reply: Result<Value> = match next {
-                    Some(next) => cx.call(&next, &json!({ "type": "ask" })).await,
+                let peer_reply: Result<Value> = match first_peer {
+                    Some(first_peer) => cx.call(&first_peer, &json!({ "type": "ask" })).await,
                     None => Ok(json!({})),
                 };
                 let peer_value =
-                    peer_reply.map_or(999, |answer| answer["value"].as_u64().unwrap_or_default());
-                let own = *self.value.borrow();
-                Some(json!({ "type": "read_ok", "value": 1000 * peer_value + own }))
+                    peer_reply.map_or(999, |reply| reply["value"].as_u64().unwrap_or_default());
+                let own_value = *self.value.borrow();
+                Some(json!({ "type": "read_ok", "value": 1000 * peer_value + own_value }))
             }
         })
     }
 }
 
-/// Returns what the clients observed: the outcome of each operation, and which operations had ended before it began.
+/// Returns what the clients observed. For each operation, this is its outcome and the set of operations that completed
+/// before its invocation.
 fn observations(run: &Run) -> String {
-    let mut ended = BTreeSet::new();
+    let mut completed_ops = BTreeSet::new();
     let mut observations = BTreeSet::new();
     for operation in run.history().iter() {
         let Process::Client(client) = operation.process else {
             continue;
         };
         match operation.kind {
-            Kind::Invoke => drop(observations.insert(format!("{client} began after {ended:?}"))),
+            Kind::Invoke => {
+                drop(observations.insert(format!("{client} began after {completed_ops:?}")))
+            }
             Kind::Info => drop(observations.insert(format!("{client}: unknown"))),
             _ => {
-                let count = ended.iter().filter(|(owner, _)| *owner == client).count();
-                ended.insert((client, count));
+                let count = completed_ops
+                    .iter()
+                    .filter(|(owner, _)| *owner == client)
+                    .count();
+                completed_ops.insert((client, count));
                 observations.insert(format!("{client}.{count}: {}", operation.value));
             }
         }
@@ -79,11 +85,11 @@ fn observations(run: &Run) -> String {
 /// Explores a scope, and returns the set of outcomes that clients observed across all schedules.
 fn outcomes(
     scope: &Scope,
-    is_reduced: bool,
+    uses_reduction: bool,
     (nodes, clients): (usize, &[(usize, &[&str])]),
 ) -> (Explored, BTreeSet<String>) {
     let mut scope = scope.clone().schedules_max(1_000_000);
-    scope.limits.is_reduced = is_reduced;
+    scope.limits.uses_reduction = uses_reduction;
     let outcomes = Mutex::default();
     let explored = explore(&scope, |order| {
         let load = clients
@@ -103,7 +109,7 @@ fn outcomes(
 }
 
 #[test]
-fn reduced_search_finds_every_outcome_of_the_full_one() {
+fn partial_order_reduction_preserves_all_outcomes() {
     let two_writers: &[(usize, &[&str])] =
         &[(0, &["write [0 1]", "read [0 nil]"]), (1, &["write [0 2]"])];
     let writer_and_reader: &[(usize, &[&str])] = &[(0, &["write [0 1]"]), (1, &["read [0 nil]"])];
@@ -122,11 +128,14 @@ fn reduced_search_finds_every_outcome_of_the_full_one() {
         (Scope::new().losses(1).crashes(1), (2, writer)),
     ];
     for (scope, cluster) in cases {
-        let (all, expected) = outcomes(&scope, false, cluster);
-        let (reduced, found) = outcomes(&scope, true, cluster);
-        assert_eq!(found, expected, "{scope:?}");
-        assert_eq!(reduced.schedules, all.schedules, "{scope:?}");
-        assert!(reduced.runs < all.runs, "{scope:?}: {reduced:?}, {all:?}");
+        let (full_search, expected) = outcomes(&scope, false, cluster);
+        let (reduced_search, actual) = outcomes(&scope, true, cluster);
+        assert_eq!(actual, expected, "{scope:?}");
+        assert_eq!(reduced_search.schedules, full_search.schedules, "{scope:?}");
+        assert!(
+            reduced_search.runs < full_search.runs,
+            "{scope:?}: {reduced_search:?}, {full_search:?}"
+        );
     }
 }
 
@@ -155,7 +164,7 @@ impl Node for SendsOnce {
 }
 
 #[test]
-fn schedule_shrinks_to_the_anomaly_regardless_of_the_assertion() {
+fn schedule_shrinks_the_same_way_for_either_assertion() {
     let steps = step::from_text("b1,d1-0.0,b0,x0-1.0").unwrap();
     let assertions: [fn(&Run); 2] = [Run::assert_safe, Run::assert_valid];
     for assertion in assertions {
@@ -172,7 +181,8 @@ fn schedule_shrinks_to_the_anomaly_regardless_of_the_assertion() {
                     .run(load),
             );
         };
-        let shortest = failure::shorten(&Scope::new().losses(1), steps.clone(), &scenario);
-        assert_eq!(step::to_text(&shortest), "b0,x0-1.0");
+        let shortest_schedule =
+            failure::shrink_schedule(&Scope::new().losses(1), steps.clone(), &scenario);
+        assert_eq!(step::to_text(&shortest_schedule), "b0,x0-1.0");
     }
 }

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use super::races::ExecutedStep;
 use super::sampler::Sampler;
-use super::step::{Effect, Place, Step};
+use super::step::{Effect, Location, Step};
 use crate::history::Operation;
 
 /// The plan for a schedule: a fixed prefix, and a way to continue after it.
 #[derive(Clone, Debug)]
 pub(super) struct Strategy {
-    /// The steps with which the schedule begins.
+    /// The first steps of the schedule.
     pub(super) prefix: Vec<Step>,
     pub(super) continuation: Continuation,
 }
@@ -18,12 +18,12 @@ pub(super) struct Strategy {
 /// How a schedule continues after its prefix.
 #[derive(Clone, Debug)]
 pub(super) enum Continuation {
-    /// Takes the possible steps, except those that another schedule covers.
+    /// Takes enabled steps, except those in the sleep set, which another schedule covers.
     Search {
         /// The sleep set in the state before the last step of the prefix.
-        asleep: Vec<Effect>,
+        sleep_set: Vec<Effect>,
     },
-    /// Stops after the prefix. Steps of the prefix that are not possible are skipped.
+    /// Stops after the prefix. Prefix steps that are not enabled are skipped.
     Stop,
     /// Takes random steps.
     Sample(Box<Sampler>),
@@ -31,16 +31,16 @@ pub(super) enum Continuation {
 
 /// How a schedule ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum End {
-    /// Nothing else can happen.
+pub(super) enum EndReason {
+    /// No step is enabled anymore, or a fixed schedule has run to its end.
     Complete,
     /// Every remaining step is in the sleep set, so other schedules cover the rest.
-    Asleep,
+    SleepSetBlocked,
     /// A timeout had no effect on its node.
-    Silent,
+    NoOpTimeout,
     /// The schedule reached the maximum number of steps.
     TooLong,
-    /// This step is impossible, although it was possible in an earlier run with the same prefix.
+    /// This step is not enabled, although it was in an earlier run with the same prefix.
     Diverged(Step),
 }
 
@@ -51,28 +51,29 @@ pub(super) struct Trace {
     pub(super) nodes: usize,
     /// The number of client threads.
     pub(super) threads: usize,
-    pub(super) executed: Vec<ExecutedStep>,
+    pub(super) executed_steps: Vec<ExecutedStep>,
     /// The content of each step, such as the body of a message.
     pub(super) contents: Vec<String>,
-    /// For each step, the client operations that began or ended in it.
+    /// For each step, the client operations that it invoked or completed.
     pub(super) operations: Vec<Vec<Operation>>,
-    /// The sleep set of each state, starting with the state after the prefix.
-    pub(super) asleep: Vec<Vec<Effect>>,
-    /// The possible steps in each state, indexed like `asleep`.
-    pub(super) possible: Vec<Vec<Step>>,
+    /// The sleep set of each state, starting with the state after the prefix. A sleep set holds the steps that another
+    /// schedule already covers.
+    pub(super) sleep_sets: Vec<Vec<Effect>>,
+    /// The enabled steps in each state, indexed like `sleep_sets`.
+    pub(super) enabled_steps: Vec<Vec<Step>>,
     /// A hash of the state of all nodes before each step, and after the last step.
     pub(super) states: Vec<u64>,
     /// How the schedule ended, or `None` if the run aborted.
-    pub(super) end: Option<End>,
-    /// A hash that is equal for schedules that no node or client can distinguish.
+    pub(super) end: Option<EndReason>,
+    /// A hash of the schedule. Two schedules have the same hash if no node or client can distinguish them.
     pub(super) fingerprint: u64,
-    /// A hash of the final state of each place.
-    pub(super) local_states: BTreeMap<Place, u64>,
+    /// A hash of the final state of each location.
+    pub(super) local_states: BTreeMap<Location, u64>,
 }
 
 impl Strategy {
-    /// Returns a strategy that takes exactly these steps, skipping any that are not possible.
-    pub(super) fn only(prefix: Vec<Step>) -> Strategy {
+    /// Returns a strategy that takes exactly these steps, skipping any that are not enabled.
+    pub(super) fn fixed(prefix: Vec<Step>) -> Strategy {
         let continuation = Continuation::Stop;
         Strategy {
             prefix,
@@ -80,9 +81,9 @@ impl Strategy {
         }
     }
 
-    pub(super) fn asleep(&self) -> Vec<Effect> {
+    pub(super) fn sleep_set(&self) -> Vec<Effect> {
         match &self.continuation {
-            Continuation::Search { asleep } => asleep.clone(),
+            Continuation::Search { sleep_set } => sleep_set.clone(),
             Continuation::Stop | Continuation::Sample(_) => Vec::new(),
         }
     }
@@ -90,9 +91,9 @@ impl Strategy {
 
 impl Trace {
     pub(super) fn steps(&self) -> Vec<Step> {
-        self.executed
+        self.executed_steps
             .iter()
-            .map(|executed| executed.effect.step)
+            .map(|executed_step| executed_step.effect.step)
             .collect()
     }
 }

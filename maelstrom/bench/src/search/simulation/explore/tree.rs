@@ -8,18 +8,18 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use super::limits::{IdleStates, Limits};
 use super::races::{ExecutedStep, Reversal, reversals};
 use super::step::{Effect, Step};
-use super::trace::{Continuation, End, Strategy, Trace};
+use super::trace::{Continuation, EndReason, Strategy, Trace};
 
 /// The state after a sequence of steps.
 pub(super) struct State {
     /// The parent state, and the step that leads from it to this state.
     parent: Option<(Arc<State>, Step)>,
     /// The sleep set: steps that need not be taken here, because another schedule covers them.
-    asleep: Vec<Effect>,
+    sleep_set: Vec<Effect>,
     branches: Mutex<Vec<Branch>>,
 }
 
-/// A step that leads out of a state.
+/// An outgoing step of a state.
 struct Branch {
     step: Step,
     /// The effect of the step, or `None` until a schedule with this step has run.
@@ -33,7 +33,7 @@ pub(super) struct Task {
 }
 
 impl State {
-    fn branches(&self) -> MutexGuard<'_, Vec<Branch>> {
+    fn lock_branches(&self) -> MutexGuard<'_, Vec<Branch>> {
         self.branches
             .lock()
             .expect("adding a branch does not panic")
@@ -51,27 +51,28 @@ impl State {
         steps
     }
 
-    /// Adds a branch and returns its index. Returns `None` if the branch exists or the step is in the sleep set.
-    fn add(&self, step: Step) -> Option<usize> {
-        let mut branches = self.branches();
-        if branches.iter().any(|branch| branch.step == step) || self.is_asleep(step) {
+    /// Adds a branch and returns its index. Returns `None` if the branch already exists or the step is in the sleep
+    /// set.
+    fn add_branch(&self, step: Step) -> Option<usize> {
+        let mut branches = self.lock_branches();
+        if branches.iter().any(|branch| branch.step == step) || self.is_in_sleep_set(step) {
             return None;
         }
         branches.push(Branch { step, effect: None });
         Some(branches.len() - 1)
     }
 
-    fn is_asleep(&self, step: Step) -> bool {
-        self.asleep.iter().any(|effect| effect.step == step)
+    fn is_in_sleep_set(&self, step: Step) -> bool {
+        self.sleep_set.iter().any(|effect| effect.step == step)
     }
 
     /// Returns whether any of these steps is already a branch or in the sleep set.
-    fn has_any(&self, steps: &[Step]) -> bool {
-        let branches = self.branches();
+    fn covers_any(&self, steps: &[Step]) -> bool {
+        let branches = self.lock_branches();
         let is_branch = |step: &Step| branches.iter().any(|branch| branch.step == *step);
         steps
             .iter()
-            .any(|step| is_branch(step) || self.is_asleep(*step))
+            .any(|step| is_branch(step) || self.is_in_sleep_set(*step))
     }
 }
 
@@ -83,18 +84,24 @@ impl Task {
 
     /// Returns the plan for the schedule.
     pub(super) fn strategy(&self, limits: &Limits) -> Strategy {
-        let branches = self.state.branches();
+        let branches = self.state.lock_branches();
         let mut prefix = self.state.steps();
         prefix.push(branches[self.branch].step);
-        // Add the earlier branches to the sleep set. As long as such a branch commutes with the steps that follow,
-        // taking it would only lead to states that are already explored.
-        let earlier = branches[..self.branch].iter();
-        let earlier = earlier.filter_map(|branch| branch.effect);
-        let asleep = match limits.is_reduced {
-            true => self.state.asleep.iter().copied().chain(earlier).collect(),
-            false => Vec::new(),
+        // Add the earlier branches to the sleep set. As long as an earlier branch commutes with the steps taken since,
+        // it can lead only to states that are already explored.
+        let earlier_branches = branches[..self.branch].iter();
+        let earlier_effects = earlier_branches.filter_map(|branch| branch.effect);
+        let sleep_set = if limits.uses_reduction {
+            self.state
+                .sleep_set
+                .iter()
+                .copied()
+                .chain(earlier_effects)
+                .collect()
+        } else {
+            Vec::new()
         };
-        let continuation = Continuation::Search { asleep };
+        let continuation = Continuation::Search { sleep_set };
         Strategy {
             prefix,
             continuation,
@@ -104,46 +111,50 @@ impl Task {
 
 /// Adds an executed schedule to the tree, and returns the new schedules that branch off from it. `task` is `None` for
 /// the first schedule.
-pub(super) fn grow(
+pub(super) fn extend_tree(
     task: Option<&Task>,
     trace: &Trace,
     limits: &Limits,
     idle_states: &IdleStates,
 ) -> Vec<Task> {
-    let states = states(task, trace);
-    if trace.end == Some(End::Silent) {
+    let states = build_states(task, trace);
+    if trace.end == Some(EndReason::NoOpTimeout) {
         return Vec::new();
     }
-    let first_new = task.map_or(0, Task::depth);
+    let first_new_depth = task.map_or(0, Task::depth);
     let mut tasks = Vec::new();
-    let mut add = |at: usize, step: Step| {
-        let branch = states[at].add(step);
+    let mut add_task = |depth: usize, step: Step| {
+        let branch = states[depth].add_branch(step);
         tasks.extend(branch.map(|branch| Task {
-            state: states[at].clone(),
+            state: states[depth].clone(),
             branch,
         }));
     };
-    // Earlier states already have their branches, except for those that races add below.
-    for at in first_new.saturating_sub(1)..states.len() {
-        let possible = at
-            .checked_sub(first_new)
-            .and_then(|at| trace.possible.get(at));
-        let possible = possible.map_or(&[][..], Vec::as_slice);
-        for step in limits.branches(trace, at, possible, idle_states) {
-            add(at, step);
+    // Earlier states already have their branches. Only a race can add another, which the next loop handles.
+    for depth in first_new_depth.saturating_sub(1)..states.len() {
+        let enabled_steps = depth
+            .checked_sub(first_new_depth)
+            .and_then(|depth| trace.enabled_steps.get(depth));
+        let enabled_steps = enabled_steps.map_or(&[][..], Vec::as_slice);
+        for step in limits.branches(trace, depth, enabled_steps, idle_states) {
+            add_task(depth, step);
         }
     }
-    for Reversal { at, initials } in reversals(&trace.executed) {
-        if !limits.explores_all_steps(at) && !states[at].has_any(&initials) {
-            add(at, initials[0]);
+    for Reversal {
+        prefix_len,
+        initials,
+    } in reversals(&trace.executed_steps)
+    {
+        if !limits.explores_all_steps(prefix_len) && !states[prefix_len].covers_any(&initials) {
+            add_task(prefix_len, initials[0]);
         }
     }
     tasks
 }
 
-/// Returns the states of a schedule, from the first to the last.
-fn states(task: Option<&Task>, trace: &Trace) -> Vec<Arc<State>> {
-    let mut states = Vec::with_capacity(trace.executed.len() + 1);
+/// Returns the states along a schedule, in order. States that are not in the tree yet are created.
+fn build_states(task: Option<&Task>, trace: &Trace) -> Vec<Arc<State>> {
+    let mut states = Vec::with_capacity(trace.executed_steps.len() + 1);
     if let Some(task) = task {
         let mut state = &task.state;
         states.push(state.clone());
@@ -152,23 +163,34 @@ fn states(task: Option<&Task>, trace: &Trace) -> Vec<Arc<State>> {
             state = parent;
         }
         states.reverse();
-        if let Some(executed) = trace.executed.get(states.len() - 1) {
-            task.state.branches()[task.branch].effect = Some(executed.effect);
+        if let Some(executed_step) = trace.executed_steps.get(states.len() - 1) {
+            task.state.lock_branches()[task.branch].effect = Some(executed_step.effect);
         }
     }
-    let mut asleep = trace.asleep.iter().cloned();
-    for at in states.len()..=trace.executed.len() {
-        let parent = at.checked_sub(1);
-        let parent =
-            parent.map(|parent| (states[parent].clone(), trace.executed[parent].effect.step));
-        let branch = |executed: &ExecutedStep| Branch {
-            step: executed.effect.step,
-            effect: Some(executed.effect),
+    let mut sleep_sets = trace.sleep_sets.iter().cloned();
+    for depth in states.len()..=trace.executed_steps.len() {
+        let parent = depth.checked_sub(1);
+        let parent = parent.map(|parent| {
+            (
+                states[parent].clone(),
+                trace.executed_steps[parent].effect.step,
+            )
+        });
+        let to_branch = |executed_step: &ExecutedStep| Branch {
+            step: executed_step.effect.step,
+            effect: Some(executed_step.effect),
         };
         states.push(Arc::new(State {
             parent,
-            asleep: asleep.next().unwrap_or_default(),
-            branches: Mutex::new(trace.executed.get(at).map(branch).into_iter().collect()),
+            sleep_set: sleep_sets.next().unwrap_or_default(),
+            branches: Mutex::new(
+                trace
+                    .executed_steps
+                    .get(depth)
+                    .map(to_branch)
+                    .into_iter()
+                    .collect(),
+            ),
         }));
     }
     states

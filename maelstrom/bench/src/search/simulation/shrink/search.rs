@@ -9,59 +9,63 @@ use super::Shrunk;
 use crate::decisions::{DecisionCounts, Kept};
 use crate::host::Interrupted;
 use crate::seed::Seed;
-use crate::simulation::delta_debug::{Tested, delta_debug};
+use crate::simulation::delta_debug::{TestOutcome, delta_debug};
 use crate::simulation::excerpt::Witnesses;
 use crate::simulation::is_same_failure;
 use crate::simulation::reduced_run::TrialSummary;
 use crate::simulation::reduction::Reduction;
 
-/// The maximum number of rounds. One round may enable further reductions in the next.
+/// The maximum number of shrinking rounds. One round may enable further reductions in the next.
 const ROUNDS_MAX: usize = 3;
 
-/// The number of consecutive sampled attacks that may pass before the search gives up. With this value, an attack that
-/// fails for one seed in twenty is still found most of the time.
+/// The search gives up after this many consecutive sampled attacks bring no improvement. With this value, an attack
+/// that triggers the failure for one seed in twenty is still found most of the time.
 const ATTACK_MISSES_MAX: u64 = 60;
 
 /// The maximum number of trials that replay the whole attack without the workload's requests. Each trial costs about
 /// one run, and the default budget is 60 runs.
 const ATTACK_ONLY_TRIALS: u64 = 15;
 
-/// The maximum number of sampled attacks. This limit is needed in addition to the budget, which counts messages,
-/// because a short run spends most of its time starting processes.
+/// The maximum number of sampled attacks. The budget alone is not enough: it counts messages, but a short run spends
+/// most of its time starting processes.
 const ATTACK_TRIALS_MAX: u64 = 300;
 
 /// Executes a reduced run. Returns `None` if the workload cannot run with that reduction.
 type Probe<'a> = &'a dyn Fn(&Reduction) -> Result<Option<TrialSummary>, Interrupted>;
 
-/// Returns the smallest reduction found that fails in the same way as `start`.
-pub(super) fn search(start: Reduction, budget: u64, probe: Probe<'_>) -> Option<Shrunk> {
+/// Searches for the smallest reduction that fails in the same way as `initial_reduction`.
+pub(super) fn search(
+    initial_reduction: Reduction,
+    budget: u64,
+    probe: Probe<'_>,
+) -> Option<Shrunk> {
     if budget == 0 {
         return None;
     }
-    let observed = probe(&start).ok()??;
-    if observed.failures.is_empty() {
+    let best_summary = probe(&initial_reduction).ok()??;
+    if best_summary.failures.is_empty() {
         return None;
     }
     let mut search = Search {
         probe,
-        failures: observed.failures.clone(),
-        faults: observed.faults.clone(),
-        remaining_budget: observed.cost.saturating_mul(budget),
+        original_failures: best_summary.failures.clone(),
+        original_faults: best_summary.faults.clone(),
+        remaining_budget: best_summary.cost.saturating_mul(budget),
         trials: 0,
         tried_witnesses: None,
-        best: start,
-        observed,
+        best_reduction: initial_reduction,
+        best_summary,
     };
     search.reduce_attack();
     for _ in 0..ROUNDS_MAX {
-        let before = search.best.clone();
-        search.round();
-        if search.best == before {
+        let previous_best = search.best_reduction.clone();
+        search.run_round();
+        if search.best_reduction == previous_best {
             break;
         }
     }
     Some(Shrunk {
-        reduction: search.best,
+        reduction: search.best_reduction,
         trials: search.trials,
     })
 }
@@ -69,23 +73,24 @@ pub(super) fn search(start: Reduction, budget: u64, probe: Probe<'_>) -> Option<
 /// A search for a smaller run.
 struct Search<'a> {
     probe: Probe<'a>,
-    /// How the original run failed.
-    failures: BTreeSet<String>,
-    /// The kinds of fault in the explanation of that failure, if it names any.
-    faults: BTreeSet<String>,
-    /// The remaining budget.
+    /// The kinds of failure in the original run.
+    original_failures: BTreeSet<String>,
+    /// The fault kinds that the original run's explanation cites, if any.
+    original_faults: BTreeSet<String>,
+    /// The remaining budget, counted in messages and operations.
     remaining_budget: u64,
     trials: u64,
+    /// The witnesses (the operations that demonstrate the failure) from which excerpts were last tried.
     tried_witnesses: Option<Witnesses>,
-    best: Reduction,
-    /// The outcome of the best run so far.
-    observed: TrialSummary,
+    best_reduction: Reduction,
+    /// The summary of the smallest failing run so far.
+    best_summary: TrialSummary,
 }
 
 impl Search<'_> {
-    fn round(&mut self) {
-        if self.observed.attack.is_some() {
-            return self.round_keeping_attack();
+    fn run_round(&mut self) {
+        if self.best_summary.attack.is_some() {
+            return self.run_round_with_fixed_attack();
         }
         while self.reduce_to_excerpt() {}
         self.reduce_list(|reduction| &mut reduction.faults, |counts| counts.faults);
@@ -99,19 +104,19 @@ impl Search<'_> {
             |reduction| &mut reduction.operations,
             |counts| counts.operations,
         );
-        self.unpin_skipped();
+        self.prune_pinned_operations();
         self.reduce_list(
             |reduction| &mut reduction.messages,
             |counts| counts.messages,
         );
     }
 
-    /// Reduces everything except the attack. Excerpts and single messages are not tried, because they would disturb the
-    /// timing that the attack needs.
-    fn round_keeping_attack(&mut self) {
+    /// Reduces everything except the adversary's attack. Excerpts and individual message faults are skipped, because
+    /// changing them would disturb the timing that the attack depends on.
+    fn run_round_with_fixed_attack(&mut self) {
         self.reduce_list(|reduction| &mut reduction.faults, |counts| counts.faults);
         self.reduce_list(|reduction| &mut reduction.commands, |_| 0);
-        if self.observed.decisions.operations > 0 {
+        if self.best_summary.decisions.operations > 0 {
             self.reduce_time();
             self.reduce_list(
                 |reduction| &mut reduction.operations,
@@ -120,60 +125,63 @@ impl Search<'_> {
         }
     }
 
-    /// Tries the whole attack without the workload's own requests. Removing them changes the timing, so several
-    /// variations are tried.
+    /// Tries the whole attack without the workload's own requests. Removing those requests changes the timing, so
+    /// several random variations are tried.
     fn remove_workload_requests(&mut self) {
-        let has_traffic = self.observed.decisions.operations > 0;
-        let Some(attack) = self.observed.attack.clone().filter(|_| has_traffic) else {
+        let has_traffic = self.best_summary.decisions.operations > 0;
+        let Some(attack) = self.best_summary.attack.clone().filter(|_| has_traffic) else {
             return;
         };
         (0..ATTACK_ONLY_TRIALS).any(|variation| {
             self.try_candidate(Reduction {
                 operations: Kept::Only(BTreeSet::new()),
-                moves: attack.whole(),
+                moves: attack.all_moves(),
                 variation,
-                ..self.best.clone()
+                ..self.best_reduction.clone()
             })
         });
     }
 
-    /// Truncates the attack after the failure. Then samples parts of the attack, and continues from each part that
+    /// Truncates the attack after the failure. Then samples subsets of its moves, and continues from each subset that
     /// still fails.
     fn reduce_attack(&mut self) {
         self.remove_workload_requests();
-        let Some(attack) = self.observed.attack.clone() else {
+        let Some(attack) = self.best_summary.attack.clone() else {
             return;
         };
-        (0..2).any(|extra| {
+        (0..2).any(|extra_rounds| {
             self.try_candidate(Reduction {
-                moves: attack.until_failure(extra),
-                ..self.best.clone()
+                moves: attack.moves_until_failure(extra_rounds),
+                ..self.best_reduction.clone()
             })
         });
-        if self.observed.decisions.operations > 0 {
+        if self.best_summary.decisions.operations > 0 {
             self.reduce_time();
         }
-        let mut rng = Seed(self.observed.fingerprint).stream("smaller attacks");
+        let mut rng = Seed(self.best_summary.fingerprint).stream("smaller attacks");
         let mut misses = 0;
         for _ in 0..ATTACK_TRIALS_MAX {
-            let Some(attack) = self.observed.attack.as_ref() else {
+            let Some(attack) = self.best_summary.attack.as_ref() else {
                 return;
             };
             let mut candidate = Reduction {
-                moves: attack.sample_part(&mut rng),
-                ..self.best.clone()
+                moves: attack.sample_moves(&mut rng),
+                ..self.best_reduction.clone()
             };
             if rng.random() {
                 candidate.variation = self.trials;
             }
-            if self.observed.nodes > 3 && !self.observed.has_scripts && rng.random_bool(0.3) {
+            if self.best_summary.nodes > 3
+                && !self.best_summary.has_fault_scripts
+                && rng.random_bool(0.3)
+            {
                 candidate.nodes = Some(3);
-                candidate.clients = Some(3 * (self.observed.clients / self.observed.nodes));
+                candidate.clients = Some(3 * (self.best_summary.clients / self.best_summary.nodes));
             }
             // Keep the candidate only if the whole run is smaller. With a different seed, a shorter attack can send
             // more requests.
-            let size_before = self.observed.size();
-            if self.try_candidate_if(candidate, |observed| observed.size() < size_before) {
+            let size_before = self.best_summary.size();
+            if self.try_candidate_if(candidate, |summary| summary.size() < size_before) {
                 misses = 0;
             } else {
                 misses += 1;
@@ -195,12 +203,12 @@ impl Search<'_> {
         candidate: Reduction,
         is_better: impl Fn(&TrialSummary) -> bool,
     ) -> bool {
-        if self.remaining_budget == 0 || candidate == self.best {
+        if self.remaining_budget == 0 || candidate == self.best_reduction {
             return false;
         }
         self.trials += 1;
-        let observed = match (self.probe)(&candidate) {
-            Ok(Some(observed)) => observed,
+        let summary = match (self.probe)(&candidate) {
+            Ok(Some(summary)) => summary,
             Ok(None) => {
                 self.remaining_budget -= 1;
                 return false;
@@ -210,38 +218,40 @@ impl Search<'_> {
                 return false;
             }
         };
-        self.remaining_budget = self.remaining_budget.saturating_sub(observed.cost.max(1));
-        let is_same = !observed.failures.is_empty()
-            && is_better(&observed)
+        self.remaining_budget = self.remaining_budget.saturating_sub(summary.cost.max(1));
+        let is_accepted = !summary.failures.is_empty()
+            && is_better(&summary)
             && is_same_failure(
-                [&observed.failures, &self.failures],
-                [&observed.faults, &self.faults],
+                [&summary.failures, &self.original_failures],
+                [&summary.faults, &self.original_faults],
             );
-        if is_same {
-            (self.best, self.observed) = (candidate, observed);
+        if is_accepted {
+            (self.best_reduction, self.best_summary) = (candidate, summary);
         }
-        is_same
+        is_accepted
     }
 
-    /// Tries the [excerpts](crate::simulation::excerpt) of the run until one fails, unless they have already been
-    /// tried. Returns whether one failed.
+    /// Tries [excerpts](crate::simulation::excerpt) of the run until one fails, and returns whether any did. Does
+    /// nothing if the same excerpts have already been tried.
     fn reduce_to_excerpt(&mut self) -> bool {
         if self
             .tried_witnesses
-            .replace(self.observed.witnesses.clone())
+            .replace(self.best_summary.witnesses.clone())
             .as_ref()
-            == Some(&self.observed.witnesses)
+            == Some(&self.best_summary.witnesses)
         {
             return false;
         }
-        let kept_indices = |kept: &Kept, count: u64| -> Vec<u64> {
-            (0..count).filter(|index| kept.contains(*index)).collect()
+        let kept_indices = |selection: &Kept, count: u64| -> Vec<u64> {
+            (0..count)
+                .filter(|index| selection.contains(*index))
+                .collect()
         };
-        let decisions = self.observed.decisions;
-        let operations = kept_indices(&self.best.operations, decisions.operations);
-        let faults = kept_indices(&self.best.faults, decisions.faults);
-        for excerpt in self.observed.witnesses.excerpts(operations.len()) {
-            let kept_faults = excerpt.faults.iter().filter_map(|at| faults.get(*at));
+        let decisions = self.best_summary.decisions;
+        let operations = kept_indices(&self.best_reduction.operations, decisions.operations);
+        let faults = kept_indices(&self.best_reduction.faults, decisions.faults);
+        for excerpt in self.best_summary.witnesses.excerpts(operations.len()) {
+            let kept_faults = excerpt.faults.iter().filter_map(|index| faults.get(*index));
             let candidate = Reduction {
                 pinned: excerpt.operations,
                 operations: Kept::All,
@@ -249,9 +259,9 @@ impl Search<'_> {
                 variation: if excerpt.is_retry {
                     self.trials
                 } else {
-                    self.best.variation
+                    self.best_reduction.variation
                 },
-                ..self.best.clone()
+                ..self.best_reduction.clone()
             };
             if self.try_candidate(candidate) {
                 return true;
@@ -260,14 +270,14 @@ impl Search<'_> {
         false
     }
 
-    /// Removes the pinned operations that are skipped anyway, which shortens the replay token.
-    fn unpin_skipped(&mut self) {
-        let mut candidate = self.best.clone();
+    /// Removes the pinned operations that the reduction skips anyway. This shortens the replay token.
+    fn prune_pinned_operations(&mut self) {
+        let mut candidate = self.best_reduction.clone();
         let mut indices = 0..;
         candidate.pinned.retain(|_| {
             indices
                 .next()
-                .is_some_and(|index| self.best.operations.contains(index))
+                .is_some_and(|index| self.best_reduction.operations.contains(index))
         });
         if !candidate.pinned.is_empty() {
             candidate.operations = Kept::All;
@@ -276,13 +286,13 @@ impl Search<'_> {
     }
 
     fn reduce_time(&mut self) {
-        let limit = self.observed.time_limit;
-        for part in [0.03, 0.06, 0.12, 0.25, 0.5, 0.75] {
+        let limit = self.best_summary.time_limit;
+        for fraction in [0.03, 0.06, 0.12, 0.25, 0.5, 0.75] {
             // The replay token stores whole milliseconds.
-            let shorter = Duration::from_millis(limit.mul_f64(part).as_millis() as u64);
+            let shorter_limit = Duration::from_millis(limit.mul_f64(fraction).as_millis() as u64);
             let candidate = Reduction {
-                time_limit: Some(shorter),
-                ..self.best.clone()
+                time_limit: Some(shorter_limit),
+                ..self.best_reduction.clone()
             };
             if self.try_candidate(candidate) {
                 return;
@@ -291,17 +301,17 @@ impl Search<'_> {
     }
 
     fn reduce_nodes(&mut self) {
-        let min_nodes = match &self.observed {
+        let min_nodes = match &self.best_summary {
             // Scripts refer to nodes by index, so no node can be removed.
-            summary if summary.has_scripts => usize::MAX,
+            summary if summary.has_fault_scripts => usize::MAX,
             // After a kill, a correct node may need a peer to recover its state.
             summary if summary.has_kills => 2,
             _ => 1,
         };
-        for count in min_nodes..self.observed.nodes {
+        for count in min_nodes..self.best_summary.nodes {
             let candidate = Reduction {
                 nodes: Some(count),
-                ..self.best.clone()
+                ..self.best_reduction.clone()
             };
             if self.try_candidate(candidate) {
                 return;
@@ -310,10 +320,10 @@ impl Search<'_> {
     }
 
     fn reduce_clients(&mut self) {
-        for count in 1..self.observed.clients.min(12) {
+        for count in 1..self.best_summary.clients.min(12) {
             let candidate = Reduction {
                 clients: Some(count),
-                ..self.best.clone()
+                ..self.best_reduction.clone()
             };
             if self.try_candidate(candidate) {
                 return;
@@ -324,27 +334,27 @@ impl Search<'_> {
     /// Reduces one list of decisions. The empty list is tried first.
     fn reduce_list(
         &mut self,
-        list: fn(&mut Reduction) -> &mut Kept,
-        count: fn(DecisionCounts) -> u64,
+        select_list: fn(&mut Reduction) -> &mut Kept,
+        select_count: fn(DecisionCounts) -> u64,
     ) {
-        let items: Vec<u64> = match list(&mut self.best) {
-            Kept::All => (0..count(self.observed.decisions)).collect(),
+        let items: Vec<u64> = match select_list(&mut self.best_reduction) {
+            Kept::All => (0..select_count(self.best_summary.decisions)).collect(),
             Kept::Only(indices) => indices.iter().copied().collect(),
         };
-        let mut test = |items: Vec<u64>| {
+        let mut try_items = |items: Vec<u64>| {
             if self.remaining_budget == 0 {
-                return Tested::OutOfBudget;
+                return TestOutcome::OutOfBudget;
             }
-            let mut candidate = self.best.clone();
-            *list(&mut candidate) = Kept::Only(items.iter().copied().collect());
+            let mut candidate = self.best_reduction.clone();
+            *select_list(&mut candidate) = Kept::Only(items.iter().copied().collect());
             if self.try_candidate(candidate) {
-                Tested::Fails(items)
+                TestOutcome::Fails(items)
             } else {
-                Tested::Passes
+                TestOutcome::Passes
             }
         };
-        if !items.is_empty() && matches!(test(Vec::new()), Tested::Passes) {
-            delta_debug(items, test);
+        if !items.is_empty() && matches!(try_items(Vec::new()), TestOutcome::Passes) {
+            delta_debug(items, try_items);
         }
     }
 }
