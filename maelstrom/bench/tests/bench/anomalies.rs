@@ -1,4 +1,4 @@
-//! Every example in `docs/anomalies.md` shows the anomaly that it is listed under.
+//! Tests that every example in `anomalies.md` exhibits the anomaly that it is listed under.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,25 +12,25 @@ use eddy_judge::check::models::{self, Options};
 use eddy_judge::notation;
 
 /// Anomalies that are reported, but do not make a history invalid.
-const ALLOWED: [&str; 2] = ["stale", "int-send-skip"];
+const ALLOWED_ANOMALIES: [&str; 2] = ["stale", "int-send-skip"];
 
-/// The workloads whose anomalies `eddy check` reports under the same names.
-const CHECKED: [&str; 4] = ["kafka", "lin-kv", "txn-list-append", "txn-rw-register"];
+/// The workloads for which `eddy check` uses the same anomaly names as `eddy test`.
+const EDDY_CHECK_WORKLOADS: [&str; 4] = ["kafka", "lin-kv", "txn-list-append", "txn-rw-register"];
 
-/// The time between two entries of an example.
-const STEP: Duration = Duration::from_millis(10);
+/// The time between consecutive history entries of an example.
+const ENTRY_INTERVAL: Duration = Duration::from_millis(10);
 
 struct Example<'a> {
-    /// The workloads of the anomaly's group; empty for the anomalies of every workload.
+    /// The workloads that the anomaly applies to, or an empty list if it applies to all workloads.
     workloads: Vec<&'a str>,
     anomaly: &'a str,
     lines: Vec<&'a str>,
 }
 
-fn examples(reference: &str) -> Vec<Example<'_>> {
+fn parse_examples(markdown: &str) -> Vec<Example<'_>> {
     let mut examples: Vec<Example<'_>> = Vec::new();
     let mut workloads = Vec::new();
-    for line in reference.lines() {
+    for line in markdown.lines() {
         if let Some(heading) = line.strip_prefix("# ") {
             let list = heading.trim_end_matches(']').split_once(" [");
             workloads = list.map_or(Vec::new(), |(_, list)| list.split(", ").collect());
@@ -51,10 +51,10 @@ fn examples(reference: &str) -> Vec<Example<'_>> {
 impl Example<'_> {
     /// Returns the workload whose operations the example uses.
     fn workload(&self) -> &str {
-        let appends = self.lines.iter().any(|line| line.contains("[:append"));
+        let has_appends = self.lines.iter().any(|line| line.contains("[:append"));
         let reads_lists = self.lines.iter().any(|line| line.contains(":x ["));
         match (self.workloads.last(), self.anomaly) {
-            (Some(&"txn-rw-register"), _) if appends || reads_lists => "txn-list-append",
+            (Some(&"txn-rw-register"), _) if has_appends || reads_lists => "txn-list-append",
             (Some(workload), _) => workload,
             (None, "malformed-reply") => "leader-election",
             (None, _) => "g-counter",
@@ -62,12 +62,12 @@ impl Example<'_> {
     }
 
     /// Returns the consistency model that the anomaly needs, if it is not the default.
-    fn consistency(&self) -> Option<&'static str> {
+    fn consistency_model(&self) -> Option<&'static str> {
         let needs_sessions = self.anomaly.ends_with("-process");
         needs_sessions.then_some("strong-session-serializable")
     }
 
-    /// Returns the history, with an invocation directly before each completion that has none.
+    /// Returns the example's history. If a completion has no invocation, one is inserted directly before it.
     fn history(&self) -> History {
         let mut pending_processes = Vec::new();
         let mut entries = Vec::new();
@@ -88,42 +88,46 @@ impl Example<'_> {
                 .enumerate()
                 .map(|(index, entry)| Operation {
                     index,
-                    time: STEP * index as u32,
+                    time: ENTRY_INTERVAL * index as u32,
                     ..entry
                 }),
         )
     }
 
-    /// Returns what the checkers of `eddy test` report.
-    fn reported_by_test(&self) -> (Verdict, BTreeSet<String>) {
+    /// Returns the verdict and the anomaly names that `eddy test` reports.
+    fn eddy_test_report(&self) -> (Verdict, BTreeSet<String>) {
         let workloads = workload::built_in();
-        let workload = workloads.iter().find(|it| it.name() == self.workload());
+        let workload = workloads
+            .iter()
+            .find(|candidate| candidate.name() == self.workload());
         let workload = &**workload.expect("the workload exists");
         let mut settings = Settings::new(workload, ["n0", "n1", "n2"].map(String::from).to_vec());
-        if let Some(model) = self.consistency() {
+        if let Some(model) = self.consistency_model() {
             settings.options.set("consistency-models", model);
         }
         if self.anomaly == "availability" {
             settings.availability = Some(Availability::Total);
         }
         let results = check::check(&self.history(), workload, &settings, None);
-        let mut names = names(results.workload());
+        let mut names = anomaly_names(results.workload());
         names.extend(results.terms());
         (results.verdict(), names)
     }
 
-    /// Returns what `eddy check` reports, if it can report the anomaly.
-    fn reported_by_check(&self) -> Option<(Verdict, BTreeSet<String>)> {
-        if !CHECKED.contains(&self.workload()) || self.anomaly == "empty-transaction-graph" {
+    /// Returns the verdict and the anomaly names that `eddy check` reports, or `None` if it cannot detect this anomaly.
+    fn eddy_check_report(&self) -> Option<(Verdict, BTreeSet<String>)> {
+        if !EDDY_CHECK_WORKLOADS.contains(&self.workload())
+            || self.anomaly == "empty-transaction-graph"
+        {
             return None;
         }
         let mut options = Options::default();
         options
             .consistency
-            .extend(self.consistency().map(String::from));
+            .extend(self.consistency_model().map(String::from));
         let model = models::find(self.workload()).expect("the model exists");
         let analysis = model.check(&self.history(), &options);
-        Some((analysis.verdict(), names(&*analysis)))
+        Some((analysis.verdict(), anomaly_names(&*analysis)))
     }
 }
 
@@ -132,7 +136,7 @@ fn node_of(process: Process) -> Value {
     Value::from(&*format!("n{process}"))
 }
 
-/// Adds the node that Eddy's own workloads record in each value.
+/// Adds a `:node` field to the entry's value, as Eddy's own workloads do.
 fn with_node(mut entry: Operation) -> Operation {
     if let Value::Map(fields) = &mut entry.value {
         fields.insert(Value::keyword("node"), node_of(entry.process));
@@ -154,17 +158,24 @@ fn invocation_of(completion: &Operation) -> Operation {
     }
 }
 
-/// Returns the anomalies in a checker's findings and in its results.
-fn names(analysis: &dyn Analysis) -> BTreeSet<String> {
+/// Returns the names of all anomalies in an analysis, from both its findings and its EDN results.
+fn anomaly_names(analysis: &dyn Analysis) -> BTreeSet<String> {
     let results = analysis.to_edn();
-    let listed = |key| results.get(key).and_then(Value::as_seq).unwrap_or_default();
-    let types = listed("anomaly-types").iter().chain(listed("error-types"));
+    let list_at = |key| results.get(key).and_then(Value::as_seq).unwrap_or_default();
+    let types = list_at("anomaly-types")
+        .iter()
+        .chain(list_at("error-types"));
     let mut names: BTreeSet<String> = types
         .filter_map(Value::as_keyword)
         .map(String::from)
         .collect();
-    names.extend(analysis.findings().into_iter().map(|found| found.anomaly));
-    if !listed("stale").is_empty() {
+    names.extend(
+        analysis
+            .findings()
+            .into_iter()
+            .map(|finding| finding.anomaly),
+    );
+    if !list_at("stale").is_empty() {
         names.insert("stale".to_owned());
     }
     names
@@ -172,23 +183,23 @@ fn names(analysis: &dyn Analysis) -> BTreeSet<String> {
 
 #[test]
 fn every_example_is_reported_as_its_anomaly() {
-    let reference =
+    let markdown =
         fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/anomalies.md")).unwrap();
-    let examples = examples(&reference);
+    let examples = parse_examples(&markdown);
     assert!(examples.len() > 70, "only {} examples", examples.len());
-    let mut mistakes = Vec::new();
+    let mut mismatches = Vec::new();
     for example in &examples {
         let reports = [
-            ("eddy test", Some(example.reported_by_test())),
-            ("eddy check", example.reported_by_check()),
+            ("eddy test", Some(example.eddy_test_report())),
+            ("eddy check", example.eddy_check_report()),
         ];
         for (command, report) in reports {
             let Some((verdict, names)) = report else {
                 continue;
             };
-            let is_allowed = ALLOWED.contains(&example.anomaly);
+            let is_allowed = ALLOWED_ANOMALIES.contains(&example.anomaly);
             if !names.contains(example.anomaly) || (verdict == Verdict::Valid) != is_allowed {
-                mistakes.push(format!(
+                mismatches.push(format!(
                     "{} of {}: {command} says {verdict:?} with {names:?}",
                     example.anomaly,
                     example.workload()
@@ -196,5 +207,5 @@ fn every_example_is_reported_as_its_anomaly() {
             }
         }
     }
-    assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
+    assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
 }

@@ -1,23 +1,23 @@
-//! The groups of modules import in one direction only.
+//! Tests that the module groups are layered: a group never imports from a higher one.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The directories of `src/`, lowest first.
+/// The directories under `src/`, from the lowest layer to the highest.
 const GROUPS: [&str; 5] = ["support", "cluster", "running", "analysis", "search"];
 
-fn entries(directory: &Path) -> Vec<PathBuf> {
+fn list_directory(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).unwrap();
     entries.map(|entry| entry.unwrap().path()).collect()
 }
 
 fn source_files(path: &Path) -> Vec<PathBuf> {
     if path.is_dir() {
-        entries(path)
+        list_directory(path)
             .iter()
-            .flat_map(|it| source_files(it))
+            .flat_map(|entry| source_files(entry))
             .collect()
-    } else if path.extension().is_some_and(|it| it == "rs") {
+    } else if path.extension().is_some_and(|extension| extension == "rs") {
         vec![path.to_owned()]
     } else {
         Vec::new()
@@ -44,7 +44,7 @@ fn imported_names(source: &str) -> Vec<String> {
 }
 
 #[test]
-fn imports_are_found_in_paths_and_lists_but_not_in_comments() {
+fn imported_names_ignores_comments() {
     let source = "/// [`crate::a`]\nuse crate::b::C;\nuse crate::{d, e};";
     assert_eq!(imported_names(source), ["b", "d", "e"]);
 }
@@ -52,29 +52,29 @@ fn imports_are_found_in_paths_and_lists_but_not_in_comments() {
 #[test]
 fn no_group_imports_from_a_higher_one() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let mut upward = Vec::new();
+    let mut upward_imports = Vec::new();
     for (level, group) in GROUPS.iter().enumerate() {
-        let higher: Vec<PathBuf> = GROUPS[level + 1..]
+        let higher_modules: Vec<PathBuf> = GROUPS[level + 1..]
             .iter()
-            .flat_map(|group| [entries(&src.join(group)), vec![src.join(group)]].concat())
+            .flat_map(|group| [list_directory(&src.join(group)), vec![src.join(group)]].concat())
             .collect();
         for file in source_files(&src.join(group)) {
             for name in imported_names(&fs::read_to_string(&file).unwrap()) {
-                if higher
+                if higher_modules
                     .iter()
                     .any(|module| module.file_stem().unwrap() == &*name)
                 {
-                    upward.push(format!("{} imports {name}", file.display()));
+                    upward_imports.push(format!("{} imports {name}", file.display()));
                 }
             }
         }
     }
-    assert!(upward.is_empty(), "{upward:#?}");
+    assert!(upward_imports.is_empty(), "{upward_imports:#?}");
 }
 
 #[test]
 fn every_module_belongs_to_a_group() {
-    for path in entries(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
+    for path in list_directory(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
         let name = path.file_name().unwrap().to_str().unwrap();
         let is_known = GROUPS.contains(&name) || name == "lib.rs" || name.starts_with('.');
         assert!(is_known, "{name} is in no group");

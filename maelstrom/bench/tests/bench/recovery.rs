@@ -1,5 +1,5 @@
-//! Tests of the recovery check at the end of a run. Nodes that are slow, get stuck or lose data are compared with
-//! similar nodes that recover.
+//! Tests the recovery check at the end of a run. Each test compares nodes that recover with similar nodes that are
+//! slow, get stuck or lose data.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -13,31 +13,31 @@ use eddy_bench::simulation::{
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-fn kinds(run: &Run) -> Vec<WarningKind> {
+fn recovery_warning_kinds(run: &Run) -> Vec<WarningKind> {
     let kinds = run.warnings().iter().map(|warning| warning.kind);
     kinds
         .filter(|kind| kind.recovery_status().is_some())
         .collect()
 }
 
-fn warning(run: &Run, kind: WarningKind) -> Option<&str> {
-    let found = run.warnings().iter().find(|warning| warning.kind == kind);
-    found.map(|warning| &*warning.first)
+fn warning_text(run: &Run, kind: WarningKind) -> Option<&str> {
+    let matching_warning = run.warnings().iter().find(|warning| warning.kind == kind);
+    matching_warning.map(|warning| &*warning.first)
 }
 
 #[track_caller]
 fn assert_status(run: &Run, status: RecoveryStatus, evidence: &str) {
     let recovery = run.recovery();
     assert_eq!(recovery.status, status, "{recovery:?}");
-    let found = recovery.evidence.as_deref().unwrap_or_default();
-    assert!(found.contains(evidence), "{found}");
+    let actual_evidence = recovery.evidence.as_deref().unwrap_or_default();
+    assert!(actual_evidence.contains(evidence), "{actual_evidence}");
 }
 
 fn refusal() -> Value {
     json!({ "type": "error", "code": ErrorCode::TemporarilyUnavailable, "text": "busy" })
 }
 
-/// How the nodes of a set spread its elements.
+/// How the nodes replicate the elements of the set.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Replication {
     /// Every node sends its whole set to every other node at this interval.
@@ -45,9 +45,9 @@ enum Replication {
     /// A node sends its whole set once after each write.
     OnWrite,
     /// A node retries each value with a 1 s timeout. Once acknowledged, the value is never resent.
-    ImpatientRetries,
+    RetryUntilAcked,
     /// Like `Gossip`, but round n sends n copies of the message.
-    Storm,
+    GrowingGossip,
     /// Like `Gossip`, but value 3 is acknowledged and dropped.
     DropsValue,
     /// Like `Gossip`, but only n0 answers reads.
@@ -69,8 +69,8 @@ enum SetRequest {
 struct Set {
     replication: Replication,
     elements: Rc<RefCell<BTreeSet<i64>>>,
-    reads: RefCell<u64>,
-    started: Instant,
+    read_count: RefCell<u64>,
+    started_at: Instant,
 }
 
 impl Set {
@@ -78,7 +78,7 @@ impl Set {
         let elements: Rc<RefCell<BTreeSet<i64>>> = Rc::default();
         let interval = match replication {
             Replication::Gossip(interval) => Some(interval),
-            Replication::OnWrite | Replication::ImpatientRetries => None,
+            Replication::OnWrite | Replication::RetryUntilAcked => None,
             _ => Some(ms(500)),
         };
         if let Some(interval) = interval {
@@ -86,7 +86,7 @@ impl Set {
             cx.spawn(async move {
                 for round in 1.. {
                     task_cx.sleep(interval).await;
-                    let copies = if replication == Replication::Storm {
+                    let copies = if replication == Replication::GrowingGossip {
                         round
                     } else {
                         1
@@ -100,8 +100,8 @@ impl Set {
         Set {
             replication,
             elements,
-            reads: RefCell::default(),
-            started: Instant::now(),
+            read_count: RefCell::default(),
+            started_at: Instant::now(),
         }
     }
 }
@@ -114,7 +114,7 @@ fn send_to_peers(elements: &BTreeSet<i64>, cx: &Context) {
     }
 }
 
-fn retry_impatiently(element: i64, cx: &Context) {
+fn retry_until_acked(element: i64, cx: &Context) {
     for peer in cx.peers() {
         let (peer, task_cx) = (peer.clone(), cx.clone());
         let message = SetRequest::Merge {
@@ -135,7 +135,7 @@ impl Node for Set {
         let mut elements = self.elements.borrow_mut();
         Ok(match request {
             SetRequest::Add { element } => {
-                let is_late = self.started.elapsed() > secs(10);
+                let is_late = self.started_at.elapsed() > secs(10);
                 assert!(
                     !(self.replication == Replication::PanicsLater && is_late),
                     "too old"
@@ -145,99 +145,109 @@ impl Node for Set {
                 }
                 match self.replication {
                     Replication::OnWrite => send_to_peers(&elements, cx),
-                    Replication::ImpatientRetries => retry_impatiently(element, cx),
+                    Replication::RetryUntilAcked => retry_until_acked(element, cx),
                     _ => {}
                 }
                 json!({ "type": "add_ok" })
             }
             SetRequest::Read => {
-                let reads = self.reads.replace_with(|reads| *reads + 1);
+                let read_count = self.read_count.replace_with(|read_count| *read_count + 1);
                 match self.replication {
                     Replication::OneReader if cx.id() != "n0" => refusal(),
-                    Replication::FewReads if !reads.is_multiple_of(5) => refusal(),
+                    Replication::FewReads if !read_count.is_multiple_of(5) => refusal(),
                     _ => json!({ "type": "read_ok", "value": *elements }),
                 }
             }
-            SetRequest::Merge { elements: new } => {
-                elements.extend(new);
+            SetRequest::Merge {
+                elements: new_elements,
+            } => {
+                elements.extend(new_elements);
                 json!({ "type": "merge_ok" })
             }
         })
     }
 }
 
-fn sets(replication: Replication) -> Simulation {
+fn set_cluster(replication: Replication) -> Simulation {
     Simulation::new(1)
         .nodes(3, move |cx: &Context| Set::start(replication, cx))
         .check_convergence()
 }
 
-fn additions() -> Load {
+fn add_load() -> Load {
     Load::of(workload::GSet).rate(30.0).time_limit(secs(3))
 }
 
-fn partitioned(simulation: Simulation) -> Simulation {
+fn with_partition(simulation: Simulation) -> Simulation {
     simulation.nemesis(Partition::one().always())
 }
 
 #[test]
-fn late_gossip_is_slow_and_a_dropped_value_is_lost() {
-    let prompt = partitioned(sets(Replication::Gossip(secs(1)))).run(additions());
-    prompt.assert_valid();
-    assert_status(&prompt, RecoveryStatus::Recovered, "");
+fn late_gossip_and_dropped_value_get_different_statuses() {
+    let fast_run = with_partition(set_cluster(Replication::Gossip(secs(1)))).run(add_load());
+    fast_run.assert_valid();
+    assert_status(&fast_run, RecoveryStatus::Recovered, "");
 
-    let late = partitioned(sets(Replication::Gossip(secs(25)))).run(additions());
-    assert_eq!(late.verdict(), Verdict::Invalid);
-    assert_eq!(kinds(&late), [WarningKind::LateValues]);
-    assert!((secs(21)..secs(28)).contains(&late.recovery().time));
+    let slow_run = with_partition(set_cluster(Replication::Gossip(secs(25)))).run(add_load());
+    assert_eq!(slow_run.verdict(), Verdict::Invalid);
+    assert_eq!(recovery_warning_kinds(&slow_run), [WarningKind::LateValues]);
+    assert!((secs(21)..secs(28)).contains(&slow_run.recovery().time));
 
-    let lost = partitioned(sets(Replication::DropsValue)).run(additions());
-    assert_status(&lost, RecoveryStatus::Lost, "lacked value 3");
+    let lossy_run = with_partition(set_cluster(Replication::DropsValue)).run(add_load());
+    assert_status(&lossy_run, RecoveryStatus::Lost, "lacked value 3");
 }
 
 #[test]
-fn values_that_only_a_write_would_repair_are_stuck() {
-    let run = partitioned(sets(Replication::OnWrite)).run(additions());
+fn write_triggered_replication_is_reported_as_stuck() {
+    let run = with_partition(set_cluster(Replication::OnWrite)).run(add_load());
     assert!(run.net().dropped > 0);
     assert_status(&run, RecoveryStatus::Stuck, "had it, with no progress");
 }
 
 #[test]
-fn check_changes_neither_history_nor_verdict_nor_message_counts() {
-    let make = |cx: &Context| Set::start(Replication::Gossip(secs(25)), cx);
-    let cluster = || partitioned(Simulation::new(1).nodes(3, make));
-    let plain = cluster().run(additions());
-    let checked = cluster().outages([Outage::Restart]).run(additions());
-    assert!(checked.virtual_time() > plain.virtual_time());
-    assert!(plain.history().iter().eq(checked.history().iter()));
-    assert_eq!(plain.results().to_edn(), checked.results().to_edn());
+fn recovery_check_does_not_change_history_or_results() {
+    let make_node = |cx: &Context| Set::start(Replication::Gossip(secs(25)), cx);
+    let cluster = || with_partition(Simulation::new(1).nodes(3, make_node));
+    let unchecked_run = cluster().run(add_load());
+    let checked_run = cluster().outages([Outage::Restart]).run(add_load());
+    assert!(checked_run.virtual_time() > unchecked_run.virtual_time());
+    assert!(
+        unchecked_run
+            .history()
+            .iter()
+            .eq(checked_run.history().iter())
+    );
+    assert_eq!(
+        unchecked_run.results().to_edn(),
+        checked_run.results().to_edn()
+    );
 }
 
 #[test]
-fn replica_that_refuses_reads_is_not_serving() {
-    let never = sets(Replication::OneReader).run(additions());
+fn replica_refusing_reads_is_reported_as_stuck() {
+    let one_reader_run = set_cluster(Replication::OneReader).run(add_load());
     let evidence = "n1 and n2 refused every read for 6";
-    assert_status(&never, RecoveryStatus::Stuck, evidence);
+    assert_status(&one_reader_run, RecoveryStatus::Stuck, evidence);
 
-    let rarely = sets(Replication::FewReads).run(additions());
-    assert_status(&rarely, RecoveryStatus::Stuck, "of 16 read requests");
+    let few_reads_run = set_cluster(Replication::FewReads).run(add_load());
+    assert_status(&few_reads_run, RecoveryStatus::Stuck, "of 16 read requests");
 }
 
 #[test]
 fn post_run_crash_warns_without_changing_the_verdict() {
-    let run = sets(Replication::PanicsLater).run(additions());
+    let run = set_cluster(Replication::PanicsLater).run(add_load());
     run.assert_valid();
     assert_eq!(run.try_recovery(), None);
-    let note = warning(&run, WarningKind::AbortedCheck).unwrap();
-    assert!(note.contains("too old"), "{note}");
+    let message = warning_text(&run, WarningKind::AbortedCheck).unwrap();
+    assert!(message.contains("too old"), "{message}");
 }
 
 #[test]
 fn recovery_time_reflects_the_gossip_interval() {
     let outages = [Outage::Partition(secs(30)), Outage::Restart, Outage::Crash];
-    let run = sets(Replication::Gossip(secs(4)))
+    let run = set_cluster(Replication::Gossip(secs(4)))
         .outages(outages)
-        .run(additions());
+        .run(add_load());
     let recovery = run.recovery();
     recovery.assert_within(secs(5));
     assert!(recovery.time > secs(1), "{recovery:?}");
@@ -246,53 +256,55 @@ fn recovery_time_reflects_the_gossip_interval() {
 }
 
 #[test]
-fn node_that_stays_empty_after_a_restart_is_stuck() {
-    let run = sets(Replication::ImpatientRetries)
+fn empty_node_after_restart_is_reported_as_stuck() {
+    let run = set_cluster(Replication::RetryUntilAcked)
         .outages([Outage::Restart])
-        .run(additions());
+        .run(add_load());
     run.assert_valid();
     assert_status(&run, RecoveryStatus::Stuck, "was restarted");
 }
 
 #[test]
-fn retries_that_never_end_under_lag_are_noted() {
-    let retries = |replication| {
-        let run = sets(replication).outages([Outage::Lag]).run(additions());
+fn endless_retries_under_lag_cause_a_warning() {
+    let has_retry_warning = |replication| {
+        let run = set_cluster(replication)
+            .outages([Outage::Lag])
+            .run(add_load());
         assert_status(&run, RecoveryStatus::Recovered, "");
-        warning(&run, WarningKind::EndlessRetry).is_some_and(|it| it.contains("1200 ms"))
+        warning_text(&run, WarningKind::EndlessRetry).is_some_and(|text| text.contains("1200 ms"))
     };
-    assert!(retries(Replication::ImpatientRetries));
-    assert!(!retries(Replication::Gossip(ms(500))));
+    assert!(has_retry_warning(Replication::RetryUntilAcked));
+    assert!(!has_retry_warning(Replication::Gossip(ms(500))));
 }
 
 #[test]
-fn growing_traffic_is_noted_and_steady_gossip_is_not() {
-    let grows = |replication| {
-        let run = sets(replication).run(additions());
+fn only_growing_traffic_causes_a_traffic_warning() {
+    let has_traffic_warning = |replication| {
+        let run = set_cluster(replication).run(add_load());
         assert_status(&run, RecoveryStatus::Recovered, "");
-        warning(&run, WarningKind::GrowingTraffic).is_some()
+        warning_text(&run, WarningKind::GrowingTraffic).is_some()
     };
-    assert!(grows(Replication::Storm));
-    assert!(!grows(Replication::Gossip(ms(20))));
+    assert!(has_traffic_warning(Replication::GrowingGossip));
+    assert!(!has_traffic_warning(Replication::Gossip(ms(20))));
 }
 
-/// Decides which requests a node serves. All nodes share their memory, so the register is always linearizable.
+/// Decides which requests a node serves. All nodes share one map, so the register is always linearizable.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ServingPolicy {
-    /// n0 serves, and the others redirect.
+    /// n0 serves all requests, and the other nodes refuse them.
     Leader,
     /// Like `Leader`, but n0 takes half a second per request.
     SlowLeader,
-    /// Each key belongs to n1 or n2, and the others redirect.
+    /// Each key belongs to n1 or n2, and only its owner serves it.
     Shards,
     /// No node serves requests between 2 s and this time.
     PausesUntil(Duration),
     /// n2 refuses everything after 8 s.
     LosesOneNode,
     /// Each node serves one request in twenty.
-    Rarely,
-    /// Each node serves if its peer answers within this time.
-    AsksPeer(Duration),
+    OneInTwenty,
+    /// A node serves a request only if n0 and n1 answer a ping within this time.
+    PingsPeers(Duration),
     /// The other nodes depend on n0, and none of them takes over.
     NeedsLeader,
 }
@@ -309,14 +321,14 @@ enum KvRequest {
 struct Register {
     policy: ServingPolicy,
     values: Rc<RefCell<BTreeMap<u64, u64>>>,
-    started: Instant,
-    requests: RefCell<u64>,
+    started_at: Instant,
+    request_count: RefCell<u64>,
 }
 
 impl Register {
-    async fn serves(&self, key: u64, cx: &Context) -> bool {
-        let (name, age) = (cx.id(), self.started.elapsed());
-        let count = self.requests.replace_with(|count| *count + 1);
+    async fn should_serve(&self, key: u64, cx: &Context) -> bool {
+        let (name, uptime) = (cx.id(), self.started_at.elapsed());
+        let count = self.request_count.replace_with(|count| *count + 1);
         let is_reachable = async |peer: &str, timeout| {
             let ping = || cx.call_within::<Value>(timeout, peer, &KvRequest::Ping);
             peer == name || ping().await.is_ok()
@@ -329,10 +341,10 @@ impl Register {
             }
             ServingPolicy::SlowLeader => false,
             ServingPolicy::Shards => name == format!("n{}", 1 + key % 2),
-            ServingPolicy::PausesUntil(end) => !(secs(2)..end).contains(&age),
-            ServingPolicy::LosesOneNode => name != "n2" || age < secs(8),
-            ServingPolicy::Rarely => count.is_multiple_of(20),
-            ServingPolicy::AsksPeer(timeout) => {
+            ServingPolicy::PausesUntil(end) => !(secs(2)..end).contains(&uptime),
+            ServingPolicy::LosesOneNode => name != "n2" || uptime < secs(8),
+            ServingPolicy::OneInTwenty => count.is_multiple_of(20),
+            ServingPolicy::PingsPeers(timeout) => {
                 is_reachable("n0", timeout).await && is_reachable("n1", timeout).await
             }
             ServingPolicy::NeedsLeader => is_reachable("n0", ms(300)).await,
@@ -350,7 +362,7 @@ impl Node for Register {
         else {
             return Ok(json!({ "type": "ping_ok" }));
         };
-        if !self.serves(key, cx).await {
+        if !self.should_serve(key, cx).await {
             return Ok(refusal());
         }
         let mut values = self.values.borrow_mut();
@@ -370,46 +382,48 @@ impl Node for Register {
     }
 }
 
-fn registers(seed: u64, policy: ServingPolicy) -> Simulation {
+fn register_cluster(seed: u64, policy: ServingPolicy) -> Simulation {
     let values = Rc::default();
-    let make = move |_: &Context| Register {
+    let make_node = move |_: &Context| Register {
         policy,
         values: Rc::clone(&values),
-        started: Instant::now(),
-        requests: RefCell::default(),
+        started_at: Instant::now(),
+        request_count: RefCell::default(),
     };
-    Simulation::new(seed).nodes(3, make).check_convergence()
+    Simulation::new(seed)
+        .nodes(3, make_node)
+        .check_convergence()
 }
 
-fn operations(seconds: u64) -> Load {
+fn kv_load(seconds: u64) -> Load {
     Load::of(workload::LinKv)
         .rate(30.0)
         .time_limit(secs(seconds))
 }
 
 #[test]
-fn nodes_that_redirect_have_recovered() {
+fn cluster_with_designated_servers_is_reported_as_recovered() {
     for policy in [
         ServingPolicy::Leader,
         ServingPolicy::SlowLeader,
         ServingPolicy::Shards,
     ] {
-        let run = registers(1, policy).run(operations(20));
+        let run = register_cluster(1, policy).run(kv_load(20));
         assert!(run.ok_fraction() < 0.6, "{}", run.ok_fraction());
         assert_status(&run, RecoveryStatus::Recovered, "");
     }
 }
 
 #[test]
-fn shards_have_recovered_although_most_requests_go_to_a_node_that_owns_none() {
-    let run = registers(1, ServingPolicy::Shards).run(operations(30).concurrency(24));
+fn sharded_cluster_recovers_despite_low_success_rate() {
+    let run = register_cluster(1, ServingPolicy::Shards).run(kv_load(30).concurrency(24));
     assert!(run.ok_fraction() < 0.15, "{}", run.ok_fraction());
     assert_status(&run, RecoveryStatus::Recovered, "");
 }
 
 #[test]
 fn recovery_status_depends_on_the_length_of_the_pause() {
-    let run = |end| registers(1, ServingPolicy::PausesUntil(secs(end))).run(operations(5));
+    let run = |end| register_cluster(1, ServingPolicy::PausesUntil(secs(end))).run(kv_load(5));
     assert_status(&run(8), RecoveryStatus::Recovered, "");
     assert_status(&run(40), RecoveryStatus::Slow, "full service returned");
     let evidence = "n0, n1 and n2 refused every read for 6";
@@ -417,43 +431,44 @@ fn recovery_status_depends_on_the_length_of_the_pause() {
 }
 
 #[test]
-fn single_node_that_stops_serving_is_stuck() {
-    let run = registers(1, ServingPolicy::LosesOneNode).run(operations(10));
+fn single_failed_node_is_reported_as_stuck() {
+    let run = register_cluster(1, ServingPolicy::LosesOneNode).run(kv_load(10));
     run.assert_valid();
     assert_status(&run, RecoveryStatus::Stuck, "n2 refused every write");
 }
 
 #[test]
-fn cluster_that_serves_only_now_and_then_is_refusing() {
+fn mostly_refusing_cluster_is_reported_as_stuck() {
     for (seconds, evidence) in [(20, "of a run without faults"), (5, "one at a time")] {
-        let run = registers(1, ServingPolicy::Rarely).run(operations(seconds));
-        assert!(kinds(&run).contains(&WarningKind::RefusedRequests));
+        let run = register_cluster(1, ServingPolicy::OneInTwenty).run(kv_load(seconds));
+        assert!(recovery_warning_kinds(&run).contains(&WarningKind::RefusedRequests));
         assert_status(&run, RecoveryStatus::Stuck, evidence);
     }
 }
 
 #[test]
 fn cluster_with_timeout_below_latency_is_reported_as_slow() {
-    let cluster = registers(1, ServingPolicy::AsksPeer(ms(50))).latency(Latency::constant(ms(80)));
-    let run = cluster.run(operations(5));
+    let cluster =
+        register_cluster(1, ServingPolicy::PingsPeers(ms(50))).latency(Latency::constant(ms(80)));
+    let run = cluster.run(kv_load(5));
     assert_status(&run, RecoveryStatus::Slow, "lowered the latency");
 }
 
 #[test]
-fn majority_that_needs_a_dead_leader_only_gets_a_warning() {
-    let mut victims = BTreeSet::new();
+fn missing_failover_causes_only_a_warning() {
+    let mut seen_cases = BTreeSet::new();
     for seed in 1..=6 {
-        let cluster = registers(seed, ServingPolicy::NeedsLeader);
-        let run = cluster.outages([Outage::Crash]).run(operations(2));
+        let cluster = register_cluster(seed, ServingPolicy::NeedsLeader);
+        let run = cluster.outages([Outage::Crash]).run(kv_load(2));
         assert_status(&run, RecoveryStatus::Recovered, "");
         let failover = &run.recovery().failovers[0];
-        let is_leader = failover.minority == ["n0"];
-        assert_eq!(failover.time.is_none(), is_leader);
+        let leader_crashed = failover.minority == ["n0"];
+        assert_eq!(failover.time.is_none(), leader_crashed);
         assert_eq!(
-            warning(&run, WarningKind::UnavailableMajority).is_some(),
-            is_leader
+            warning_text(&run, WarningKind::UnavailableMajority).is_some(),
+            leader_crashed
         );
-        victims.insert(is_leader);
+        seen_cases.insert(leader_crashed);
     }
-    assert_eq!(victims.len(), 2);
+    assert_eq!(seen_cases.len(), 2);
 }

@@ -1,5 +1,5 @@
-//! Nodes that share memory must get the warning `side-channel`, and nodes that use only messages must not, however
-//! they encode and route their values.
+//! Tests the `side-channel` warning. Nodes that share memory must trigger it. Nodes that communicate only through
+//! messages must not, no matter how they encode and route their values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -46,26 +46,26 @@ impl Database {
             }
             (_, "txn") => {
                 let mut txn = request["txn"].clone();
-                for step in txn.as_array_mut().unwrap() {
-                    let key = step[1].to_string();
-                    match step[0].as_str().unwrap() {
-                        "r" => step[2] = json!(self.values.get(&key)),
-                        "w" => _ = self.values.insert(key, step[2].clone()),
-                        _ => self.list(key).push(step[2].clone()),
+                for micro_op in txn.as_array_mut().unwrap() {
+                    let key = micro_op[1].to_string();
+                    match micro_op[0].as_str().unwrap() {
+                        "r" => micro_op[2] = json!(self.values.get(&key)),
+                        "w" => _ = self.values.insert(key, micro_op[2].clone()),
+                        _ => self.list_mut(key).push(micro_op[2].clone()),
                     }
                 }
                 json!({ "txn": txn })
             }
             (_, "send") => {
-                let log = self.list(key);
+                let log = self.list_mut(key);
                 log.push(json!([log.len(), request["msg"]]));
                 json!({ "offset": log.len() - 1 })
             }
             (_, "poll") => {
                 let mut msgs = json!({});
-                for (key, from) in request["offsets"].as_object().unwrap() {
-                    let log = self.list(json!(key).to_string());
-                    let records = &log[from.as_u64().unwrap() as usize..];
+                for (key, start_offset) in request["offsets"].as_object().unwrap() {
+                    let log = self.list_mut(json!(key).to_string());
+                    let records = &log[start_offset.as_u64().unwrap() as usize..];
                     if !records.is_empty() {
                         msgs[key] = json!(records);
                     }
@@ -79,18 +79,18 @@ impl Database {
         reply
     }
 
-    fn list(&mut self, key: String) -> &mut Vec<Value> {
+    fn list_mut(&mut self, key: String) -> &mut Vec<Value> {
         let list = self.values.entry(key).or_insert(json!([]));
         list.as_array_mut().unwrap()
     }
 }
 
-/// How a node reaches the database.
+/// How a node accesses the database.
 #[derive(Clone, Copy, PartialEq)]
 enum Access {
-    /// Directly, which is cheating.
+    /// Directly, bypassing the network. This is a side channel.
     SharedMemory,
-    /// By forwarding each request to the next node, until it reaches the last one.
+    /// By forwarding each request along the chain of nodes. Only the last node accesses the database.
     Forwarding,
 }
 
@@ -105,15 +105,17 @@ impl Node for Frontend {
     type Reply = Value;
 
     async fn handle(&self, request: Value, cx: &Context) -> Result<Value> {
-        let next = cx
+        let next_node = cx
             .nodes()
             .iter()
             .skip_while(|node| node.as_ref() != cx.id())
             .nth(1);
-        match next.filter(|_| self.access == Access::Forwarding) {
-            Some(next) => {
-                let reply = cx.call(next, &without(request, "msg_id")).await?;
-                Ok(without(reply, "in_reply_to"))
+        match next_node.filter(|_| self.access == Access::Forwarding) {
+            Some(next_node) => {
+                let reply = cx
+                    .call(next_node, &without_field(request, "msg_id"))
+                    .await?;
+                Ok(without_field(reply, "in_reply_to"))
             }
             None => Ok(self.database.borrow_mut().execute(&self.workload, &request)),
         }
@@ -121,21 +123,22 @@ impl Node for Frontend {
 }
 
 /// Removes a field that the runtime adds again when it sends the body.
-fn without(mut body: Value, field: &str) -> Value {
+fn without_field(mut body: Value, field: &str) -> Value {
     body.as_object_mut().unwrap().remove(field);
     body
 }
 
-fn side_channel(run: &Run) -> Option<String> {
+fn side_channel_warning(run: &Run) -> Option<String> {
     let warnings = run.warnings();
-    let found = warnings
+    let warning = warnings
         .iter()
-        .find(|it| it.kind == WarningKind::SideChannel)?;
-    assert!(found.kind.proves_bug());
-    Some(found.first.clone())
+        .find(|candidate| candidate.kind == WarningKind::SideChannel)?;
+    assert!(warning.kind.proves_bug());
+    Some(warning.first.clone())
 }
 
-/// Asserts that only the nodes with shared memory get the warning, although both clusters return the same values.
+/// Asserts that the warning is reported for shared memory but not for forwarding, although both clusters return the
+/// same values.
 fn assert_only_shared_memory_is_reported(workload: impl Workload + Copy + 'static) {
     let name = workload.name();
     for access in [Access::SharedMemory, Access::Forwarding] {
@@ -148,7 +151,7 @@ fn assert_only_shared_memory_is_reported(workload: impl Workload + Copy + 'stati
             })
             .run(Load::of(workload).rate(50.0).time_limit(secs(2)));
         run.assert_valid();
-        let warning = side_channel(&run);
+        let warning = side_channel_warning(&run);
         assert_eq!(
             warning.is_some(),
             access == Access::SharedMemory,
@@ -158,7 +161,7 @@ fn assert_only_shared_memory_is_reported(workload: impl Workload + Copy + 'stati
 }
 
 #[test]
-fn shared_memory_is_reported_in_every_workload_that_stores_values() {
+fn shared_memory_is_reported_in_every_storage_workload() {
     assert_only_shared_memory_is_reported(workload::Broadcast);
     assert_only_shared_memory_is_reported(workload::GSet);
     assert_only_shared_memory_is_reported(workload::GCounter);
@@ -172,11 +175,11 @@ fn shared_memory_is_reported_in_every_workload_that_stores_values() {
 /// How a node shares its elements with the other nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Channel {
-    /// In a bitmap, in which no element appears as a number.
+    /// By gossiping a bitmap, so that no element appears in a message as a number.
     Bitmap,
-    /// In a bitmap in `lin-kv`.
+    /// By storing a bitmap in `lin-kv`.
     Service,
-    /// In shared memory, while the nodes exchange heartbeats.
+    /// Through shared memory. The nodes also exchange heartbeats, which carry no elements.
     SharedMemory,
 }
 
@@ -235,21 +238,21 @@ impl Node for Set {
 }
 
 #[test]
-fn encoded_gossip_and_services_are_not_side_channels_but_heartbeats_do_not_hide_one() {
+fn only_shared_memory_is_reported_as_a_side_channel() {
     for channel in [Channel::Bitmap, Channel::Service, Channel::SharedMemory] {
-        let shared = Rc::default();
+        let shared_elements = Rc::default();
         let run = Simulation::new(Seed(1))
             .nodes(3, move |_: &Context| Set {
                 channel,
                 elements: match channel {
-                    Channel::SharedMemory => Rc::clone(&shared),
+                    Channel::SharedMemory => Rc::clone(&shared_elements),
                     _ => Rc::default(),
                 },
             })
             .nemesis(Partition::one().between(secs(1), secs(2)))
             .run(Load::of(workload::GSet).rate(50.0).time_limit(secs(3)));
         run.assert_valid();
-        let warning = side_channel(&run);
+        let warning = side_channel_warning(&run);
         assert_eq!(
             warning.is_some(),
             channel == Channel::SharedMemory,

@@ -1,4 +1,4 @@
-//! Tests of the simulator itself: runs are reproducible, and nodes that keep time from advancing fail the run.
+//! Tests the simulator itself. Runs must be reproducible, and a run must fail if a node prevents time from advancing.
 
 use std::cell::{Cell, RefCell};
 
@@ -27,14 +27,14 @@ enum Reply {
     ReadOk { messages: Vec<u64> },
 }
 
-/// Sends every value to all other nodes, once, after a random delay.
+/// A node that sends each value to all other nodes once, after a random delay.
 #[derive(Default)]
 struct Flood {
     values: RefCell<Vec<u64>>,
 }
 
 impl Flood {
-    fn learn(&self, message: u64, cx: &Context) {
+    fn store_value(&self, message: u64, cx: &Context) {
         self.values.borrow_mut().push(message);
         cx.show(|| serde_json::json!({ "last": message }));
     }
@@ -54,9 +54,9 @@ impl Node for Flood {
         Ok(Some(match request {
             Request::Topology {} => Reply::TopologyOk,
             Request::Broadcast { message } => {
-                self.learn(message, cx);
-                let pause = ms(cx.rng().random_range(0..10));
-                tokio::time::sleep(pause).await;
+                self.store_value(message, cx);
+                let delay = ms(cx.rng().random_range(0..10));
+                tokio::time::sleep(delay).await;
                 for peer in cx.peers() {
                     cx.send(peer, &Gossip::Gossip { message });
                 }
@@ -66,7 +66,7 @@ impl Node for Flood {
                 messages: self.values.borrow().clone(),
             },
             Request::Gossip { message } => {
-                self.learn(message, cx);
+                self.store_value(message, cx);
                 return Ok(None);
             }
         }))
@@ -99,28 +99,28 @@ fn add_faults_and_run(simulation: Simulation) -> Run {
 /// Faults are part of the run, so they must be reproduced too.
 #[test]
 fn same_seed_gives_same_messages() {
-    let first = run_with_all_faults(7);
-    first.assert_same(&run_with_all_faults(7));
-    let events = first.journal().events();
+    let first_run = run_with_all_faults(7);
+    first_run.assert_same(&run_with_all_faults(7));
+    let events = first_run.journal().events();
     assert!(events.len() > 1000, "only {} events", events.len());
-    let counts = first.net();
+    let counts = first_run.net();
     assert!(counts.dropped > 0 && counts.lost > 0, "{counts:?}");
     assert!(counts.duplicated > 0 && counts.delayed > 0, "{counts:?}");
-    assert!(first.kills() > 0 && first.pauses() > 0);
+    assert!(first_run.kills() > 0 && first_run.pauses() > 0);
 }
 
 /// Each state report has the timestamp of the message that caused it, to the microsecond.
 #[test]
 fn watching_states_records_them_without_changing_the_run() {
-    let watched = add_faults_and_run(Simulation::new(7).watch_states());
-    watched.assert_same(&run_with_all_faults(7));
+    let watched_run = add_faults_and_run(Simulation::new(7).watch_states());
+    watched_run.assert_same(&run_with_all_faults(7));
     let directory = tempfile::tempdir().unwrap();
-    let page = watched.write_report(directory.path()).unwrap();
-    let file = std::fs::read(page.with_file_name("states.jsonl")).unwrap();
-    let states = NodeState::read_all(&file[..]).unwrap();
+    let results_path = watched_run.write_report(directory.path()).unwrap();
+    let states_file = std::fs::read(results_path.with_file_name("states.jsonl")).unwrap();
+    let states = NodeState::read_all(&states_file[..]).unwrap();
     assert!(states.len() > 100, "only {} states", states.len());
-    assert_eq!(states, watched.states());
-    let messages = std::fs::read(page.with_file_name("messages.jsonl")).unwrap();
+    assert_eq!(states, watched_run.states());
+    let messages = std::fs::read(results_path.with_file_name("messages.jsonl")).unwrap();
     let messages = MessageTable::read(&messages[..]).unwrap();
     let matches_message_time = |NodeState { at_us, node, state }: &&NodeState| {
         let value = state.replace("last", "message");
@@ -171,7 +171,7 @@ fn spinning_node_fails_its_run() {
 
 #[test]
 #[should_panic(expected = "seed 1: echo, 1 nodes")]
-fn failed_assertion_begins_with_the_seed() {
+fn assertion_message_starts_with_the_seed() {
     Simulation::new(1)
         .nodes(1, |_: &Context| Spinner)
         .run(Load::of(workload::Echo).time_limit(secs(1)))
@@ -192,7 +192,7 @@ impl Node for PingPong {
 }
 
 #[test]
-fn nodes_that_exchange_messages_at_one_instant_fail_their_run() {
+fn zero_latency_message_loop_fails_the_run() {
     let run = Simulation::new(1)
         .nodes(2, |_: &Context| PingPong)
         .run(Load::of(workload::Echo).time_limit(secs(1)));
@@ -200,7 +200,7 @@ fn nodes_that_exchange_messages_at_one_instant_fail_their_run() {
     assert!(failure.contains("without letting time pass"), "{failure}");
 }
 
-/// Answers with the number of ticks of its timer.
+/// A node that replies with the number of times its timer has ticked.
 struct Clock {
     ticks: Cell<u64>,
 }
@@ -223,18 +223,19 @@ impl Node for Clock {
 }
 
 /// Returns the largest number of ticks that a client saw.
-fn ticks(run: &Run) -> i64 {
-    let ok = run
+fn max_ticks(run: &Run) -> i64 {
+    let ok_operations = run
         .history()
         .clients()
         .filter(|op| op.kind == eddy_bench::history::Kind::Ok);
-    ok.filter_map(|op| op.value.as_int())
+    ok_operations
+        .filter_map(|op| op.value.as_int())
         .max()
         .expect("some operation succeeded")
 }
 
 #[test]
-fn paused_node_does_not_tick_and_killed_node_starts_from_zero() {
+fn pause_stops_timers_and_kill_resets_state() {
     let simulate = |schedule| {
         let simulation = Simulation::new(3).nodes(1, |_: &Context| Clock {
             ticks: Cell::new(0),
@@ -249,38 +250,41 @@ fn paused_node_does_not_tick_and_killed_node_starts_from_zero() {
                 .time_limit(secs(10)),
         )
     };
-    let uninterrupted = ticks(&simulate(None));
-    assert!((990..=1001).contains(&uninterrupted), "{uninterrupted}");
-    let paused = ticks(&simulate(Some(Pause::one().between(secs(1), secs(3)))));
-    assert!((790..=802).contains(&paused), "{paused}");
-    let killed = ticks(&simulate(Some(Kill::one().between(secs(1), secs(2)))));
-    assert!((790..=802).contains(&killed), "{killed}");
+    let baseline_ticks = max_ticks(&simulate(None));
+    assert!((990..=1001).contains(&baseline_ticks), "{baseline_ticks}");
+    let ticks_with_pause = max_ticks(&simulate(Some(Pause::one().between(secs(1), secs(3)))));
+    assert!(
+        (790..=802).contains(&ticks_with_pause),
+        "{ticks_with_pause}"
+    );
+    let ticks_with_kill = max_ticks(&simulate(Some(Kill::one().between(secs(1), secs(2)))));
+    assert!((790..=802).contains(&ticks_with_kill), "{ticks_with_kill}");
 }
 
-/// A script starts a cut, which ends when its guard is dropped.
+/// A fault script starts a partition, which heals when the script drops the guard.
 #[test]
 fn scripted_cut_lasts_as_long_as_its_guard() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
             .nodes(2, |_: &Context| Flood::default())
-            .script(|world| async move {
+            .script(|network| async move {
                 tokio::time::sleep(secs(2)).await;
-                let cut = world.cut(&[0], &[1]);
+                let cut = network.cut(&[0], &[1]);
                 tokio::time::sleep(secs(2)).await;
                 drop(cut);
             })
             .run(Load::of(workload::Broadcast).rate(50.0).time_limit(secs(6)));
-        let dropped = run.net().dropped;
+        let dropped_count = run.net().dropped;
         // About a third of the 150 broadcasts happen during the cut.
         assert!(
-            (20..90).contains(&dropped),
-            "{dropped} messages were dropped"
+            (20..90).contains(&dropped_count),
+            "{dropped_count} messages were dropped"
         );
         assert_eq!(run.verdict(), Verdict::Invalid, "dropped values are lost");
     });
 }
 
-/// When one of two schedules of the same kind ends, the other stays active.
+/// If two faults of the same kind overlap, ending one must leave the other active.
 #[test]
 fn overlapping_faults_of_one_kind_compose() {
     let run = Simulation::new(1)
@@ -289,7 +293,10 @@ fn overlapping_faults_of_one_kind_compose() {
         .nemesis(Loss::of(1.0).between(secs(2), secs(3)))
         .record_all_messages()
         .run(Load::of(workload::Broadcast).rate(50.0).time_limit(secs(8)));
-    let lost = run.net().lost;
-    // Half of the operations are broadcasts. Each loses one message, except during the first second.
-    assert!((120..220).contains(&lost), "{lost} messages were lost");
+    let lost_count = run.net().lost;
+    // Half of the operations are broadcasts. After the first second, each broadcast loses one message.
+    assert!(
+        (120..220).contains(&lost_count),
+        "{lost_count} messages were lost"
+    );
 }

@@ -1,4 +1,4 @@
-//! Tests of runs that follow commands from a person or a schedule.
+//! Tests runs that are steered by manual commands, such as requests and faults, given as a schedule.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -12,7 +12,8 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use serde_json::json;
 
-/// Stores values, sends each value once to every other node, and answers `ping`, which is not part of any workload.
+/// A node that stores values and sends each value once to every other node. It also answers `ping`, which is not part
+/// of any workload.
 #[derive(Default)]
 struct Gossip {
     values: RefCell<Vec<Value>>,
@@ -43,8 +44,8 @@ impl Node for Gossip {
     }
 }
 
-/// Runs three nodes with no generated traffic, unless the schedule turns it on.
-fn run(schedule: &str) -> Run {
+/// Runs three nodes with a schedule of commands. There is no generated traffic unless a command enables it.
+fn run_schedule(schedule: &str) -> Run {
     let nodes = ["n0", "n1", "n2"].map(str::to_owned);
     let schedule = Schedule::parse(schedule, &nodes).expect("the schedule is well-formed");
     Simulation::new(3)
@@ -56,15 +57,16 @@ fn run(schedule: &str) -> Run {
 
 /// Returns the time, the function and the value of every completed operation before the final reads.
 fn completions(run: &Run) -> Vec<String> {
-    let done = run.history().clients().filter(|op| op.kind == Kind::Ok);
-    let done = done.filter(|op| op.extra.is_empty());
-    done.map(|op| format!("{:?} {} {}", op.time, op.f, op.value))
+    let ok_operations = run.history().clients().filter(|op| op.kind == Kind::Ok);
+    let ok_operations = ok_operations.filter(|op| op.extra.is_empty());
+    ok_operations
+        .map(|op| format!("{:?} {} {}", op.time, op.f, op.value))
         .collect()
 }
 
 #[test]
 fn manual_requests_are_checked_as_operations() {
-    let run = run(
+    let run = run_schedule(
         r#"{"at":1,"do":"request","node":"n0","body":{"type":"broadcast","message":7}}
            {"at":2,"do":"request","node":"n2","body":{"type":"read"}}
            {"at":2,"do":"request","node":"n2","body":{"type":"read"}}
@@ -77,21 +79,21 @@ fn manual_requests_are_checked_as_operations() {
     );
     run.assert_valid();
     let history = run.history();
-    let last = history.iter().next_back().expect("there are final reads");
-    assert!(last.time < secs(16), "the main phase ended at 4 s");
+    let last_entry = history.iter().next_back().expect("there are final reads");
+    assert!(last_entry.time < secs(16), "the main phase ended at 4 s");
     let mut processes: Vec<Process> = history.clients().map(|op| op.process).collect();
     processes.sort_unstable();
     processes.dedup();
     assert_eq!(processes.len(), 6, "three manual clients and three threads");
-    let others = history.iter().filter(|op| op.f == "request");
-    let others: Vec<String> = others.map(|op| op.value.to_string()).collect();
+    let raw_requests = history.iter().filter(|op| op.f == "request");
+    let raw_requests: Vec<String> = raw_requests.map(|op| op.value.to_string()).collect();
     assert!(
-        others[1].contains(":reply {\"in_reply_to\" 1, \"type\" \"pong\"}"),
-        "{others:?}"
+        raw_requests[1].contains(":reply {\"in_reply_to\" 1, \"type\" \"pong\"}"),
+        "{raw_requests:?}"
     );
 }
 
-/// Writes its values to a disk only when it is dropped.
+/// A node that writes its values to disk only when it is dropped.
 struct SavesOnDrop {
     node: Gossip,
     disk: Rc<RefCell<Vec<Value>>>,
@@ -141,19 +143,20 @@ fn killed_node_runs_no_destructor() {
 }
 
 #[test]
-fn commands_after_the_end_of_a_run_cause_a_warning() {
-    let heal = |at: u64| format!("{{\"at\":{at},\"do\":\"heal\"}}\n");
-    let stop = "{\"at\":99,\"do\":\"stop\"}";
+fn commands_after_run_end_cause_a_warning() {
+    let heal_command = |at: u64| format!("{{\"at\":{at},\"do\":\"heal\"}}\n");
+    let stop_command = "{\"at\":99,\"do\":\"stop\"}";
     let warnings = |schedule: String| {
-        let run = run(&schedule);
+        let run = run_schedule(&schedule);
         let warnings = run.warnings().iter();
         let warnings = warnings.map(|warning| (warning.count, warning.first.clone()));
         warnings.collect::<Vec<_>>()
     };
-    assert_eq!(warnings(heal(59) + stop), []);
-    let late = warnings(heal(59) + &heal(61) + &heal(70) + stop);
-    let [(2, text)] = &late[..] else {
-        panic!("{late:?}");
+    assert_eq!(warnings(heal_command(59) + stop_command), []);
+    let late_warnings =
+        warnings(heal_command(59) + &heal_command(61) + &heal_command(70) + stop_command);
+    let [(2, text)] = &late_warnings[..] else {
+        panic!("{late_warnings:?}");
     };
     assert!(
         text.contains("ended at 60.0 s") && text.contains("due at 61.0 s"),
@@ -162,7 +165,7 @@ fn commands_after_the_end_of_a_run_cause_a_warning() {
 }
 
 #[test]
-fn manual_faults_last_until_they_are_ended() {
+fn manual_faults_last_until_explicitly_ended() {
     let broadcast_command = |at: u32, node: u32| {
         format!(
             r#"{{"at":{at},"do":"request","node":"n{node}","body":{{"type":"broadcast","message":{at}}}}}"#
@@ -178,7 +181,7 @@ fn manual_faults_last_until_they_are_ended() {
         broadcast_command(7, 0),
         r#"{"at":8,"do":"stop"}"#.to_owned(),
     ];
-    let run = run(&schedule.join("\n"));
+    let run = run_schedule(&schedule.join("\n"));
     // The request to the killed node was refused, so it did not start an operation.
     assert_eq!(completions(&run).len(), 3, "{:?}", completions(&run));
     let last_read = |node: u64| {
@@ -212,8 +215,8 @@ fn manual_faults_last_until_they_are_ended() {
 }
 
 #[test]
-fn single_message_is_dropped_held_and_delivered_by_its_position() {
-    let run = run(
+fn individual_messages_can_be_dropped_held_and_delivered() {
+    let run = run_schedule(
         r#"{"at":0.5,"do":"drop","message":{"from":"n0","to":"n1","nth":1}}
            {"at":0.5,"do":"hold","message":{"from":"n0","to":"n2","nth":1}}
            {"at":1,"do":"request","node":"n0","body":{"type":"broadcast","message":7}}
@@ -230,50 +233,63 @@ fn single_message_is_dropped_held_and_delivered_by_its_position() {
 }
 
 #[test]
-fn traffic_follows_its_rate_and_the_same_schedule_gives_the_same_run() {
+fn traffic_command_sets_the_rate_deterministically() {
     let schedule = r#"{"at":10,"do":"traffic","rate":20}
                       {"at":20,"do":"traffic","rate":0}
                       {"at":30,"do":"stop"}"#;
-    let [first, second] = [run(schedule), run(schedule)];
-    let between = |from: u64, to: u64| {
+    let [first_run, second_run] = [run_schedule(schedule), run_schedule(schedule)];
+    let invocations_between = |from: u64, to: u64| {
         let range = secs(from)..secs(to);
-        let invoked = first.history().clients();
-        let invoked = invoked.filter(|op| op.kind == Kind::Invoke && op.extra.is_empty());
-        invoked.filter(|op: &&_| range.contains(&op.time)).count()
+        let invocations = first_run.history().clients();
+        let invocations = invocations.filter(|op| op.kind == Kind::Invoke && op.extra.is_empty());
+        invocations
+            .filter(|op: &&_| range.contains(&op.time))
+            .count()
     };
-    assert_eq!((between(0, 10), between(21, 30)), (0, 0));
-    assert!((150..250).contains(&between(10, 21)), "{}", between(10, 21));
-    assert_eq!(completions(&first), completions(&second));
+    assert_eq!(
+        (invocations_between(0, 10), invocations_between(21, 30)),
+        (0, 0)
+    );
+    assert!(
+        (150..250).contains(&invocations_between(10, 21)),
+        "{}",
+        invocations_between(10, 21)
+    );
+    assert_eq!(completions(&first_run), completions(&second_run));
 }
 
 #[test]
-fn command_changes_the_future_and_not_the_past() {
+fn command_does_not_affect_earlier_operations() {
     let schedule = r#"{"at":0,"do":"traffic","rate":20}
                       {"at":9,"do":"stop"}"#;
-    let killed = format!("{schedule}\n{}", r#"{"at":5,"do":"kill","node":"n1"}"#);
-    let [baseline, after_kill] = [run(schedule), run(&killed)].map(|run| completions(&run));
-    let common_prefix = baseline
+    let schedule_with_kill = format!("{schedule}\n{}", r#"{"at":5,"do":"kill","node":"n1"}"#);
+    let [baseline, after_kill] =
+        [run_schedule(schedule), run_schedule(&schedule_with_kill)].map(|run| completions(&run));
+    let common_prefix_len = baseline
         .iter()
         .zip(&after_kill)
         .take_while(|(a, b)| a == b)
         .count();
     assert!(
-        common_prefix > 80,
-        "only {common_prefix} operations are the same"
+        common_prefix_len > 80,
+        "only {common_prefix_len} operations are the same"
     );
-    assert!(common_prefix < baseline.len(), "the kill changed nothing");
+    assert!(
+        common_prefix_len < baseline.len(),
+        "the kill changed nothing"
+    );
 }
 
 #[test]
-fn request_with_its_own_msg_id_is_an_operation() {
-    let run = run(
+fn request_with_explicit_msg_id_is_recorded_as_an_operation() {
+    let run = run_schedule(
         r#"{"at":1,"do":"request","node":"n0","body":{"type":"broadcast","message":7,"msg_id":9}}"#,
     );
     assert_eq!(completions(&run), ["1s broadcast 7"]);
 }
 
 #[test]
-fn final_polls_read_the_keys_of_manual_sends() {
+fn final_polls_include_manually_sent_keys() {
     let sends = ["k1", "007", ""].map(|key| {
         let body = json!({ "type": "send", "key": key, "msg": 123 });
         json!({ "at": 1, "do": "request", "node": "n0", "body": body }).to_string()

@@ -1,5 +1,5 @@
-//! Tests of warnings. Each broken node here passes Maelstrom's checkers but must get a warning, and its correct version
-//! must not.
+//! Tests the warnings. Each broken node here passes Maelstrom's checkers but must trigger a warning. The correct
+//! version must trigger none.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -23,8 +23,8 @@ enum Flaw {
     PanicsInTask,
 }
 
-/// A value with its version: the time of the write, and its node.
-type Versioned = ((u64, String), i64);
+/// A value and its version. The version consists of the write's logical time and the ID of the writing node.
+type VersionedValue = ((u64, String), i64);
 
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -46,14 +46,14 @@ enum Request {
         keys: Vec<String>,
     },
     Replicate {
-        writes: BTreeMap<String, Versioned>,
+        writes: BTreeMap<String, VersionedValue>,
     },
 }
 
 /// A last-writer-wins map, which holds either registers or committed offsets.
 struct Replica {
     flaw: Flaw,
-    values: RefCell<BTreeMap<String, Versioned>>,
+    values: RefCell<BTreeMap<String, VersionedValue>>,
     /// The Kafka logs. All nodes share them, so that only the committed offsets need replication.
     logs: Rc<RefCell<BTreeMap<String, Vec<i64>>>>,
 }
@@ -67,7 +67,7 @@ impl Replica {
         let mut values = self.values.borrow_mut();
         let time = values.values().map(|((time, _), _)| time + 1).max();
         let version = (time.unwrap_or(0), cx.id().to_string());
-        let writes: BTreeMap<String, Versioned> = writes
+        let writes: BTreeMap<String, VersionedValue> = writes
             .into_iter()
             .map(|(key, value)| (key, (version.clone(), value)))
             .collect();
@@ -124,8 +124,15 @@ impl Node for Replica {
                 let logs = self.logs.borrow();
                 let msgs: BTreeMap<&String, Vec<_>> = offsets
                     .iter()
-                    .filter_map(|(key, &from)| {
-                        Some((key, logs.get(key)?.iter().enumerate().skip(from).collect()))
+                    .filter_map(|(key, &start_offset)| {
+                        Some((
+                            key,
+                            logs.get(key)?
+                                .iter()
+                                .enumerate()
+                                .skip(start_offset)
+                                .collect(),
+                        ))
                     })
                     .collect();
                 json!({ "type": "poll_ok", "msgs": msgs })
@@ -143,9 +150,9 @@ impl Node for Replica {
             }
             Request::Replicate { writes } => {
                 let mut values = self.values.borrow_mut();
-                for (key, new) in writes {
-                    if self.flaw == Flaw::KeepsLastArrival || values.get(&key) < Some(&new) {
-                        values.insert(key, new);
+                for (key, new_value) in writes {
+                    if self.flaw == Flaw::KeepsLastArrival || values.get(&key) < Some(&new_value) {
+                        values.insert(key, new_value);
                     }
                 }
                 json!({ "type": "replicate_ok" })
@@ -163,15 +170,15 @@ fn cluster(flaw: Flaw) -> Simulation {
     })
 }
 
-/// Runs transactions with a partition that lasts until the end.
-fn transactions(simulation: Simulation) -> Run {
+/// Runs the transaction workload under a partition that lasts until the end of the run.
+fn run_transactions(simulation: Simulation) -> Run {
     let load = Load::of(workload::TxnRwRegister).consistency_model("read-committed");
     simulation
         .nemesis(Partition::one().between(secs(1), secs(9)))
         .run(load.rate(100.0).time_limit(secs(3)))
 }
 
-fn bugs(run: &Run) -> Vec<WarningKind> {
+fn bug_warnings(run: &Run) -> Vec<WarningKind> {
     let kinds = run.warnings().iter().map(|warning| warning.kind);
     // Ignore side channels, because these nodes share their Kafka logs on purpose.
     let kinds = kinds.filter(|&kind| kind != WarningKind::SideChannel);
@@ -179,7 +186,7 @@ fn bugs(run: &Run) -> Vec<WarningKind> {
 }
 
 #[test]
-fn broken_transactions_are_valid_and_get_their_warning() {
+fn flawed_transactions_pass_the_checker_but_cause_warnings() {
     for (flaw, kind) in [
         (Flaw::None, None),
         (
@@ -190,39 +197,44 @@ fn broken_transactions_are_valid_and_get_their_warning() {
         (Flaw::NeverRetries, Some(WarningKind::DivergedReplicas)),
         (Flaw::KeepsLastArrival, Some(WarningKind::DivergedReplicas)),
     ] {
-        let run = transactions(cluster(flaw).check_convergence());
+        let run = run_transactions(cluster(flaw).check_convergence());
         assert!(run.net().dropped > 0);
         assert_eq!(run.verdict(), Verdict::Valid, "{kind:?}");
-        assert_eq!(bugs(&run), kind.as_slice());
+        assert_eq!(bug_warnings(&run), kind.as_slice());
     }
 }
 
 #[test]
-fn convergence_check_changes_neither_history_nor_message_counts() {
-    let plain = transactions(cluster(Flaw::NeverRetries));
-    let checked = transactions(cluster(Flaw::NeverRetries).check_convergence());
-    assert!(plain.history().iter().eq(checked.history().iter()));
-    assert_eq!(plain.journal().all(), checked.journal().all());
+fn convergence_check_does_not_change_history_or_message_counts() {
+    let unchecked_run = run_transactions(cluster(Flaw::NeverRetries));
+    let checked_run = run_transactions(cluster(Flaw::NeverRetries).check_convergence());
+    assert!(
+        unchecked_run
+            .history()
+            .iter()
+            .eq(checked_run.history().iter())
+    );
+    assert_eq!(unchecked_run.journal().all(), checked_run.journal().all());
 }
 
 #[test]
-fn committed_offset_must_reach_the_other_node() {
-    let bugs_of = |flaw| {
+fn unreplicated_committed_offset_causes_a_warning() {
+    let bug_warnings_for = |flaw| {
         let load = Load::of(workload::Kafka).rate(100.0).time_limit(secs(3));
-        bugs(&cluster(flaw).check_convergence().run(load))
+        bug_warnings(&cluster(flaw).check_convergence().run(load))
     };
     assert_eq!(
-        bugs_of(Flaw::NeverReplicates),
+        bug_warnings_for(Flaw::NeverReplicates),
         [WarningKind::UnreplicatedOffset]
     );
-    assert_eq!(bugs_of(Flaw::None), []);
-    assert_eq!(bugs_of(Flaw::KeepsLastArrival), []);
+    assert_eq!(bug_warnings_for(Flaw::None), []);
+    assert_eq!(bug_warnings_for(Flaw::KeepsLastArrival), []);
 }
 
 #[test]
-fn panic_that_the_runtime_survives_aborts_the_run() {
+fn caught_panic_aborts_the_run() {
     for flaw in [Flaw::PanicsInHandler, Flaw::PanicsInTask] {
-        let run = transactions(cluster(flaw));
+        let run = run_transactions(cluster(flaw));
         let failure = run.failure().expect("the run aborts").to_string();
         assert!(
             failure.contains("panicked at") && failure.ends_with("an invariant broke"),

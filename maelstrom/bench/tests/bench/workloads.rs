@@ -1,5 +1,5 @@
-//! Runs every workload that stores data, from its generator to its checker, against small nodes that are correct by
-//! construction. A failure here is a bug in the harness.
+//! Tests every storage workload end to end, from its generator to its checker, against small nodes that are correct by
+//! construction. A failure here indicates a bug in the harness.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,23 +23,25 @@ impl<F: FnMut(&Value) -> Value + 'static> Node for ClosureNode<F> {
     async fn handle(&self, request: Value, _: &Context) -> Result<Value> {
         let mut reply = (self.0.borrow_mut())(&request);
         if reply.get("type").is_none() {
-            reply["type"] = json!(format!("{}_ok", kind(&request)));
+            reply["type"] = json!(format!("{}_ok", request_type(&request)));
         }
         Ok(reply)
     }
 }
 
-fn kind(request: &Value) -> &str {
+fn request_type(request: &Value) -> &str {
     request["type"].as_str().expect("a request has a type")
 }
 
 /// Runs a load against a single node.
-fn run_single_node<F>(load: Load, seed: eddy_bench::seed::Seed, node: fn() -> F) -> Run
+fn run_single_node<F>(load: Load, seed: eddy_bench::seed::Seed, make_handler: fn() -> F) -> Run
 where
     F: FnMut(&Value) -> Value + 'static,
 {
     let run = Simulation::new(seed)
-        .nodes(1, move |_: &Context| ClosureNode(RefCell::new(node())))
+        .nodes(1, move |_: &Context| {
+            ClosureNode(RefCell::new(make_handler()))
+        })
         .run(load);
     assert!(run.failure().is_none(), "{:?}", run.failure());
     assert_eq!(run.protocol_violations(), 0);
@@ -57,10 +59,10 @@ fn assert_ok_except(run: &Run, exceptions: &[&str]) {
 }
 
 #[test]
-fn correct_set_is_accepted_by_g_set() {
-    let node = || {
+fn g_set_accepts_a_correct_set() {
+    let make_handler = || {
         let mut elements = BTreeSet::new();
-        move |request: &Value| match kind(request) {
+        move |request: &Value| match request_type(request) {
             "add" => {
                 elements.insert(request["element"].as_u64());
                 json!({})
@@ -69,17 +71,17 @@ fn correct_set_is_accepted_by_g_set() {
         }
     };
     for_seeds(5, |seed| {
-        let run = run_single_node(Load::of(workload::GSet).rate(50.0), seed, node);
+        let run = run_single_node(Load::of(workload::GSet).rate(50.0), seed, make_handler);
         assert_ok_except(&run, &[]);
         run.assert_valid();
     });
 }
 
 #[test]
-fn correct_sum_is_accepted_by_both_counters() {
-    let node = || {
+fn counter_workloads_accept_a_correct_counter() {
+    let make_handler = || {
         let mut sum = 0;
-        move |request: &Value| match kind(request) {
+        move |request: &Value| match request_type(request) {
             "add" => {
                 sum += request["delta"].as_i64().expect("an integer");
                 json!({})
@@ -90,7 +92,11 @@ fn correct_sum_is_accepted_by_both_counters() {
     let workloads: [AnyWorkload; 2] = [Arc::new(workload::GCounter), Arc::new(workload::PnCounter)];
     for workload in workloads {
         for_seeds(5, |seed| {
-            let run = run_single_node(Load::of_any(workload.clone()).rate(50.0), seed, node);
+            let run = run_single_node(
+                Load::of_any(workload.clone()).rate(50.0),
+                seed,
+                make_handler,
+            );
             assert_ok_except(&run, &[]);
             run.assert_valid();
         });
@@ -99,7 +105,7 @@ fn correct_sum_is_accepted_by_both_counters() {
 
 #[test]
 fn serial_transactions_are_accepted() {
-    let node = || {
+    let make_handler = || {
         let mut store = BTreeMap::<String, Value>::new();
         move |request: &Value| {
             let micro_ops = request["txn"].as_array().expect("a list").iter();
@@ -128,7 +134,7 @@ fn serial_transactions_are_accepted() {
             let run = run_single_node(
                 Load::of_any(workload.clone()).rate(100.0).concurrency(4),
                 seed,
-                node,
+                make_handler,
             );
             assert_ok_except(&run, &[]);
         });
@@ -136,11 +142,11 @@ fn serial_transactions_are_accepted() {
 }
 
 #[test]
-fn correct_logs_are_accepted_with_every_message_read() {
-    let node = || {
+fn kafka_accepts_correct_logs_and_polls_every_message() {
+    let make_handler = || {
         let mut logs = BTreeMap::<String, Vec<Value>>::new();
-        let mut committed = BTreeMap::<String, Value>::new();
-        move |request: &Value| match kind(request) {
+        let mut committed_offsets = BTreeMap::<String, Value>::new();
+        move |request: &Value| match request_type(request) {
             "send" => {
                 let key = request["key"].as_str().expect("a key").to_owned();
                 let log = logs.entry(key).or_default();
@@ -149,34 +155,37 @@ fn correct_logs_are_accepted_with_every_message_read() {
             }
             "poll" => {
                 let offsets = request["offsets"].as_object().expect("an object");
-                let found = offsets.iter().filter_map(|(key, from)| {
-                    let from = from.as_u64().expect("an offset") as usize;
-                    let messages = logs.get(key)?.get(from..).filter(|tail| !tail.is_empty())?;
+                let polled_messages = offsets.iter().filter_map(|(key, start_offset)| {
+                    let start_offset = start_offset.as_u64().expect("an offset") as usize;
+                    let messages = logs
+                        .get(key)?
+                        .get(start_offset..)
+                        .filter(|tail| !tail.is_empty())?;
                     Some((key, messages))
                 });
-                json!({ "msgs": found.collect::<BTreeMap<_, _>>() })
+                json!({ "msgs": polled_messages.collect::<BTreeMap<_, _>>() })
             }
             "commit_offsets" => {
                 let offsets = request["offsets"].as_object().expect("an object");
-                committed.extend(offsets.clone());
+                committed_offsets.extend(offsets.clone());
                 json!({})
             }
-            _ => json!({ "offsets": committed }),
+            _ => json!({ "offsets": committed_offsets }),
         }
     };
     for_seeds(5, |seed| {
         let load = Load::of(workload::Kafka).rate(200.0).concurrency(4);
-        let run = run_single_node(load, seed, node);
+        let run = run_single_node(load, seed, make_handler);
         assert_ok_except(&run, &["crash"]);
         run.assert_valid();
         // The final phase ends as soon as every client has polled every message.
-        let last = run.history().iter().last().expect("operations");
-        assert_eq!((last.f.as_ref(), last.kind), ("poll", Kind::Ok));
-        assert!(last.time < secs(21), "{last:?}");
+        let last_entry = run.history().iter().last().expect("operations");
+        assert_eq!((last_entry.f.as_ref(), last_entry.kind), ("poll", Kind::Ok));
+        assert!(last_entry.time < secs(21), "{last_entry:?}");
     });
 }
 
-/// A node that forwards every request to the service `lin-kv`.
+/// A node that forwards every request to the `lin-kv` service.
 struct Proxy;
 
 impl Node for Proxy {
@@ -196,7 +205,7 @@ impl Node for Proxy {
 }
 
 #[test]
-fn lin_kv_service_behind_three_nodes_is_accepted() {
+fn lin_kv_accepts_proxies_to_the_service() {
     for_seeds(5, |seed| {
         let run = Simulation::new(seed)
             .nodes(3, |_: &Context| Proxy)

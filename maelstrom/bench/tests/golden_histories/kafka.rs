@@ -1,8 +1,8 @@
 //! Tests the kafka checker against recorded histories and Maelstrom's verdicts on them.
 //!
-//! Everything that Maelstrom reports under `:workload` must match, except for three things that the recordings do not
-//! determine: which examples of a long list are shown, their order, and the error texts, which were removed from the
-//! recordings.
+//! Everything that Maelstrom reports under `:workload` must match, with three exceptions that the recordings do not
+//! determine. These are the choice of examples from a long list, the order of the examples, and the error texts, which
+//! were removed from the recordings.
 
 use std::collections::BTreeSet;
 
@@ -26,23 +26,23 @@ fn as_set(list: &Value) -> BTreeSet<Value> {
 }
 
 #[test]
-fn every_recorded_history_gets_maelstroms_verdict_and_metrics() {
+fn kafka_results_match_maelstrom() {
     let runs = kafka_recordings();
     assert!(runs.len() >= 11, "found only {} recordings", runs.len());
     for run in runs {
-        let (ours, theirs) = (analyze(&run).to_edn(), run.workload_results());
-        for (key, expected) in theirs.as_map().unwrap() {
+        let (eddy_results, maelstrom_results) = (analyze(&run).to_edn(), run.workload_results());
+        for (key, expected) in maelstrom_results.as_map().unwrap() {
             let name = key.as_keyword().unwrap();
-            let found = ours.get(name).unwrap_or(&Value::Nil);
+            let actual = eddy_results.get(name).unwrap_or(&Value::Nil);
             let context = format!("{} {key}", run.name);
             match name {
-                // Maelstrom reports an exception here, and Eddy a reason.
-                "error" => assert!(!found.is_nil(), "{context}"),
-                "info-txn-causes" => assert_eq!(as_set(found), as_set(expected), "{context}"),
+                // Maelstrom reports an exception here, whereas Eddy reports a reason.
+                "error" => assert!(!actual.is_nil(), "{context}"),
+                "info-txn-causes" => assert_eq!(as_set(actual), as_set(expected), "{context}"),
                 _ if expected.get("errs").is_some() => {
-                    assert_same_errors(found, expected, &context)
+                    assert_same_errors(actual, expected, &context)
                 }
-                _ => assert_eq!(found, expected, "{context}"),
+                _ => assert_eq!(actual, expected, "{context}"),
             }
         }
         let keys = |results: &Value| {
@@ -53,28 +53,28 @@ fn every_recorded_history_gets_maelstroms_verdict_and_metrics() {
                 .cloned()
                 .collect::<Vec<_>>()
         };
-        assert_eq!(keys(&ours), keys(theirs), "{}", run.name);
+        assert_eq!(keys(&eddy_results), keys(maelstrom_results), "{}", run.name);
     }
 }
 
-/// Asserts that the counts are equal, and the examples as well if all are shown.
-fn assert_same_errors(found: &Value, expected: &Value, context: &str) {
+/// Asserts that the error counts are equal. If all examples are listed, asserts that the examples are equal too.
+fn assert_same_errors(actual: &Value, expected: &Value, context: &str) {
     let count = |entry: &Value| entry.get("count").and_then(Value::as_int).unwrap();
-    assert_eq!(count(found), count(expected), "{context}");
-    let (found_errs, expected_errs) = (found.get("errs").unwrap(), expected.get("errs").unwrap());
+    assert_eq!(count(actual), count(expected), "{context}");
+    let (actual_errs, expected_errs) = (actual.get("errs").unwrap(), expected.get("errs").unwrap());
     let example_count = expected_errs.as_seq().unwrap().len();
     assert_eq!(
-        found_errs.as_seq().unwrap().len(),
+        actual_errs.as_seq().unwrap().len(),
         example_count,
         "{context}"
     );
     if example_count as i64 == count(expected) {
-        assert_eq!(as_set(found_errs), as_set(expected_errs), "{context}");
+        assert_eq!(as_set(actual_errs), as_set(expected_errs), "{context}");
     }
 }
 
 #[test]
-fn every_verdict_that_is_not_valid_explains_itself() {
+fn non_valid_verdicts_have_explanations() {
     for run in kafka_recordings() {
         let analysis = analyze(&run);
         let explanation = analysis.explanation();
@@ -92,7 +92,7 @@ fn every_verdict_that_is_not_valid_explains_itself() {
 }
 
 #[test]
-fn skipping_poll_is_explained_by_the_two_polls_around_the_gap() {
+fn poll_skip_explanation_cites_both_polls() {
     let mut runs = kafka_recordings().into_iter();
     let run = runs.find(|run| run.name == "kafka-service-two");
     assert_eq!(

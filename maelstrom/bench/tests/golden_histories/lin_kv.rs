@@ -5,47 +5,51 @@ use eddy_bench::edn::Value;
 
 use crate::recordings_of;
 
-/// Returns the `:valid?` of each key, the overall `:valid?`, and the keys that failed.
+/// Returns the verdict (`:valid?`) for each key, the overall verdict, and the keys that failed.
 fn verdicts(workload: &Value) -> (Vec<(Value, Value)>, Value, Vec<Value>) {
-    let valid = |map: &Value| map.get("valid?").expect("a :valid?").clone();
+    let verdict_of = |map: &Value| map.get("valid?").expect("a :valid?").clone();
     let results = workload
         .get("results")
         .and_then(Value::as_map)
         .expect("a map of :results");
-    let keys = results
+    let key_verdicts = results
         .iter()
         .map(|(key, result)| {
             let linearizable = result.get("linearizable").expect("a :linearizable");
-            assert_eq!(valid(linearizable), valid(result), "key {key}");
-            (key.clone(), valid(result))
+            assert_eq!(verdict_of(linearizable), verdict_of(result), "key {key}");
+            (key.clone(), verdict_of(result))
         })
         .collect();
     let failures = workload
         .get("failures")
         .and_then(Value::as_seq)
         .expect(":failures");
-    (keys, valid(workload), failures.to_vec())
+    (key_verdicts, verdict_of(workload), failures.to_vec())
 }
 
 #[test]
-fn every_key_of_every_run_gets_maelstroms_verdict() {
+fn per_key_verdicts_match_maelstrom() {
     let runs = recordings_of("lin-kv");
     assert!(runs.len() >= 9, "only {} runs", runs.len());
     for run in runs {
         let name = &run.name;
-        let maelstrom = run.workload_results();
+        let maelstrom_results = run.workload_results();
         let analysis = linearizable::check(&run.history);
-        assert_eq!(verdicts(&analysis.to_edn()), verdicts(maelstrom), "{name}");
-        let failed = maelstrom.get("valid?") == Some(&Value::Bool(false));
-        assert_eq!(analysis.explanation().is_some(), failed, "{name}");
+        assert_eq!(
+            verdicts(&analysis.to_edn()),
+            verdicts(maelstrom_results),
+            "{name}"
+        );
+        let is_invalid = maelstrom_results.get("valid?") == Some(&Value::Bool(false));
+        assert_eq!(analysis.explanation().is_some(), is_invalid, "{name}");
     }
 }
 
-/// Where Maelstrom names the first operation that cannot be linearized, Eddy must name the same operation.
+/// If Maelstrom reports the first operation that cannot be linearized, Eddy must report the same operation.
 #[test]
-fn first_impossible_operation_matches_maelstroms() {
+fn first_non_linearizable_operation_matches_maelstrom() {
     for run in recordings_of("lin-kv") {
-        let ours = linearizable::check(&run.history).to_edn();
+        let eddy_results = linearizable::check(&run.history).to_edn();
         let first_failures = |workload: &Value| -> Vec<(Value, Option<Value>, Option<Value>)> {
             let results = workload
                 .get("results")
@@ -60,10 +64,10 @@ fn first_impossible_operation_matches_maelstroms() {
                 })
                 .collect()
         };
-        let maelstrom = run.workload_results();
+        let maelstrom_results = run.workload_results();
         assert_eq!(
-            first_failures(&ours),
-            first_failures(maelstrom),
+            first_failures(&eddy_results),
+            first_failures(maelstrom_results),
             "{}",
             run.name
         );

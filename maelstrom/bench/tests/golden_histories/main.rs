@@ -1,7 +1,7 @@
 //! Tests that Eddy's verdicts and metrics match Maelstrom's on histories that Maelstrom recorded.
 //!
-//! Each directory in `tests/golden` holds one run: its history, its options, and Maelstrom's results. A failure names
-//! the directory, the key path, and both values.
+//! Each directory in `tests/golden` holds one run: its history, its options, and Maelstrom's results. A failure message
+//! shows the directory, the path of the mismatching key, and both values.
 
 mod kafka;
 mod lin_kv;
@@ -71,16 +71,16 @@ impl Recording {
     }
 }
 
-/// Returns all recorded runs, in the order of their names.
+/// Returns all recorded runs, sorted by name.
 fn recordings() -> impl Iterator<Item = Recording> {
-    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
-    let entries = golden.read_dir().expect("there are recorded histories");
+    let golden_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
+    let entries = golden_dir.read_dir().expect("there are recorded histories");
     let mut folders: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
     folders.sort();
     folders.into_iter().map(|folder| Recording::load(&folder))
 }
 
-/// Returns the recorded runs of a workload, of which there must be at least one.
+/// Returns the recorded runs of a workload. Panics if there are none.
 fn recordings_of(workload: &str) -> Vec<Recording> {
     let runs: Vec<_> = recordings()
         .filter(|run| run.workload.name() == workload)

@@ -34,8 +34,9 @@ fn verdict(map: &Value) -> Verdict {
     }
 }
 
-/// Returns the class of a cycle anomaly: its shape, and the order (process or real-time) that it relies on.
-fn class(anomaly: &str) -> Option<(&str, &str)> {
+/// Returns the class of a cycle anomaly, or `None` for other anomalies. A class consists of the cycle's shape and the
+/// ordering (process or real-time) that it relies on.
+fn cycle_class(anomaly: &str) -> Option<(&str, &str)> {
     let (shape, order) = match anomaly.rsplit_once('-') {
         Some((shape, order @ ("process" | "realtime"))) => (shape, order),
         _ => (anomaly, ""),
@@ -50,27 +51,29 @@ fn class(anomaly: &str) -> Option<(&str, &str)> {
     shapes.contains(&shape).then_some((shape, order))
 }
 
-/// Returns whether a cycle of `class` implies a cycle of `other`. It does if `class` needs neither a stronger order nor
-/// more anti-dependencies than `other`.
+/// Returns whether a cycle of class `class` implies a cycle of class `other`. This holds if `class` needs neither a
+/// stronger ordering nor more anti-dependencies than `other`.
 fn implies(class: (&str, &str), other: (&str, &str)) -> bool {
-    let flow = ["G0", "G1c"];
-    let anti = ["G-single-item", "G-nonadjacent-item", "G2-item"];
+    let dependency_shapes = ["G0", "G1c"];
+    let anti_dependency_shapes = ["G-single-item", "G-nonadjacent-item", "G2-item"];
     let rank = |shapes: &[&str], shape: &str| {
         shapes
             .iter()
             .position(|listed_shape| *listed_shape == shape)
     };
-    let shape = [&flow[..], &anti].iter().any(|shapes| {
-        rank(shapes, class.0)
-            .zip(rank(shapes, other.0))
-            .is_some_and(|(a, b)| a <= b)
-    });
-    shape && (class.1.is_empty() || class.1 == other.1 || other.1 == "realtime")
+    let is_shape_implied = [&dependency_shapes[..], &anti_dependency_shapes]
+        .iter()
+        .any(|shapes| {
+            rank(shapes, class.0)
+                .zip(rank(shapes, other.0))
+                .is_some_and(|(a, b)| a <= b)
+        });
+    is_shape_implied && (class.1.is_empty() || class.1 == other.1 || other.1 == "realtime")
 }
 
 impl CheckedRun {
     /// Returns the anomalies that Maelstrom reported, by name.
-    fn expected(&self) -> BTreeMap<String, Value> {
+    fn expected_anomalies(&self) -> BTreeMap<String, Value> {
         reported_anomalies(self.run.workload_results())
     }
 
@@ -88,10 +91,10 @@ impl CheckedRun {
             "{}",
             self.run.name
         );
-        let others = self.run.results.as_map().expect("results").iter();
-        let others = others.filter(|(key, _)| key.as_keyword() != Some("workload"));
-        let others = others.filter(|(_, value)| value.as_map().is_some());
-        let overall_verdict = others
+        let other_sections = self.run.results.as_map().expect("results").iter();
+        let other_sections = other_sections.filter(|(key, _)| key.as_keyword() != Some("workload"));
+        let other_sections = other_sections.filter(|(_, value)| value.as_map().is_some());
+        let overall_verdict = other_sections
             .map(|(_, value)| verdict(value))
             .chain([self.analysis.verdict()])
             .max();
@@ -112,46 +115,52 @@ impl CheckedRun {
 
     /// Asserts that the non-cycle anomalies match, including every example.
     fn compare_non_cycle_anomalies(&self) {
-        let examples = |anomalies: BTreeMap<String, Value>| -> BTreeMap<String, BTreeSet<Value>> {
-            let others = anomalies
-                .into_iter()
-                .filter(|(name, _)| class(name).is_none());
-            others
-                .filter(|(name, _)| name != "cycle-search-timeout")
-                .map(|(name, value)| {
-                    let all = value.as_seq().unwrap_or(std::slice::from_ref(&value));
-                    let all = all
-                        .iter()
-                        .map(|example| comparable(&name, example))
-                        .collect();
-                    (name, all)
-                })
-                .collect()
-        };
-        let mut found = examples(reported_anomalies(&self.analysis.to_edn()));
-        found
+        let examples_by_anomaly =
+            |anomalies: BTreeMap<String, Value>| -> BTreeMap<String, BTreeSet<Value>> {
+                let non_cycle_anomalies = anomalies
+                    .into_iter()
+                    .filter(|(name, _)| cycle_class(name).is_none());
+                non_cycle_anomalies
+                    .filter(|(name, _)| name != "cycle-search-timeout")
+                    .map(|(name, value)| {
+                        let examples = value.as_seq().unwrap_or(std::slice::from_ref(&value));
+                        let examples = examples
+                            .iter()
+                            .map(|example| normalize_example(&name, example))
+                            .collect();
+                        (name, examples)
+                    })
+                    .collect()
+            };
+        let mut actual = examples_by_anomaly(reported_anomalies(&self.analysis.to_edn()));
+        actual
             .entry("internal".into())
-            .and_modify(|all| all.retain(|example| !is_read_after_nil(example)));
-        found.retain(|_, all| !all.is_empty());
-        assert_eq!(found, examples(self.expected()), "{}", self.run.name);
+            .and_modify(|examples| examples.retain(|example| !is_read_after_nil(example)));
+        actual.retain(|_, examples| !examples.is_empty());
+        assert_eq!(
+            actual,
+            examples_by_anomaly(self.expected_anomalies()),
+            "{}",
+            self.run.name
+        );
     }
 
-    /// Returns whether Eddy found an anomaly that Elle reports only since 0.2.7: a transaction read a value after it
-    /// had read `nil` for the same key.
-    fn reports_changes_after_nil(&self) -> bool {
-        let found = reported_anomalies(&self.analysis.to_edn());
-        let internal = found.get("internal").and_then(Value::as_seq);
-        internal.is_some_and(|all| all.iter().any(is_read_after_nil))
+    /// Returns whether Eddy found a transaction that read `nil` for a key and later read a value for the same key. Elle
+    /// reports this anomaly only since version 0.2.7.
+    fn has_read_after_nil(&self) -> bool {
+        let actual = reported_anomalies(&self.analysis.to_edn());
+        let internal = actual.get("internal").and_then(Value::as_seq);
+        internal.is_some_and(|examples| examples.iter().any(is_read_after_nil))
     }
 
     fn compare_models(&self) {
-        if self.reports_changes_after_nil() {
+        if self.has_read_after_nil() {
             return;
         }
         for key in ["not", "also-not"] {
-            let found = self.analysis.to_edn();
+            let actual = self.analysis.to_edn();
             assert_eq!(
-                found.get(key),
+                actual.get(key),
                 self.run.workload_results().get(key),
                 "{} {key}",
                 self.run.name
@@ -159,21 +168,22 @@ impl CheckedRun {
         }
     }
 
-    /// Asserts that Eddy finds every anomaly that Maelstrom found, or one that implies it, and nothing else. The counts
-    /// must match too, unless Maelstrom's search timed out or found cycles that belong to several classes. A cycle has
-    /// several classes if one of its edges is both a write dependency and an anti-dependency.
+    /// Asserts that, for every cycle anomaly that Maelstrom found, Eddy finds the same anomaly or one that implies it.
+    /// Eddy must find no other cycle anomalies. The counts must match too, unless Maelstrom's search timed out or found
+    /// cycles that belong to several classes. A cycle belongs to several classes if one of its edges is both a write
+    /// dependency and an anti-dependency.
     fn compare_cycles(&self) {
-        let found = self.analysis.anomaly_types();
-        let expected = self.expected();
+        let actual = self.analysis.anomaly_types();
+        let expected = self.expected_anomalies();
         for name in expected.keys() {
-            let Some(class_expected) = class(name) else {
+            let Some(expected_class) = cycle_class(name) else {
                 continue;
             };
-            let mut found = found.iter().filter_map(|name| class(name));
-            let implied = found.any(|class| implies(class, class_expected));
-            assert!(implied, "{}: {name} was missed", self.run.name);
+            let mut actual = actual.iter().filter_map(|name| cycle_class(name));
+            let is_implied = actual.any(|class| implies(class, expected_class));
+            assert!(is_implied, "{}: {name} was missed", self.run.name);
         }
-        for name in found.iter().filter(|name| class(name).is_some()) {
+        for name in actual.iter().filter(|name| cycle_class(name).is_some()) {
             assert!(
                 expected.contains_key(*name),
                 "{}: {name} is new",
@@ -182,7 +192,10 @@ impl CheckedRun {
         }
         if !RUNS_WITH_DIFFERENT_CYCLE_COUNTS.contains(&self.run.name.as_str()) {
             let counts = self.analysis.anomalies();
-            for (name, examples) in expected.iter().filter(|(name, _)| class(name).is_some()) {
+            for (name, examples) in expected
+                .iter()
+                .filter(|(name, _)| cycle_class(name).is_some())
+            {
                 let count = examples.as_seq().expect("examples").len();
                 assert_eq!(
                     counts.get(name.as_str()),
@@ -215,15 +228,15 @@ fn reported_anomalies(results: &Value) -> BTreeMap<String, Value> {
         .collect()
 }
 
-/// Returns whether an example of an internal anomaly is a value that was read after `nil`.
+/// Returns whether an example of an `internal` anomaly shows a value being read after `nil`.
 fn is_read_after_nil(example: &Value) -> bool {
     let expected = example.get("expected");
     expected.is_some_and(|expected| expected.is_nil() || expected.as_seq() == Some(&[]))
 }
 
-/// Returns an example without its arbitrary parts: the order of its transactions, and which two of
-/// several incompatible lists it shows.
-fn comparable(anomaly: &str, example: &Value) -> Value {
+/// Removes the arbitrary parts of an example: the order of its transactions and, for `incompatible-order`, the pair of
+/// lists that was chosen for display.
+fn normalize_example(anomaly: &str, example: &Value) -> Value {
     let Value::Map(entries) = example else {
         return example.clone();
     };
@@ -231,10 +244,10 @@ fn comparable(anomaly: &str, example: &Value) -> Value {
         .iter()
         .filter(|(key, _)| anomaly != "incompatible-order" || key.as_keyword() != Some("values"));
     let entries = entries.map(|(key, value)| {
-        let set = key.as_keyword() == Some("txns");
+        let is_unordered = key.as_keyword() == Some("txns");
         let items = value
             .as_seq()
-            .filter(|_| set)
+            .filter(|_| is_unordered)
             .map(|items| Value::set(items.iter().cloned()));
         (key.clone(), items.unwrap_or_else(|| value.clone()))
     });
@@ -242,14 +255,14 @@ fn comparable(anomaly: &str, example: &Value) -> Value {
 }
 
 #[test]
-fn lists_get_maelstroms_verdicts() {
+fn list_append_verdicts_match_maelstrom() {
     checked_runs("txn-list-append")
         .iter()
         .for_each(CheckedRun::compare);
 }
 
 #[test]
-fn registers_get_maelstroms_verdicts() {
+fn rw_register_verdicts_match_maelstrom() {
     checked_runs("txn-rw-register")
         .iter()
         .for_each(CheckedRun::compare);

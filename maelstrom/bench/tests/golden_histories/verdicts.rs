@@ -1,6 +1,6 @@
 //! Compares Eddy's results for each recorded run with Maelstrom's. The statistics, availability and exceptions are
-//! compared for every run. For the workloads in [`COMPARED`], the workload's results, the verdict and the exit code are
-//! compared too.
+//! compared for every run. For the workloads in [`WORKLOAD_COMPARATORS`], the workload's results, the verdict and the
+//! exit code are compared too.
 
 use std::sync::Arc;
 
@@ -10,11 +10,11 @@ use eddy_bench::history::History;
 
 use crate::{Recording, recordings, recordings_of};
 
-/// A function that compares the `:workload` results of a workload.
-type Compare = fn(&Recording, &Value, &Value, &mut Vec<String>);
+/// A function that compares Maelstrom's `:workload` results with Eddy's, and appends any differences to a list.
+type Comparator = fn(&Recording, &Value, &Value, &mut Vec<String>);
 
-/// The workloads whose own results are compared here.
-const COMPARED: [(&str, Compare); 6] = [
+/// The workloads whose `:workload` results are compared in this module, each with its comparison function.
+const WORKLOAD_COMPARATORS: [(&str, Comparator); 6] = [
     ("echo", compare_echoes),
     ("unique-ids", compare_unique_ids),
     ("broadcast", compare_sets),
@@ -27,8 +27,8 @@ fn check(run: &Recording) -> Results {
     check::check(&run.history, &*run.workload, &run.settings, None)
 }
 
-/// Checks a run as Maelstrom does. Removes the final flags from broadcast reads, because Eddy's set checker is stricter
-/// about final reads than Maelstrom's.
+/// Checks a run as Maelstrom does. This removes the `:final?` flag from broadcast reads, because Eddy's set checker is
+/// stricter about final reads than Maelstrom's.
 fn check_as_maelstrom(run: &Recording) -> Results {
     let mut history = History::default();
     for operation in run.history.iter() {
@@ -41,30 +41,41 @@ fn check_as_maelstrom(run: &Recording) -> Results {
     check::check(&history, &*run.workload, &run.settings, None)
 }
 
-/// Panics with every difference that `compare` finds in the runs of a workload.
+/// Compares all recorded runs of a workload with Maelstrom's results, and panics with a list of any differences.
 fn assert_matches_maelstrom(workload: &str) {
-    let (_, compare) = COMPARED
+    let (_, compare) = WORKLOAD_COMPARATORS
         .into_iter()
-        .find(|(compared, _)| *compared == workload)
+        .find(|(name, _)| *name == workload)
         .expect("the workload is compared");
     let mut differences = Vec::new();
     for run in recordings_of(workload) {
         let results = check_as_maelstrom(&run);
         let actual = results.to_edn();
-        let mut found = Vec::new();
+        let mut run_differences = Vec::new();
         match (run.results.get("workload"), actual.get("workload")) {
-            (Some(expected), Some(actual)) => compare(&run, expected, actual, &mut found),
-            (expected, actual) => record_difference(":workload", &expected, &actual, &mut found),
+            (Some(expected), Some(actual)) => compare(&run, expected, actual, &mut run_differences),
+            (expected, actual) => {
+                record_difference(":workload", &expected, &actual, &mut run_differences)
+            }
         }
         let verdicts = (run.results.get("valid?"), actual.get("valid?"));
         if verdicts.0 != verdicts.1 {
-            record_difference(":valid?", &verdicts.0, &verdicts.1, &mut found);
+            record_difference(":valid?", &verdicts.0, &verdicts.1, &mut run_differences);
         }
         let exit_code = u64::from(results.verdict().exit_code());
         if exit_code != run.exit_code {
-            record_difference("exit code", &run.exit_code, &exit_code, &mut found);
+            record_difference(
+                "exit code",
+                &run.exit_code,
+                &exit_code,
+                &mut run_differences,
+            );
         }
-        differences.extend(found.into_iter().map(|line| format!("{} {line}", run.name)));
+        differences.extend(
+            run_differences
+                .into_iter()
+                .map(|line| format!("{} {line}", run.name)),
+        );
     }
     assert!(differences.is_empty(), "\n{}\n", differences.join("\n"));
 }
@@ -73,15 +84,15 @@ fn record_difference<T: std::fmt::Debug>(
     path: &str,
     expected: &T,
     actual: &T,
-    found: &mut Vec<String>,
+    differences: &mut Vec<String>,
 ) {
-    found.push(format!(
+    differences.push(format!(
         "{path}: Maelstrom has {expected:?}, Eddy has {actual:?}"
     ));
 }
 
 /// Collects the paths at which two values differ. Treats lists as vectors and records as maps.
-fn diff(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
+fn diff(path: &str, expected: &Value, actual: &Value, differences: &mut Vec<String>) {
     if let (Some(expected), Some(actual)) = (expected.as_map(), actual.as_map()) {
         for key in expected
             .keys()
@@ -89,42 +100,49 @@ fn diff(path: &str, expected: &Value, actual: &Value, found: &mut Vec<String>) {
         {
             let path = format!("{path} {key}");
             match (expected.get(key), actual.get(key)) {
-                (Some(expected), Some(actual)) => diff(&path, expected, actual, found),
-                (Some(value), None) => found.push(format!("{path}: Maelstrom has {value}")),
-                (None, Some(value)) => found.push(format!("{path}: Maelstrom has no {value}")),
+                (Some(expected), Some(actual)) => diff(&path, expected, actual, differences),
+                (Some(value), None) => differences.push(format!("{path}: Maelstrom has {value}")),
+                (None, Some(value)) => {
+                    differences.push(format!("{path}: Maelstrom has no {value}"))
+                }
                 (None, None) => unreachable!("the key is one of either map"),
             }
         }
     } else if let (Some(expected), Some(actual)) = (expected.as_seq(), actual.as_seq()) {
         if expected.len() != actual.len() {
             let (expected, actual) = (expected.len(), actual.len());
-            found.push(format!(
+            differences.push(format!(
                 "{path}: Maelstrom has {expected} items, Eddy has {actual}"
             ));
         }
         for (i, (expected, actual)) in expected.iter().zip(actual).enumerate() {
-            diff(&format!("{path} {i}"), expected, actual, found);
+            diff(&format!("{path} {i}"), expected, actual, differences);
         }
     } else if expected != actual {
-        found.push(format!(
+        differences.push(format!(
             "{path}: Maelstrom has {expected}, Eddy has {actual}"
         ));
     }
 }
 
-fn compare_exactly(_: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
-    diff(":workload", expected, actual, found);
+fn compare_exactly(_: &Recording, expected: &Value, actual: &Value, differences: &mut Vec<String>) {
+    diff(":workload", expected, actual, differences);
 }
 
-/// Compares exactly, except for the flags that [`check_as_maelstrom`] removed from the operations.
-fn compare_sets(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
-    compare_exactly(run, expected, actual, found);
-    found.retain(|difference| !difference.ends_with(":final?: Maelstrom has true"));
+/// Compares exactly, except for the `:final?` flags that [`check_as_maelstrom`] removed from the operations.
+fn compare_sets(run: &Recording, expected: &Value, actual: &Value, differences: &mut Vec<String>) {
+    compare_exactly(run, expected, actual, differences);
+    differences.retain(|difference| !difference.ends_with(":final?: Maelstrom has true"));
 }
 
 /// Compares exactly, except for the order of the errors, which is arbitrary in Maelstrom.
-fn compare_echoes(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
-    let sorted = |results: &Value| {
+fn compare_echoes(
+    run: &Recording,
+    expected: &Value,
+    actual: &Value,
+    differences: &mut Vec<String>,
+) {
+    let sort_errors = |results: &Value| {
         let entries = results.as_map().expect("results are a map").iter();
         let entries = entries.map(|(key, value)| {
             let mut value = value.clone();
@@ -135,26 +153,39 @@ fn compare_echoes(run: &Recording, expected: &Value, actual: &Value, found: &mut
         });
         Value::Map(entries.collect())
     };
-    compare_exactly(run, &sorted(expected), &sorted(actual), found);
+    compare_exactly(
+        run,
+        &sort_errors(expected),
+        &sort_errors(actual),
+        differences,
+    );
 }
 
-/// Compares exactly, except for the text of a failed checker's error, the key that Eddy adds to such a failure, and
-/// whether a bound of the range is written as 1 or 1.0.
-fn compare_unique_ids(run: &Recording, expected: &Value, actual: &Value, found: &mut Vec<String>) {
-    let comparable = |results: &Value| {
+/// Compares exactly, but ignores three things: the error text of a failed checker, the extra key that Eddy adds to such
+/// a failure, and whether a `:range` bound is written as `1` or `1.0`.
+fn compare_unique_ids(
+    run: &Recording,
+    expected: &Value,
+    actual: &Value,
+    differences: &mut Vec<String>,
+) {
+    let normalize = |results: &Value| {
         let entries = results.as_map().expect("results are a map").iter();
-        let shared = entries.filter(|(key, _)| key.as_keyword() != Some(check::VALID_IN_EDDY));
-        let entries = shared.map(|(key, value)| {
+        let common_entries =
+            entries.filter(|(key, _)| key.as_keyword() != Some(check::VALID_IN_EDDY));
+        let entries = common_entries.map(|(key, value)| {
             let value = match (key.as_keyword(), value) {
                 (Some("error"), _) => Value::Nil,
-                (Some("range"), Value::Vector(ends)) => Value::vector(ends.iter().map(as_float)),
+                (Some("range"), Value::Vector(bounds)) => {
+                    Value::vector(bounds.iter().map(as_float))
+                }
                 _ => value.clone(),
             };
             (key.clone(), value)
         });
         Value::Map(entries.collect())
     };
-    compare_exactly(run, &comparable(expected), &comparable(actual), found);
+    compare_exactly(run, &normalize(expected), &normalize(actual), differences);
 }
 
 fn as_float(value: &Value) -> Value {
@@ -215,11 +246,20 @@ fn statistics_availability_and_exceptions_match_maelstrom() {
         count += 1;
         let actual = check(&run).to_edn();
         for key in ["stats", "availability", "exceptions"] {
-            let mut found = Vec::new();
+            let mut section_differences = Vec::new();
             let expected = run.results.get(key).expect("Maelstrom has every section");
             let actual = actual.get(key).expect("every section is there");
-            diff(&format!(":{key}"), expected, actual, &mut found);
-            differences.extend(found.into_iter().map(|line| format!("{} {line}", run.name)));
+            diff(
+                &format!(":{key}"),
+                expected,
+                actual,
+                &mut section_differences,
+            );
+            differences.extend(
+                section_differences
+                    .into_iter()
+                    .map(|line| format!("{} {line}", run.name)),
+            );
         }
     }
     assert!(count > 70, "only {count} runs");
@@ -230,22 +270,22 @@ fn statistics_availability_and_exceptions_match_maelstrom() {
 fn difference_is_reported_with_its_path() {
     let value = |text| edn::parse(text).unwrap();
     let expected = value("{:a (1 2 {:b nil}), :c #op{:d 1.0}, :e 1}");
-    let mut found = Vec::new();
+    let mut differences = Vec::new();
     diff(
         "",
         &expected,
         &value("{:a [1 2 {:b nil}], :c {:d 1.0}, :e 1}"),
-        &mut found,
+        &mut differences,
     );
-    assert!(found.is_empty(), "{found:?}");
+    assert!(differences.is_empty(), "{differences:?}");
     diff(
         "",
         &expected,
         &value("{:a [1 3 {:b 2} 4], :c {:d 1}, :f 1}"),
-        &mut found,
+        &mut differences,
     );
     assert_eq!(
-        found,
+        differences,
         [
             " :a: Maelstrom has 3 items, Eddy has 4",
             " :a 1: Maelstrom has 2, Eddy has 3",
@@ -259,7 +299,7 @@ fn difference_is_reported_with_its_path() {
 
 #[test]
 #[ignore = "writes files: EDDY_SNAPSHOT=/tmp/before cargo test -p eddy-bench --test golden_histories -- --ignored snapshot"]
-fn snapshot_of_explanations() {
+fn write_explanation_snapshots() {
     let Some(directory) = std::env::var_os("EDDY_SNAPSHOT") else {
         return;
     };

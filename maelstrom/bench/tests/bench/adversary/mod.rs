@@ -1,4 +1,5 @@
-//! Tests that the adversary exposes flawed Raft implementations in their histories, and that a correct Raft passes.
+//! Tests that the adversary drives flawed Raft implementations into non-linearizable histories, and that a correct
+//! implementation passes.
 
 mod raft;
 
@@ -15,7 +16,7 @@ use glomers::Context;
 
 use self::raft::{Flaw, Raft};
 
-fn attack(seed: u64, flaw: Option<Flaw>) -> Run {
+fn run_with_adversary(seed: u64, flaw: Option<Flaw>) -> Run {
     let swarm = Swarm::of(LinKv)
         .nodes(3..=5)
         .clients_per_node(2..=2)
@@ -23,17 +24,17 @@ fn attack(seed: u64, flaw: Option<Flaw>) -> Run {
         .time_limit(secs(12), secs(0))
         .without(&FaultKind::ALL)
         .adversary(1.0);
-    let sampled = swarm.draw(Seed(seed));
-    sampled
+    let config = swarm.draw(Seed(seed));
+    config
         .simulation()
-        .nodes(sampled.nodes, move |_: &Context| Raft::new(flaw))
-        .run(sampled.load())
+        .nodes(config.nodes, move |_: &Context| Raft::new(flaw))
+        .run(config.load())
 }
 
 /// Returns the first seed whose history is not linearizable. The rarest flaw appears in about one seed in twenty.
 fn first_failing_seed(flaw: Flaw) -> u64 {
     let fails = |seed: &u64| {
-        let run = attack(*seed, Some(flaw));
+        let run = run_with_adversary(*seed, Some(flaw));
         assert!(run.failure().is_none(), "{flaw:?}: {:?}", run.failure());
         !run.results().workload_failures().is_empty()
     };
@@ -43,7 +44,7 @@ fn first_failing_seed(flaw: Flaw) -> u64 {
 }
 
 #[test]
-fn flaws_of_elections_are_found() {
+fn election_flaws_are_found() {
     for flaw in [
         Flaw::VotesForAnyLog,
         Flaw::VotesByLength,
@@ -55,7 +56,7 @@ fn flaws_of_elections_are_found() {
 }
 
 #[test]
-fn flaws_of_replication_are_found() {
+fn replication_flaws_are_found() {
     for flaw in [
         Flaw::CommitsOldTerm,
         Flaw::AlwaysTruncates,
@@ -67,7 +68,7 @@ fn flaws_of_replication_are_found() {
 }
 
 #[test]
-fn flaws_in_request_handling_are_found() {
+fn request_handling_flaws_are_found() {
     for flaw in [
         Flaw::LocalRead,
         Flaw::Lease,
@@ -79,9 +80,9 @@ fn flaws_in_request_handling_are_found() {
 }
 
 #[test]
-fn correct_raft_stays_linearizable_through_many_takeovers() {
+fn correct_raft_stays_linearizable_across_leader_changes() {
     for_seeds(4, |seed| {
-        let run = attack(seed.0, None);
+        let run = run_with_adversary(seed.0, None);
         run.assert_safe();
         let moves = adversary_moves(run.history());
         assert!(moves.iter().any(|entry| entry.text.ends_with("took over.")));
@@ -92,12 +93,16 @@ fn correct_raft_stays_linearizable_through_many_takeovers() {
 #[test]
 fn failure_shrinks_to_a_few_operations() {
     let seed = first_failing_seed(Flaw::VotesByLength);
-    let smallest = shrink(10, || attack(seed, Some(Flaw::VotesByLength))).unwrap();
-    assert!(smallest.operations() <= 12, "{}", smallest.operations());
+    let smallest_run = shrink(10, || run_with_adversary(seed, Some(Flaw::VotesByLength))).unwrap();
+    assert!(
+        smallest_run.operations() <= 12,
+        "{}",
+        smallest_run.operations()
+    );
 }
 
 #[test]
-fn attack_is_a_function_of_the_seed_and_delivers_no_message_twice() {
+fn attack_is_deterministic_and_never_duplicates_messages() {
     let simulate = || {
         Simulation::new(2)
             .nodes(3, |_: &Context| Raft::new(None))
@@ -110,8 +115,8 @@ fn attack_is_a_function_of_the_seed_and_delivers_no_message_twice() {
 
     let events = run.journal().events().iter();
     let mut arrivals = events.filter(|event| event.kind == EventKind::Receive);
-    let mut seen = BTreeSet::new();
-    assert!(arrivals.all(|event| seen.insert(event.message.id)));
+    let mut seen_ids = BTreeSet::new();
+    assert!(arrivals.all(|event| seen_ids.insert(event.message.id)));
     let is_late = |text: &str| text.ends_with("s late.");
     assert!(
         adversary_moves(run.history())
@@ -123,38 +128,42 @@ fn attack_is_a_function_of_the_seed_and_delivers_no_message_twice() {
 
 #[test]
 fn every_stall_delivers_its_held_messages() {
-    let mut stalls = 0;
+    let mut total_stalls = 0;
     for seed in 0..6 {
-        let run = attack(seed, None);
+        let run = run_with_adversary(seed, None);
         let moves = adversary_moves(run.history());
-        let count = |words: &str| {
+        let count_moves = |phrase: &str| {
             moves
                 .iter()
-                .filter(|entry| entry.text.contains(words))
+                .filter(|entry| entry.text.contains(phrase))
                 .count()
         };
-        let started_stalls = count("Began to hold back");
-        assert_eq!(started_stalls, count("that were held back"), "seed {seed}");
-        stalls += started_stalls;
+        let started_stalls = count_moves("Began to hold back");
+        assert_eq!(
+            started_stalls,
+            count_moves("that were held back"),
+            "seed {seed}"
+        );
+        total_stalls += started_stalls;
     }
-    assert!(stalls > 0);
+    assert!(total_stalls > 0);
 }
 
 #[test]
 fn adversary_kills_nodes_only_if_kills_are_enabled() {
-    let kills = |adversary: Adversary| {
+    let count_kills = |adversary: Adversary| {
         Simulation::new(1)
             .nodes(3, |_: &Context| Raft::new(None))
             .nemesis(adversary.always())
             .run(Load::of(LinKv).rate(0.0).time_limit(secs(10)))
             .kills()
     };
-    assert_eq!(kills(Adversary::new()), 0);
-    assert!(kills(Adversary::new().with_kills()) > 0);
+    assert_eq!(count_kills(Adversary::new()), 0);
+    assert!(count_kills(Adversary::new().with_kills()) > 0);
 }
 
 #[test]
-fn too_few_clients_abort_the_run_with_the_reason() {
+fn too_few_clients_abort_the_run_with_an_explanation() {
     let run = Simulation::new(1)
         .nodes(3, |_: &Context| Raft::new(None))
         .nemesis(Adversary::new().always())

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use glomers::prelude::*;
 use tokio::sync::oneshot;
 
-const HEARTBEAT: Duration = Duration::from_millis(150);
-const TICK: Duration = Duration::from_millis(10);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(150);
+const TICK_INTERVAL: Duration = Duration::from_millis(10);
 const BATCH_MAX: usize = 50;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,7 +15,7 @@ pub enum Flaw {
     LocalRead,
     /// The leader answers reads locally, within a lease that starts when an acknowledgement arrives.
     Lease,
-    /// A waiting client is matched to its entry by index only, ignoring the term.
+    /// The leader matches a waiting client to a log entry by index only, ignoring the term.
     ReplacedEntry,
     /// A follower forwards a request again if the reply is late.
     ForwardsAgain,
@@ -25,8 +25,9 @@ pub enum Flaw {
     VotesByLength,
     /// Voters compare only the last terms of the logs.
     VotesByTerm,
+    /// Voters can vote for several candidates in the same term.
     VotesTwice,
-    /// A leader commits an entry of an earlier term by counting its replicas: Figure 8 of the paper.
+    /// A leader commits an entry from an earlier term by counting its replicas, as in Figure 8 of the Raft paper.
     CommitsOldTerm,
     /// A follower truncates its log even without a conflict.
     AlwaysTruncates,
@@ -93,13 +94,13 @@ struct State {
     votes: BTreeSet<String>,
     deadline: Option<Instant>,
     log: Vec<Entry>,
-    commit: usize,
-    applied: usize,
+    commit_index: usize,
+    last_applied: usize,
     registers: BTreeMap<u64, u64>,
     /// The term and the waiting client of each proposed entry, by log index.
-    waiting: BTreeMap<usize, (u64, oneshot::Sender<Result<Value>>)>,
-    next: BTreeMap<String, usize>,
-    matched: BTreeMap<String, usize>,
+    waiting_clients: BTreeMap<usize, (u64, oneshot::Sender<Result<Value>>)>,
+    next_index: BTreeMap<String, usize>,
+    match_index: BTreeMap<String, usize>,
     acknowledged_at: BTreeMap<String, Instant>,
 }
 
@@ -115,10 +116,12 @@ impl Raft {
 
     async fn serve(&self, operation: Operation, cx: &Context) -> Result<Value> {
         if self.0.borrow().role == Role::Leader {
-            let answer = self.0.borrow_mut().propose(operation, cx);
-            return answer.await.unwrap_or_else(|_| Err(unknown_outcome()));
+            let reply_receiver = self.0.borrow_mut().propose(operation, cx);
+            return reply_receiver
+                .await
+                .unwrap_or_else(|_| Err(unknown_outcome()));
         }
-        let forwards_again = self.0.borrow().has(Flaw::ForwardsAgain);
+        let forwards_again = self.0.borrow().has_flaw(Flaw::ForwardsAgain);
         let reply_timeout = Duration::from_millis(if forwards_again { 300 } else { 30_000 });
         for attempt in 0..if forwards_again { 5 } else { 1 } {
             let leader = self.0.borrow().leader.clone();
@@ -160,7 +163,7 @@ impl Node for Raft {
             Request::Write { key, value } => Operation::Write { key, value },
             Request::Cas { key, from, to } => Operation::Cas { key, from, to },
             Request::Raft { term, message } => {
-                self.0.borrow_mut().receive(term, message, cx);
+                self.0.borrow_mut().handle_message(term, message, cx);
                 return Ok(json!({}));
             }
         };
@@ -170,14 +173,14 @@ impl Node for Raft {
     async fn background(&self, cx: &Context) {
         self.0.borrow_mut().reset_timer(cx);
         loop {
-            cx.sleep(TICK).await;
+            cx.sleep(TICK_INTERVAL).await;
             self.0.borrow_mut().tick(cx);
         }
     }
 }
 
 impl State {
-    fn has(&self, flaw: Flaw) -> bool {
+    fn has_flaw(&self, flaw: Flaw) -> bool {
         self.flaw == Some(flaw)
     }
 
@@ -194,10 +197,12 @@ impl State {
     }
 
     fn term_at(&self, index: usize) -> u64 {
-        index.checked_sub(1).map_or(0, |at| self.log[at].term)
+        index
+            .checked_sub(1)
+            .map_or(0, |position| self.log[position].term)
     }
 
-    fn last(&self) -> (u64, usize) {
+    fn last_term_and_index(&self) -> (u64, usize) {
         (self.term_at(self.log.len()), self.log.len())
     }
 
@@ -206,7 +211,7 @@ impl State {
             return;
         }
         if self.role == Role::Leader {
-            self.deadline = Some(Instant::now() + HEARTBEAT);
+            self.deadline = Some(Instant::now() + HEARTBEAT_INTERVAL);
             return self.replicate(cx);
         }
         self.term += 1;
@@ -216,44 +221,51 @@ impl State {
         self.votes = BTreeSet::from([cx.id().to_owned()]);
         self.reset_timer(cx);
         for peer in cx.peers() {
-            self.send(peer, Message::Vote { last: self.last() }, cx);
+            self.send(
+                peer,
+                Message::Vote {
+                    last: self.last_term_and_index(),
+                },
+                cx,
+            );
         }
     }
 
     fn replicate(&self, cx: &Context) {
-        for (peer, next) in &self.next {
+        for (peer, next) in &self.next_index {
             let index = (*next).min(self.log.len());
             let append = Append {
                 previous: (self.term_at(index), index),
                 entries: self.log[index..].iter().take(BATCH_MAX).cloned().collect(),
-                commit: self.commit,
+                commit: self.commit_index,
             };
             self.send(peer, Message::Append(append), cx);
         }
     }
 
     fn propose(&mut self, operation: Operation, cx: &Context) -> oneshot::Receiver<Result<Value>> {
-        let (client, answer) = oneshot::channel();
+        let (reply_sender, reply_receiver) = oneshot::channel();
         if matches!(operation, Operation::Read { .. }) && self.may_read_locally(cx) {
-            let _ = client.send(self.execute(&operation));
-            return answer;
+            let _ = reply_sender.send(self.execute(&operation));
+            return reply_receiver;
         }
         let term = self.term;
         self.log.push(Entry { term, operation });
-        self.waiting.insert(self.log.len(), (term, client));
+        self.waiting_clients
+            .insert(self.log.len(), (term, reply_sender));
         self.replicate(cx);
-        answer
+        reply_receiver
     }
 
     fn may_read_locally(&self, cx: &Context) -> bool {
         let times = self.acknowledged_at.values();
-        let recent = times.filter(|at| at.elapsed() < Duration::from_millis(350));
-        let has_lease =
-            2 * (1 + recent.count()) > cx.nodes().len() && self.term_at(self.commit) == self.term;
-        self.has(Flaw::LocalRead) || self.has(Flaw::Lease) && has_lease
+        let recent_acks = times.filter(|ack_time| ack_time.elapsed() < Duration::from_millis(350));
+        let has_lease = 2 * (1 + recent_acks.count()) > cx.nodes().len()
+            && self.term_at(self.commit_index) == self.term;
+        self.has_flaw(Flaw::LocalRead) || self.has_flaw(Flaw::Lease) && has_lease
     }
 
-    fn receive(&mut self, term: u64, message: Message, cx: &Context) {
+    fn handle_message(&mut self, term: u64, message: Message, cx: &Context) {
         if term > self.term {
             if self.role == Role::Leader {
                 self.reset_timer(cx);
@@ -261,33 +273,37 @@ impl State {
             (self.term, self.role) = (term, Role::Follower);
             (self.voted_for, self.leader) = (None, None);
         }
-        let is_current = term == self.term;
+        let is_current_term = term == self.term;
         match message {
-            Message::Vote { last } => self.vote(is_current, last, cx),
+            Message::Vote { last } => self.handle_vote_request(is_current_term, last, cx),
             Message::Voted { granted } => {
-                if granted && is_current && self.role == Role::Candidate {
+                if granted && is_current_term && self.role == Role::Candidate {
                     self.count_vote(cx);
                 }
             }
-            Message::Append(append) => self.append(is_current, append, cx),
+            Message::Append(append) => self.handle_append(is_current_term, append, cx),
             Message::Appended { success, index } => {
-                if is_current && self.role == Role::Leader {
-                    self.count_acknowledgement(success, index, cx);
+                if is_current_term && self.role == Role::Leader {
+                    self.handle_append_reply(success, index, cx);
                 }
             }
         }
-        self.apply();
+        self.apply_committed();
     }
 
-    fn vote(&mut self, is_current: bool, last: (u64, usize), cx: &Context) {
+    fn handle_vote_request(&mut self, is_current_term: bool, last: (u64, usize), cx: &Context) {
         let is_up_to_date = match self.flaw {
             Some(Flaw::VotesForAnyLog) => true,
-            Some(Flaw::VotesByLength) => last.1 >= self.last().1,
-            Some(Flaw::VotesByTerm) => last.0 >= self.last().0,
-            _ => last >= self.last(),
+            Some(Flaw::VotesByLength) => last.1 >= self.last_term_and_index().1,
+            Some(Flaw::VotesByTerm) => last.0 >= self.last_term_and_index().0,
+            _ => last >= self.last_term_and_index(),
         };
-        let can_vote = self.voted_for.as_ref().is_none_or(|it| it == cx.sender());
-        let granted = is_current && is_up_to_date && (can_vote || self.has(Flaw::VotesTwice));
+        let can_vote = self
+            .voted_for
+            .as_ref()
+            .is_none_or(|candidate| candidate == cx.sender());
+        let granted =
+            is_current_term && is_up_to_date && (can_vote || self.has_flaw(Flaw::VotesTwice));
         if granted {
             self.voted_for = Some(cx.sender().to_owned());
             self.reset_timer(cx);
@@ -302,78 +318,86 @@ impl State {
         }
         (self.role, self.leader) = (Role::Leader, None);
         let peers = || cx.peers().iter().map(ToString::to_string);
-        self.next = peers().map(|peer| (peer, self.log.len())).collect();
-        self.matched = peers().map(|peer| (peer, 0)).collect();
+        self.next_index = peers().map(|peer| (peer, self.log.len())).collect();
+        self.match_index = peers().map(|peer| (peer, 0)).collect();
         self.acknowledged_at.clear();
         self.deadline = None;
         self.tick(cx);
     }
 
-    fn append(&mut self, is_current: bool, append: Append, cx: &Context) {
-        if is_current {
+    fn handle_append(&mut self, is_current_term: bool, append: Append, cx: &Context) {
+        if is_current_term {
             (self.role, self.leader) = (Role::Follower, Some(cx.sender().to_owned()));
             self.reset_timer(cx);
         }
         let (previous_term, mut index) = append.previous;
-        let success = (is_current || self.has(Flaw::AcceptsOldLeader))
+        let success = (is_current_term || self.has_flaw(Flaw::AcceptsOldLeader))
             && index <= self.log.len()
-            && (self.term_at(index) == previous_term || self.has(Flaw::IgnoresPreviousTerm));
+            && (self.term_at(index) == previous_term || self.has_flaw(Flaw::IgnoresPreviousTerm));
         if success {
-            if self.has(Flaw::AlwaysTruncates) {
+            if self.has_flaw(Flaw::AlwaysTruncates) {
                 self.log.truncate(index);
             }
             for entry in append.entries {
-                if self.log.get(index).is_none_or(|it| it.term != entry.term) {
+                if self
+                    .log
+                    .get(index)
+                    .is_none_or(|existing| existing.term != entry.term)
+                {
                     self.log.truncate(index);
                     self.log.push(entry);
                 }
                 index += 1;
             }
-            self.commit = self.commit.max(append.commit.min(index));
+            self.commit_index = self.commit_index.max(append.commit.min(index));
         } else {
-            index = self.commit;
+            index = self.commit_index;
         }
-        self.commit = self.commit.min(self.log.len());
+        self.commit_index = self.commit_index.min(self.log.len());
         self.send(cx.sender(), Message::Appended { success, index }, cx);
     }
 
-    fn count_acknowledgement(&mut self, success: bool, index: usize, cx: &Context) {
+    fn handle_append_reply(&mut self, success: bool, index: usize, cx: &Context) {
         let follower = cx.sender().to_owned();
-        let matched = self.matched.entry(follower.clone()).or_default();
+        let match_index = self.match_index.entry(follower.clone()).or_default();
         if success {
-            *matched = (*matched).max(index);
+            *match_index = (*match_index).max(index);
         }
-        self.next.insert(follower.clone(), index.max(*matched));
+        self.next_index
+            .insert(follower.clone(), index.max(*match_index));
         self.acknowledged_at.insert(follower, Instant::now());
-        let mut lengths = Vec::from_iter(self.matched.values().copied().chain([self.log.len()]));
+        let mut lengths =
+            Vec::from_iter(self.match_index.values().copied().chain([self.log.len()]));
         lengths.sort_unstable();
         let quorum_length = lengths[(lengths.len() - 1) / 2].min(self.log.len());
-        if self.term_at(quorum_length) == self.term || self.has(Flaw::CommitsOldTerm) {
-            self.commit = self.commit.max(quorum_length);
+        if self.term_at(quorum_length) == self.term || self.has_flaw(Flaw::CommitsOldTerm) {
+            self.commit_index = self.commit_index.max(quorum_length);
         }
     }
 
-    fn apply(&mut self) {
-        while self.applied < self.commit {
-            let Entry { term, operation } = self.log[self.applied].clone();
-            self.applied += 1;
+    fn apply_committed(&mut self) {
+        while self.last_applied < self.commit_index {
+            let Entry { term, operation } = self.log[self.last_applied].clone();
+            self.last_applied += 1;
             let mut reply = self.execute(&operation);
-            let Some((proposal_term, client)) = self.waiting.remove(&self.applied) else {
+            let Some((proposal_term, reply_sender)) =
+                self.waiting_clients.remove(&self.last_applied)
+            else {
                 continue;
             };
             let is_write = matches!(operation, Operation::Write { .. });
-            if proposal_term != term && !(is_write && self.has(Flaw::ReplacedEntry)) {
+            if proposal_term != term && !(is_write && self.has_flaw(Flaw::ReplacedEntry)) {
                 reply = Err(unknown_outcome());
             }
-            let _ = client.send(reply);
+            let _ = reply_sender.send(reply);
         }
     }
 
     fn execute(&mut self, operation: &Operation) -> Result<Value> {
-        let missing = || Error::new(ErrorCode::KeyDoesNotExist, "no such key");
+        let missing_key_error = || Error::new(ErrorCode::KeyDoesNotExist, "no such key");
         match *operation {
             Operation::Read { key } => {
-                let value = self.registers.get(&key).ok_or_else(missing)?;
+                let value = self.registers.get(&key).ok_or_else(missing_key_error)?;
                 Ok(json!({ "type": "read_ok", "value": value }))
             }
             Operation::Write { key, value } => {
@@ -381,7 +405,7 @@ impl State {
                 Ok(json!({ "type": "write_ok" }))
             }
             Operation::Cas { key, from, to } => {
-                let value = self.registers.get_mut(&key).ok_or_else(missing)?;
+                let value = self.registers.get_mut(&key).ok_or_else(missing_key_error)?;
                 if *value != from {
                     return Err(Error::new(ErrorCode::PreconditionFailed, "another value"));
                 }

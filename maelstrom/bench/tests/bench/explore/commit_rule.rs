@@ -1,11 +1,12 @@
-//! A replicated log whose follower commits entries on receipt while it is the leader's only in-sync replica.
+//! A replicated log with an optimization: while the leader has only one in-sync follower, that follower commits entries
+//! as soon as it receives them.
 //!
-//! The follower must commit only the entry that it receives, not its whole log. An entry that was sent before a node
-//! joined may arrive after a later entry. Committing the whole log would then commit that later entry, which the new
-//! member has not stored yet.
+//! The follower must commit only the entry that it receives, not its whole log. Suppose that the leader sends entry A,
+//! a new member joins, and the leader sends entry B. If B overtakes A, committing the whole log on receipt of A also
+//! commits B, which the new member has not stored yet.
 //!
-//! The cluster is as small as the bug allows. n0 leads, n1 follows and n2 joins. A send gets an indefinite error before
-//! anything is replicated.
+//! The cluster is as small as the bug allows: n0 is the leader, n1 is the follower, and n2 joins later. Every `send` to
+//! the leader returns an indefinite error before anything is replicated.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +23,7 @@ use super::assert_found;
 type Journal = BTreeMap<usize, Value>;
 
 /// The offsets and messages of a poll, by key.
-type Polled = BTreeMap<String, Vec<(usize, Value)>>;
+type PolledMessages = BTreeMap<String, Vec<(usize, Value)>>;
 
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -39,9 +40,9 @@ enum Request {
         msg: Value,
         alone: bool,
     },
-    /// n2 asks for all current and future entries.
+    /// A request from n2 for all current and future entries.
     Join {},
-    /// n2 has every entry from before its join.
+    /// A notice that n2 has stored every entry from before it joined.
     Joined {},
 }
 
@@ -49,18 +50,18 @@ enum Request {
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Reply {
     SendOk { offset: usize },
-    PollOk { msgs: Polled },
+    PollOk { msgs: PolledMessages },
     CommitOffsetsOk {},
     JoinOk { journal: Journal },
 }
 
 struct Broker {
-    commits_all: bool,
+    commits_whole_log: bool,
     journal: RefCell<Journal>,
-    committed: RefCell<BTreeSet<usize>>,
+    committed_offsets: RefCell<BTreeSet<usize>>,
     has_joined: Cell<bool>,
-    /// Whether n2 has every entry that may be committed, so that it can take over. This flag simulates a record in a
-    /// linearizable store.
+    /// Whether n2 has every entry that may be committed, and can therefore take over as leader. This flag simulates a
+    /// record in a linearizable store.
     is_in_sync: Rc<Cell<bool>>,
 }
 
@@ -70,9 +71,10 @@ impl Broker {
         let nodes = cx.nodes();
         if *cx.id() == *nodes[2] {
             // An in-sync member takes over and assigns offsets on its own.
-            return match self.is_in_sync.get() {
-                true => Ok(Reply::SendOk { offset }),
-                false => Err(Error::temporarily_unavailable("another node leads")),
+            return if self.is_in_sync.get() {
+                Ok(Reply::SendOk { offset })
+            } else {
+                Err(Error::temporarily_unavailable("another node leads"))
             };
         }
         self.journal.borrow_mut().insert(offset, msg.clone());
@@ -88,24 +90,25 @@ impl Broker {
     fn store(&self, offset: usize, msg: Value, alone: bool) {
         self.journal.borrow_mut().insert(offset, msg);
         if alone {
-            let mut committed = self.committed.borrow_mut();
-            match self.commits_all {
-                true => committed.extend(self.journal.borrow().keys()),
-                false => drop(committed.insert(offset)),
+            let mut committed_offsets = self.committed_offsets.borrow_mut();
+            if self.commits_whole_log {
+                committed_offsets.extend(self.journal.borrow().keys());
+            } else {
+                committed_offsets.insert(offset);
             }
         }
     }
 
     /// Returns the committed messages up to the first gap.
-    fn poll(&self) -> Polled {
-        let committed = self.committed.borrow();
+    fn poll(&self) -> PolledMessages {
+        let committed_offsets = self.committed_offsets.borrow();
         let journal = self.journal.borrow();
         let messages = journal.iter().map(|(offset, msg)| (*offset, msg.clone()));
         let messages = messages
             .enumerate()
-            .take_while(|(at, (offset, _))| at == offset);
+            .take_while(|(index, (offset, _))| index == offset);
         let messages = messages.map(|(_, message)| message);
-        let messages = messages.take_while(|(offset, _)| committed.contains(offset));
+        let messages = messages.take_while(|(offset, _)| committed_offsets.contains(offset));
         BTreeMap::from([("k".to_owned(), messages.collect())])
     }
 }
@@ -148,10 +151,10 @@ impl Node for Broker {
 
 pub fn run(simulation: Simulation, is_broken: bool) {
     let is_in_sync = Rc::default();
-    let make = move |_: &Context| Broker {
-        commits_all: is_broken,
+    let make_node = move |_: &Context| Broker {
+        commits_whole_log: is_broken,
         journal: RefCell::default(),
-        committed: RefCell::default(),
+        committed_offsets: RefCell::default(),
         has_joined: Cell::default(),
         is_in_sync: Rc::clone(&is_in_sync),
     };
@@ -159,7 +162,7 @@ pub fn run(simulation: Simulation, is_broken: bool) {
         .client(0, [r#"send [[:send "k" 1]]"#, r#"send [[:send "k" 2]]"#])
         .client(1, ["poll [[:poll]]"])
         .client(2, [r#"send [[:send "k" 3]]"#]);
-    let run = simulation.nodes(3, make).run(load);
+    let run = simulation.nodes(3, make_node).run(load);
     let log = run.results().workload_as::<LogAnalysis>();
     let errors = log.expect("the workload is a log").errors();
     assert!(
@@ -169,6 +172,6 @@ pub fn run(simulation: Simulation, is_broken: bool) {
 }
 
 #[test]
-fn late_message_that_commits_later_entries_is_found() {
+fn premature_commit_is_found() {
     assert_found(&Scope::new(), "two messages have one offset", run);
 }

@@ -1,8 +1,8 @@
 //! Figure 8 of the Raft paper (Ongaro and Ousterhout, 2014). A leader must not commit an entry from an earlier term by
 //! counting its replicas, because a server with a later entry may still be elected and overwrite it.
 //!
-//! The servers are as simple as the figure allows. Each request makes its server start an election, which it wins with
-//! the vote of n1. An append gets an indefinite error before it is replicated.
+//! The servers are as simple as the scenario allows. On each client request, the server starts an election, which it
+//! wins with n1's vote. An append returns an indefinite error before the entry is replicated.
 
 use std::cell::{Cell, RefCell};
 
@@ -13,7 +13,7 @@ use glomers::prelude::*;
 
 use super::assert_found;
 
-/// A log entry: its term, and the value that it appends, or `None` for a no-op.
+/// A log entry: a term and the appended value. The value is `None` for a no-op.
 type Entry = (u64, Option<u64>);
 
 #[derive(Serialize, Deserialize)]
@@ -33,14 +33,14 @@ enum Reply {
 }
 
 struct Server {
-    /// Whether a new leader first appends an entry of its own term, which it may commit by counting replicas.
-    begins_with_own_entry: bool,
+    /// Whether a new leader first appends a no-op in its own term. Committing that entry by counting replicas is safe.
+    appends_no_op: bool,
     term: Cell<u64>,
     log: RefCell<Vec<Entry>>,
 }
 
 impl Server {
-    fn last(&self) -> (u64, usize) {
+    fn last_term_and_length(&self) -> (u64, usize) {
         let log = self.log.borrow();
         (log.last().map_or(0, |(term, _)| *term), log.len())
     }
@@ -54,14 +54,14 @@ impl Server {
         Ok(())
     }
 
-    /// Wins an election with the vote of n1. Returns the term.
+    /// Runs an election, which needs only n1's vote. Returns the new term.
     async fn campaign(&self, cx: &Context) -> Result<u64> {
         let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
         let node_index = node_index.expect("the node is in the cluster") as u64;
         // No two servers are candidates in the same term.
         let term = 3 * (self.term.get() / 3 + 1) + node_index;
         self.term.set(term);
-        let (last, length) = self.last();
+        let (last, length) = self.last_term_and_length();
         let vote = Request::Vote { term, last, length };
         let _: Reply = cx.call(&cx.nodes()[1], &vote).await?;
         self.advance_term(term)?;
@@ -77,7 +77,7 @@ impl Server {
     /// Commits the log by replicating it to n1, and returns the log's values.
     async fn read(&self, cx: &Context) -> Result<Vec<u64>> {
         let term = self.campaign(cx).await?;
-        if self.begins_with_own_entry {
+        if self.appends_no_op {
             self.log.borrow_mut().push((term, None));
         }
         let log = self.log.borrow().clone();
@@ -106,9 +106,10 @@ impl Node for Server {
             }
             Request::Vote { term, last, length } => {
                 self.advance_term(term)?;
-                match (last, length) >= self.last() {
-                    true => Ok(Reply::Granted {}),
-                    false => Err(Error::abort("this server has a newer log")),
+                if (last, length) >= self.last_term_and_length() {
+                    Ok(Reply::Granted {})
+                } else {
+                    Err(Error::abort("this server has a newer log"))
                 }
             }
             Request::Append { term, log } => {
@@ -121,18 +122,18 @@ impl Node for Server {
 }
 
 pub fn run(simulation: Simulation, is_broken: bool) {
-    let make = move |_: &Context| Server {
-        begins_with_own_entry: !is_broken,
+    let make_node = move |_: &Context| Server {
+        appends_no_op: !is_broken,
         term: Cell::default(),
         log: RefCell::default(),
     };
     let load = Load::of(workload::TxnListAppend)
         .client(0, ["txn [[:append 0 1]]", "txn [[:r 0 nil]]"])
         .client(2, ["txn [[:append 0 2]]", "txn [[:r 0 nil]]"]);
-    simulation.nodes(3, make).run(load).assert_safe();
+    simulation.nodes(3, make_node).run(load).assert_safe();
 }
 
 #[test]
-fn commit_by_counting_replicas_of_an_old_term_is_found() {
+fn unsafe_old_term_commit_is_found() {
     assert_found(&Scope::new(), "incompatible", run);
 }

@@ -1,5 +1,5 @@
-//! Single-decree Paxos (Lamport, "Paxos made simple", 2001), whose acceptors must remember their promises across
-//! crashes.
+//! Single-decree Paxos (Lamport, "Paxos made simple", 2001). Acceptors must remember their promises across crashes, and
+//! the buggy version does not.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -77,21 +77,22 @@ impl Paxos {
         let ballot = 1 + node_index.expect("the node is in the cluster") as u64;
         let acceptor = &*cx.nodes()[1];
         let locally_accepted = self.prepare(ballot)?;
-        let promised = cx.call(acceptor, &Request::Prepare { ballot }).await?;
-        let Reply::Promise { accepted } = promised else {
+        let reply = cx.call(acceptor, &Request::Prepare { ballot }).await?;
+        let Reply::Promise { accepted } = reply else {
             return Err(Error::crash("no promise"));
         };
-        let latest = locally_accepted.max(accepted);
-        let chosen = latest.map_or(value, |(_, accepted)| accepted);
-        self.accept(ballot, chosen)?;
+        let latest_accepted = locally_accepted.max(accepted);
+        let chosen_value = latest_accepted.map_or(value, |(_, accepted)| accepted);
+        self.accept(ballot, chosen_value)?;
         let accept = Request::Accept {
             ballot,
-            value: chosen,
+            value: chosen_value,
         };
         let _: Reply = cx.call(acceptor, &accept).await?;
-        match chosen == value {
-            true => Ok(Reply::WriteOk {}),
-            false => Err(Error::abort("another value was chosen")),
+        if chosen_value == value {
+            Ok(Reply::WriteOk {})
+        } else {
+            Err(Error::abort("another value was chosen"))
         }
     }
 }
@@ -117,7 +118,7 @@ impl Node for Paxos {
 
 pub fn run(simulation: Simulation, is_broken: bool) {
     let disks: [Rc<RefCell<Acceptor>>; 3] = Default::default();
-    let make = move |cx: &Context| {
+    let make_node = move |cx: &Context| {
         let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
         let disk = disks[node_index.expect("the node is in the cluster")].clone();
         let acceptor = RefCell::new(*disk.borrow());
@@ -130,12 +131,12 @@ pub fn run(simulation: Simulation, is_broken: bool) {
     let load = Load::of(workload::LinKv)
         .client(0, ["write [0 1]"])
         .client(2, ["write [0 2]"]);
-    let run = simulation.nodes(3, make).run(load);
-    let chosen = run.history().clients().filter(|op| op.kind == Kind::Ok);
-    assert!(chosen.count() < 2, "two values were chosen");
+    let run = simulation.nodes(3, make_node).run(load);
+    let successful_writes = run.history().clients().filter(|op| op.kind == Kind::Ok);
+    assert!(successful_writes.count() < 2, "two values were chosen");
 }
 
 #[test]
-fn promise_that_is_forgotten_in_a_crash_is_found() {
+fn forgotten_promise_is_found() {
     assert_found(&Scope::new().crashes(1), "two values were chosen", run);
 }

@@ -12,7 +12,8 @@ use glomers::prelude::*;
 
 use super::assert_found;
 
-/// A value with its write's sequence number. There is only one writer, so the number serves as a timestamp.
+/// The sequence number of a write, and the written value. There is only one writer, so the sequence number serves as a
+/// timestamp.
 #[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd, Serialize, Deserialize)]
 struct Version(u64, Option<u64>);
 
@@ -47,15 +48,15 @@ impl Register {
         }
     }
 
-    /// Stores a version at a majority: this node and the one before it.
+    /// Stores a version on a majority: this node and its predecessor in the ring.
     async fn store_at_majority(&self, version: Version, cx: &Context) -> Result<()> {
         self.store(version);
-        let stored = cx.call(predecessor(cx), &Request::Store { version });
-        stored.await.map(|_: Reply| ())
+        let pending_reply = cx.call(predecessor(cx), &Request::Store { version });
+        pending_reply.await.map(|_: Reply| ())
     }
 }
 
-/// Returns the previous node in the ring. Together with this node, it forms a majority of the three nodes.
+/// Returns the previous node in the ring. That node and this one form a majority of the three nodes.
 fn predecessor(cx: &Context) -> &str {
     let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
     let node_index = node_index.expect("the node is in the cluster");
@@ -76,11 +77,13 @@ impl Node for Register {
             }
             Request::Read { .. } => {
                 let mut version = *self.version.borrow();
-                let loaded = cx.call(predecessor(cx), &Request::Load {}).await?;
-                if let Reply::LoadOk { version: other } = loaded
-                    && other > version
+                let reply = cx.call(predecessor(cx), &Request::Load {}).await?;
+                if let Reply::LoadOk {
+                    version: peer_version,
+                } = reply
+                    && peer_version > version
                 {
-                    version = other;
+                    version = peer_version;
                 }
                 if self.writes_back {
                     self.store_at_majority(version, cx).await?;
@@ -99,7 +102,7 @@ impl Node for Register {
 }
 
 pub fn run(simulation: Simulation, is_broken: bool) {
-    let make = move |_: &Context| Register {
+    let make_node = move |_: &Context| Register {
         writes_back: !is_broken,
         version: RefCell::default(),
     };
@@ -107,10 +110,10 @@ pub fn run(simulation: Simulation, is_broken: bool) {
         .client(0, ["write [0 1]", "write [0 2]"])
         .client(1, ["read [0 nil]"])
         .client(2, ["read [0 nil]"]);
-    simulation.nodes(3, make).run(load).assert_safe();
+    simulation.nodes(3, make_node).run(load).assert_safe();
 }
 
 #[test]
-fn read_that_does_not_write_back_is_found() {
+fn missing_write_back_is_found() {
     assert_found(&Scope::new(), "not linearizable", run);
 }

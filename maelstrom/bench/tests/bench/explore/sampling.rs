@@ -8,10 +8,11 @@ use eddy_bench::net::Latency;
 use eddy_bench::simulation::explore::{Sampling, Scope, sample};
 use eddy_bench::simulation::{Simulation, for_seeds, ms};
 
-type Run = fn(Simulation, bool);
+/// Runs one of the example protocols. The second argument is `true` for the buggy version.
+type RunFn = fn(Simulation, bool);
 
 /// The bugs, each with the number of crashes that it needs.
-const BUGS: [(&str, Run, usize); 4] = [
+const BUGS: [(&str, RunFn, usize); 4] = [
     ("reads do not write back", super::register::run, 0),
     ("a promise is forgotten", super::paxos::run, 1),
     ("Figure 8", super::figure_8::run, 0),
@@ -21,39 +22,46 @@ const BUGS: [(&str, Run, usize); 4] = [
 /// The number of runs after which a search gives up.
 const RUNS_MAX: u64 = 40_000;
 
-/// Formats the mean number of runs needed to find a bug, given that `failed` of `runs` runs failed.
-fn mean_runs_to_failure(failed: u64, runs: u64) -> String {
-    match failed {
-        0 => format!("> {runs}"),
-        failed => format!("{:.0}", runs as f64 / failed as f64),
+/// Formats the mean number of runs needed to find a bug, given that `failure_count` out of `run_count` runs failed.
+fn mean_runs_to_failure(failure_count: u64, run_count: u64) -> String {
+    match failure_count {
+        0 => format!("> {run_count}"),
+        failure_count => format!("{:.0}", run_count as f64 / failure_count as f64),
     }
 }
 
-fn fails(run: Run, simulation: Simulation) -> bool {
+fn run_fails(run: RunFn, simulation: Simulation) -> bool {
     catch_unwind(AssertUnwindSafe(|| run(simulation, true))).is_err()
 }
 
-/// Samples schedules through random latencies, as a swarm does.
-fn from_latencies(run: Run, crashes: usize, configure: fn(Simulation) -> Simulation) -> String {
-    let failed = AtomicU64::new(0);
-    let total = for_seeds(RUNS_MAX, |seed| {
+/// Measures the mean runs to failure when random latencies determine the schedule, as in a swarm test.
+fn measure_with_random_latencies(
+    run: RunFn,
+    crashes: usize,
+    configure: fn(Simulation) -> Simulation,
+) -> String {
+    let failure_count = AtomicU64::new(0);
+    let totals = for_seeds(RUNS_MAX, |seed| {
         let simulation = configure(Simulation::new(seed).latency(Latency::exponential(ms(50))));
         let simulation = match crashes {
             0 => simulation,
             _ => simulation.nemesis(Kill::one().every_for(ms(300), ms(5))),
         };
-        failed.fetch_add(u64::from(fails(run, simulation)), Ordering::Relaxed);
+        failure_count.fetch_add(u64::from(run_fails(run, simulation)), Ordering::Relaxed);
     });
-    mean_runs_to_failure(failed.into_inner(), total.runs)
+    mean_runs_to_failure(failure_count.into_inner(), totals.runs)
 }
 
-fn from_schedules(run: Run, crashes: usize, sampling: Sampling) -> String {
-    let failed = AtomicU64::new(0);
+fn measure_with_sampled_schedules(run: RunFn, crashes: usize, sampling: Sampling) -> String {
+    let failure_count = AtomicU64::new(0);
     let scope = Scope::new().crashes(crashes);
-    let explored = sample(&scope, sampling, RUNS_MAX, |order| {
-        failed.fetch_add(u64::from(fails(run, order.simulation())), Ordering::Relaxed);
+    let search_result = sample(&scope, sampling, RUNS_MAX, |order| {
+        failure_count.fetch_add(
+            u64::from(run_fails(run, order.simulation())),
+            Ordering::Relaxed,
+        );
     });
-    mean_runs_to_failure(failed.into_inner(), explored.runs)
+    mean_runs_to_failure(failure_count.into_inner(), search_result.runs)
 }
 
 /// Prints a table, and asserts nothing.
@@ -65,11 +73,11 @@ fn runs_needed_for_each_bug() {
     println!("|---|---|---|---|---|---|");
     for (name, run, crashes) in BUGS {
         let columns = [
-            from_latencies(run, crashes, |simulation| simulation),
-            from_latencies(run, crashes, Simulation::reordering),
-            from_schedules(run, crashes, Sampling::Uniform),
-            from_schedules(run, crashes, Sampling::PartialOrder),
-            from_schedules(run, crashes, Sampling::Priorities),
+            measure_with_random_latencies(run, crashes, |simulation| simulation),
+            measure_with_random_latencies(run, crashes, Simulation::reordering),
+            measure_with_sampled_schedules(run, crashes, Sampling::Uniform),
+            measure_with_sampled_schedules(run, crashes, Sampling::PartialOrder),
+            measure_with_sampled_schedules(run, crashes, Sampling::Priorities),
         ];
         println!("| {name} | {} |", columns.join(" | "));
     }
