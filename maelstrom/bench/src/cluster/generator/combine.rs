@@ -1,4 +1,4 @@
-//! Combinators for streams and generators, from which workloads are built.
+//! Combinators that build workloads from streams and generators.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ use crate::seed::ChaCha8Rng;
 #[derive(Default)]
 pub struct Mix {
     streams: Vec<(u32, Box<dyn Stream>)>,
-    total: u32,
+    total_weight: u32,
 }
 
 impl Mix {
@@ -36,7 +36,7 @@ impl Mix {
     /// Panics if the weight is 0.
     pub fn add(mut self, weight: u32, stream: impl Stream + 'static) -> Mix {
         assert!(weight > 0, "a stream's weight must be positive");
-        self.total += weight;
+        self.total_weight += weight;
         self.streams.push((weight, Box::new(stream)));
         self
     }
@@ -47,7 +47,7 @@ impl Stream for Mix {
     ///
     /// Panics if there are no streams.
     fn draw(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        let mut remaining_weight = rng.random_range(0..self.total);
+        let mut remaining_weight = rng.random_range(0..self.total_weight);
         for (weight, stream) in &mut self.streams {
             match remaining_weight.checked_sub(*weight) {
                 Some(rest) => remaining_weight = rest,
@@ -191,17 +191,16 @@ impl<G: Generator> Generator for For<G> {
     }
 }
 
-/// Performs the operations of one generator, and then those of another. The second may begin while
-/// operations of the first are in progress.
+/// Runs two generators in sequence. The second generator may begin while operations from the first are still in
+/// progress.
 ///
 /// ```
 /// use eddy_bench::edn::Value;
 /// use eddy_bench::generator::{AnyThread, Invocation, Limit, OncePerThread, Stagger, Then};
 /// use eddy_bench::seed::ChaCha8Rng;
 ///
-/// // Every thread reads once before fifty adds begin.
-/// let read = OncePerThread::new(Invocation::new("read", Value::Nil));
-/// let add = |_: &mut ChaCha8Rng| Invocation::new("add", 1);
+/// // Every thread invokes one read, and then fifty `add` operations follow. let read =
+/// OncePerThread::new(Invocation::new("read", Value::Nil)); let add = |_: &mut ChaCha8Rng| Invocation::new("add", 1);
 /// let load = Then::new(read, Limit::new(50, Stagger::new(5.0, AnyThread(add))));
 /// # let _: Box<dyn eddy_bench::generator::Generator> = Box::new(load);
 /// ```
@@ -211,7 +210,7 @@ pub struct Then<A, B> {
 }
 
 impl<A: Generator, B: Generator> Then<A, B> {
-    /// Performs `second` after `first`.
+    /// Creates a generator that runs `second` after `first` is done.
     pub fn new(first: A, second: B) -> Then<A, B> {
         Then {
             first: Some(first),
@@ -245,7 +244,7 @@ mod tests {
     use crate::generator::{AnyThread, Stagger, Threads};
     use crate::seed::Seed;
 
-    fn ops(f: &'static str) -> impl Stream {
+    fn constant_stream(f: &'static str) -> impl Stream {
         move |_: &mut ChaCha8Rng| Invocation::new(f, 0)
     }
 
@@ -269,7 +268,9 @@ mod tests {
                     threads.dispatch(Some(thread));
                     threads.release(thread, false);
                 }
-                Next::Wait(until) => now = until.expect("a time to ask again"),
+                Next::Wait(until) => {
+                    now = until.expect("the generator returns a time for the next poll")
+                }
                 Next::Done => return (operations, true),
             }
         }
@@ -277,22 +278,31 @@ mod tests {
     }
 
     #[test]
-    fn limit_ends_after_its_number_of_operations() {
-        let (operations, is_done) = run(Limit::new(3, AnyThread(ops("a"))), Duration::from_secs(1));
+    fn limit_stops_after_count_operations() {
+        let (operations, is_done) = run(
+            Limit::new(3, AnyThread(constant_stream("a"))),
+            Duration::from_secs(1),
+        );
         assert_eq!((operations.len(), is_done), (3, true));
     }
 
     #[test]
-    fn phases_follow_one_another_at_their_times() {
+    fn timed_phases_run_in_sequence() {
         let secs = Duration::from_secs;
-        let slow = For::new(secs(5), Stagger::new(10.0, AnyThread(ops("slow"))));
-        let fast = For::new(secs(2), Stagger::new(100.0, AnyThread(ops("fast"))));
+        let slow = For::new(
+            secs(5),
+            Stagger::new(10.0, AnyThread(constant_stream("slow"))),
+        );
+        let fast = For::new(
+            secs(2),
+            Stagger::new(100.0, AnyThread(constant_stream("fast"))),
+        );
         let (operations, is_done) = run(Then::new(slow, fast), secs(60));
         assert!(is_done);
         let count = |f: &str| operations.iter().filter(|(name, _)| name == f).count();
         assert!((30..70).contains(&count("slow")), "{}", count("slow"));
         assert!((150..250).contains(&count("fast")), "{}", count("fast"));
-        let is_in_its_phase = |(f, at): &(String, u64)| (f == "slow") == (*at < 5) && *at < 7;
-        assert!(operations.iter().all(is_in_its_phase));
+        let is_in_expected_phase = |(f, at): &(String, u64)| (f == "slow") == (*at < 5) && *at < 7;
+        assert!(operations.iter().all(is_in_expected_phase));
     }
 }

@@ -1,4 +1,4 @@
-//! A generator for final phases that sends one request to every node.
+//! A generator that sends one request to every node. Workloads use it in their final phase.
 
 use super::{Generator, Invocation, Next, Turn};
 use crate::history::{Kind, Operation};
@@ -9,12 +9,12 @@ use crate::history::{Kind, Operation};
 pub struct EachNode {
     /// The request for each node, and the number of attempts left.
     requests: Vec<(Invocation, u32)>,
-    /// The nodes whose request has not been sent yet or needs a retry.
+    /// The nodes that are waiting for a first attempt or a retry.
     pending_nodes: Vec<usize>,
 }
 
 impl EachNode {
-    /// Creates a generator that sends each node the request that `request_for` returns for it.
+    /// Creates a generator that sends `request_for(node)` to each node.
     pub fn new(
         nodes: &[String],
         attempts: u32,
@@ -36,8 +36,8 @@ impl Generator for EachNode {
         match self.pending_nodes.iter().rposition(is_ready) {
             Some(position) => {
                 let node = self.pending_nodes.remove(position);
-                let (request, attempts) = &mut self.requests[node];
-                *attempts -= 1;
+                let (request, attempts_left) = &mut self.requests[node];
+                *attempts_left -= 1;
                 Next::invoke(node, turn.now, request.clone())
             }
             None if turn.threads.all_free() => Next::Done,

@@ -5,14 +5,14 @@ use rand::{Rng, RngExt};
 use crate::seed::ChaCha8Rng;
 
 /// A fixed number of active keys. Each key is written a bounded number of times, and then a fresh key takes its slot.
-/// The distribution over slots is exponential: the last slot has a probability of about ½, the one before it ¼, and so
+/// The distribution over slots is exponential: the last slot has a probability of about ½, the second-to-last ¼, and so
 /// on.
 #[derive(Clone, Debug)]
 pub struct KeyPool {
     /// The key in each slot, and the last value written to it.
     slots: Vec<(u64, u64)>,
     next_key: u64,
-    writes_max: u64,
+    max_writes: u64,
 }
 
 /// A read of a key, or a write to it.
@@ -20,7 +20,7 @@ pub struct KeyPool {
 pub enum Access {
     /// Read this key.
     Read(u64),
-    /// Write a value to this key. The values of each key count up from 1.
+    /// Write a value to this key. The values written to each key are 1, 2, 3 and so on.
     Write(u64, u64),
 }
 
@@ -34,21 +34,22 @@ impl Access {
 }
 
 impl KeyPool {
-    /// Creates a pool of the keys `0..key_count`, each to be written `writes_max` times. Both numbers must be positive.
-    pub fn new(key_count: usize, writes_max: u64) -> KeyPool {
+    /// Creates a pool with the keys `0..key_count`. Each key is written up to `max_writes` times. Both numbers must be
+    /// positive.
+    pub fn new(key_count: usize, max_writes: u64) -> KeyPool {
         assert!(key_count > 0, "a pool needs a key");
-        assert!(writes_max > 0, "every key must be written at least once");
+        assert!(max_writes > 0, "every key must be written at least once");
         let slots = (0..key_count as u64).map(|key| (key, 0)).collect();
         KeyPool {
             slots,
             next_key: key_count as u64,
-            writes_max,
+            max_writes,
         }
     }
 
     /// Samples a read or a write, each with probability ½. If a write picks a key that has no writes left, a fresh key
-    /// replaces it and the access is sampled again. Reads are therefore slightly more frequent than writes, and the
-    /// first operation on a fresh key is equally likely to be a read or a write.
+    /// replaces that key and the access is sampled again. Reads are therefore slightly more frequent than writes, and
+    /// the first operation on a fresh key is equally likely to be a read or a write.
     pub fn draw(&mut self, rng: &mut ChaCha8Rng) -> Access {
         loop {
             let slot = self.sample_slot(rng);
@@ -56,7 +57,7 @@ impl KeyPool {
             if rng.random() {
                 return Access::Read(*key);
             }
-            if *last_value < self.writes_max {
+            if *last_value < self.max_writes {
                 *last_value += 1;
                 return Access::Write(*key, *last_value);
             }
@@ -68,10 +69,10 @@ impl KeyPool {
     /// Samples slot *i* of *n* with probability 2^*i* / (2^*n* - 1). The distance from the last slot is geometrically
     /// distributed, and a distance beyond the first slot is resampled.
     fn sample_slot(&self, rng: &mut ChaCha8Rng) -> usize {
-        let last = self.slots.len() - 1;
+        let last_slot = self.slots.len() - 1;
         loop {
             let distance = rng.next_u64().trailing_zeros() as usize;
-            if let Some(slot) = last.checked_sub(distance) {
+            if let Some(slot) = last_slot.checked_sub(distance) {
                 return slot;
             }
         }
@@ -104,24 +105,27 @@ mod tests {
     }
 
     #[test]
-    fn fresh_key_is_read_first_as_often_as_written_first() {
+    fn half_of_fresh_keys_start_with_a_read() {
         let mut rng = Seed(0).stream("keys");
         let mut pool = KeyPool::new(10, 1);
         let mut seen_keys: BTreeSet<u64> = (0..10).collect();
-        let (mut fresh, mut read_first) = (0, 0);
+        let (mut fresh_count, mut read_first_count) = (0, 0);
         for _ in 0..4_000 {
             let access = pool.draw(&mut rng);
             if seen_keys.insert(access.key()) {
-                fresh += 1;
-                read_first += u32::from(matches!(access, Access::Read(_)));
+                fresh_count += 1;
+                read_first_count += u32::from(matches!(access, Access::Read(_)));
             }
         }
-        let fraction = f64::from(read_first) / f64::from(fresh);
-        assert!((0.45..0.55).contains(&fraction), "{read_first} of {fresh}");
+        let fraction = f64::from(read_first_count) / f64::from(fresh_count);
+        assert!(
+            (0.45..0.55).contains(&fraction),
+            "{read_first_count} of {fresh_count}"
+        );
     }
 
     #[test]
-    fn pools_of_one_and_of_a_thousand_keys_work() {
+    fn tiny_and_large_pools_can_be_sampled() {
         let mut rng = Seed(0).stream("keys");
         assert_eq!(KeyPool::new(1, 5).draw(&mut rng).key(), 0);
         assert!(KeyPool::new(1000, 5).draw(&mut rng).key() > 900);

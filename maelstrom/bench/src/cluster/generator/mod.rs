@@ -1,8 +1,8 @@
 //! Generators, which decide which operation is invoked next, by which thread, and when.
 //!
 //! The runner polls a [`Generator`] whenever something changes. The generator returns an operation that is due, a time
-//! at which to poll again, or that it is done. It sees completions through [`Generator::observe`]. A [`Stream`] is
-//! simpler: it only produces operations, without choosing threads or times.
+//! at which to poll again, or [`Next::Done`]. The runner reports completions through [`Generator::observe`]. A
+//! [`Stream`] is simpler: it only produces operations, without choosing threads or times.
 //!
 //! Workloads compose these parts. A stream ([`Mix`], [`Filter`], or a closure) is assigned to threads ([`AnyThread`],
 //! [`EachThread`]), spaced out in time ([`Stagger`]), and bounded or sequenced ([`Limit`], [`For`], [`Then`],
@@ -36,11 +36,11 @@ use crate::seed::ChaCha8Rng;
 /// An operation for a client to perform.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Invocation {
-    /// The function, such as `read`.
+    /// The name of the function, such as `read`.
     pub f: Cow<'static, str>,
-    /// Its argument.
+    /// The function's argument.
     pub value: Value,
-    /// Additional keys of the operation in the history, such as `final?`.
+    /// Additional keys to record with the operation in the history, such as `final?`.
     pub extra: Vec<(Cow<'static, str>, Value)>,
 }
 
@@ -73,19 +73,19 @@ impl From<&str> for Invocation {
     /// Panics if the value is not valid EDN.
     fn from(text: &str) -> Invocation {
         let (f, value) = text.trim().split_once(' ').unwrap_or((text.trim(), "nil"));
-        let value = edn::parse(value).unwrap_or_else(|problem| {
-            panic!("expected an operation such as `write [0 1]`, not `{text}`: {problem}")
+        let value = edn::parse(value).unwrap_or_else(|error| {
+            panic!("expected an operation such as `write [0 1]`, not `{text}`: {error}")
         });
         Invocation::new(f.to_owned(), value)
     }
 }
 
-/// The state of a run when a generator is polled.
+/// The context in which a generator is polled: the current time, the client threads and a random number generator.
 #[non_exhaustive]
 pub struct Turn<'a> {
     /// The time since the start of the run.
     pub now: Duration,
-    /// The client threads: which are free, and the process of each.
+    /// The state of the client threads: whether each thread is free, and its current process number.
     pub threads: &'a Threads,
     /// The generator's source of randomness.
     pub rng: &'a mut ChaCha8Rng,
@@ -105,7 +105,7 @@ pub enum Next {
     },
     /// Nothing is due. Poll again when an operation completes, or at the given time.
     Wait(Option<Duration>),
-    /// There will never be another operation.
+    /// The generator is exhausted.
     Done,
 }
 
@@ -122,7 +122,7 @@ impl Next {
 
 /// A source of operations.
 pub trait Generator {
-    /// Returns the next operation. If the result is an `Invoke`, the caller must perform it.
+    /// Polls the generator. If the result is an `Invoke`, the caller must perform the operation.
     fn next(&mut self, turn: &mut Turn<'_>) -> Next;
 
     /// Observes an entry that was added to the history.
@@ -141,7 +141,7 @@ impl<F: FnMut(&mut ChaCha8Rng) -> Invocation> Stream for F {
     }
 }
 
-/// Gives the operations of a stream to the next free thread in rotation.
+/// Assigns the operations of a stream to free threads in round-robin order.
 pub struct AnyThread<S>(pub S);
 
 impl<S: Stream> Generator for AnyThread<S> {
@@ -153,16 +153,17 @@ impl<S: Stream> Generator for AnyThread<S> {
     }
 }
 
-/// Spaces operations out: gaps are uniform in [0, 2 / rate), over all threads together.
+/// Spaces operations out in time. The gaps between consecutive operations, across all threads, are uniform in [0, 2 /
+/// rate).
 ///
-/// The first operation is due at once. If no thread is free when an operation is due, the operation
-/// starts as soon as one is, and the schedule continues from there without making up for the delay.
+/// The first operation is due immediately. If all threads are busy when an operation is due, the operation starts as
+/// soon as a thread is free. The schedule then continues from that time and does not catch up.
 pub struct Stagger<G> {
     inner: G,
-    /// The longest gap; `None` at a rate of 0, where no operation is ever due.
-    gap_max: Option<Duration>,
+    /// The maximum gap, or `None` if the rate is 0 and no operation is ever due.
+    max_gap: Option<Duration>,
     next_at: Option<Duration>,
-    /// Whether the inner generator had no operation ready when one was due.
+    /// Whether the inner generator had no operation ready at the last due time.
     was_blocked: bool,
 }
 
@@ -171,7 +172,7 @@ impl<G> Stagger<G> {
     pub fn new(rate: f64, inner: G) -> Stagger<G> {
         Stagger {
             inner,
-            gap_max: Duration::try_from_secs_f64(2.0 / rate).ok(),
+            max_gap: Duration::try_from_secs_f64(2.0 / rate).ok(),
             next_at: None,
             was_blocked: false,
         }
@@ -180,7 +181,7 @@ impl<G> Stagger<G> {
 
 impl<G: Generator> Generator for Stagger<G> {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
-        let Some(gap_max) = self.gap_max else {
+        let Some(max_gap) = self.max_gap else {
             return Next::Wait(None);
         };
         let due = *self.next_at.get_or_insert(turn.now);
@@ -194,7 +195,7 @@ impl<G: Generator> Generator for Stagger<G> {
                 // Use the due time, so that a slightly late poll does not shift the schedule.
                 let at = if self.was_blocked { turn.now } else { due };
                 self.was_blocked = false;
-                self.next_at = Some(at + gap_max.mul_f64(turn.rng.random::<f64>()));
+                self.next_at = Some(at + max_gap.mul_f64(turn.rng.random::<f64>()));
                 Next::invoke(thread, at, invocation)
             }
             Next::Wait(until) => {
@@ -247,7 +248,7 @@ impl Generator for OncePerThread {
     }
 }
 
-/// Gives each operation of a stream to a random free thread.
+/// Assigns each operation of a stream to a random free thread.
 pub struct EachThread<S>(pub S);
 
 impl<S: Stream> Generator for EachThread<S> {

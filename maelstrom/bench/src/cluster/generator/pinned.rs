@@ -24,7 +24,8 @@ pub struct PinnedOperation {
 
 impl PinnedOperation {
     /// Pins an invocation from a run with `threads` client threads. Returns `None` if the text format cannot represent
-    /// it fully, or if its text contains `;` or `'`, which are delimiters in tokens and in shell quoting.
+    /// the invocation fully. Also returns `None` if the text contains `;` (a delimiter in replay tokens) or `'` (a
+    /// shell quote).
     pub(crate) fn of(invocation: &Operation, threads: usize) -> Option<PinnedOperation> {
         let Process::Client(process) = invocation.process else {
             return None;
@@ -36,8 +37,8 @@ impl PinnedOperation {
             value: invocation.value.clone(),
         };
         let text = pinned.to_string();
-        let is_complete = invocation.extra.is_empty() && text.parse().as_ref() == Ok(&pinned);
-        (is_complete && !text.contains([';', '\''])).then_some(pinned)
+        let is_lossless = invocation.extra.is_empty() && text.parse().as_ref() == Ok(&pinned);
+        (is_lossless && !text.contains([';', '\''])).then_some(pinned)
     }
 
     /// Returns the invocation to pass to a workload's client.
@@ -94,19 +95,22 @@ impl FromStr for PinnedOperation {
     }
 }
 
-/// Performs pinned operations in their order. An operation whose thread is busy delays all later operations.
+/// A generator that replays pinned operations in order. An operation whose thread is busy delays all later operations.
 pub(crate) struct Pinned {
     operations: VecDeque<PinnedOperation>,
-    /// The workload's generator. It still observes the history, because the final phase may depend on what it has
-    /// observed.
-    replaced: Box<dyn Generator>,
+    /// The workload's generator. It still observes the history, because the workload's final phase may depend on these
+    /// observations.
+    original_generator: Box<dyn Generator>,
 }
 
 impl Pinned {
-    pub(crate) fn new(operations: Vec<PinnedOperation>, replaced: Box<dyn Generator>) -> Pinned {
+    pub(crate) fn new(
+        operations: Vec<PinnedOperation>,
+        original_generator: Box<dyn Generator>,
+    ) -> Pinned {
         Pinned {
             operations: operations.into(),
-            replaced,
+            original_generator,
         }
     }
 }
@@ -131,6 +135,6 @@ impl Generator for Pinned {
     }
 
     fn observe(&mut self, operation: &Operation) {
-        self.replaced.observe(operation);
+        self.original_generator.observe(operation);
     }
 }

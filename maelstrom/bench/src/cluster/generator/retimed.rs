@@ -7,8 +7,8 @@ use super::{Generator, Next, Turn};
 use crate::clock::Clock;
 use crate::history::Operation;
 
-/// Runs a generator on a clock that is faster or slower than the run's clock. This scales the frequency of its
-/// operations, whether they are based on a rate or on arrival times sampled in advance.
+/// Runs a generator on a clock that is faster or slower than the run's clock. This scales the frequency of operations,
+/// regardless of whether the generator uses a rate or precomputed arrival times.
 pub(crate) struct Retimed {
     inner: Box<dyn Generator>,
     /// The speed of the generator's clock. It is shared, and can change at any time.

@@ -5,28 +5,30 @@ use rand::seq::IteratorRandom;
 
 use crate::seed::ChaCha8Rng;
 
-/// The client threads: which are free, the process of each, and the cursor that distributes work.
+/// The state of the client threads: whether each thread is free, its current process number, and a round-robin cursor.
 #[derive(Clone, Debug)]
 pub struct Threads {
     /// The set of free threads. It is a bit set, so that scanning a thousand threads reads only sixteen words.
     free: Vec<u64>,
     free_count: usize,
+    /// The current process number of each thread.
     process: Vec<u64>,
     /// The next process number of each thread.
     next_process: Vec<u64>,
-    /// Advances by one on every dispatch, cycling over the clients and the nemesis. As in Maelstrom, it does not jump
-    /// to the chosen thread, so low-numbered threads get more work when all are free.
+    /// The thread at which the search for a free thread starts. It advances by one on every dispatch, cycling over the
+    /// clients and the nemesis. As in Maelstrom, the cursor does not jump to the chosen thread, so low-numbered threads
+    /// get more work when all threads are free.
     cursor: usize,
 }
 
 /// The number of threads per word of the bit set.
-const WORD: usize = u64::BITS as usize;
+const WORD_BITS: usize = u64::BITS as usize;
 
 impl Threads {
     /// Creates `count` free threads; thread *i* is process *i*.
     pub fn new(count: usize) -> Threads {
-        let mut free = vec![0; count.div_ceil(WORD)];
-        (0..count).for_each(|thread| free[thread / WORD] |= 1 << (thread % WORD));
+        let mut free = vec![0; count.div_ceil(WORD_BITS)];
+        (0..count).for_each(|thread| free[thread / WORD_BITS] |= 1 << (thread % WORD_BITS));
         Threads {
             free,
             free_count: count,
@@ -36,7 +38,7 @@ impl Threads {
         }
     }
 
-    /// Returns how many threads there are.
+    /// Returns the number of threads.
     pub fn len(&self) -> usize {
         self.process.len()
     }
@@ -48,7 +50,7 @@ impl Threads {
 
     /// Returns whether a thread is free.
     pub fn is_free(&self, thread: usize) -> bool {
-        self.free[thread / WORD] >> (thread % WORD) & 1 == 1
+        self.free[thread / WORD_BITS] >> (thread % WORD_BITS) & 1 == 1
     }
 
     /// Returns whether every thread is free.
@@ -74,8 +76,10 @@ impl Threads {
 
     /// Returns the first free thread that satisfies `is_eligible`, starting at the cursor and wrapping around.
     pub fn next_free_among(&self, is_eligible: impl Fn(usize) -> bool) -> Option<usize> {
-        let from_cursor = self.free_from(self.cursor);
-        let from_start = self.free_from(0).take_while(|&thread| thread < self.cursor);
+        let from_cursor = self.free_threads_from(self.cursor);
+        let from_start = self
+            .free_threads_from(0)
+            .take_while(|&thread| thread < self.cursor);
         from_cursor
             .chain(from_start)
             .find(|&thread| is_eligible(thread))
@@ -86,15 +90,17 @@ impl Threads {
         if self.free_count == 0 {
             return None;
         }
-        let mut skip = rng.random_range(0..self.free_count);
-        for (word, &bits) in self.free.iter().enumerate() {
+        let mut remaining = rng.random_range(0..self.free_count);
+        for (word_index, &bits) in self.free.iter().enumerate() {
             let count = bits.count_ones() as usize;
-            if skip < count {
-                return set_bits(bits).nth(skip).map(|bit| word * WORD + bit);
+            if remaining < count {
+                return set_bits(bits)
+                    .nth(remaining)
+                    .map(|bit| word_index * WORD_BITS + bit);
             }
-            skip -= count;
+            remaining -= count;
         }
-        unreachable!("as many bits are set as threads are free")
+        unreachable!("`free_count` equals the number of set bits")
     }
 
     /// Returns a uniformly random free thread that satisfies `is_eligible`. Takes time linear in the number of free
@@ -104,37 +110,39 @@ impl Threads {
         rng: &mut ChaCha8Rng,
         is_eligible: impl Fn(usize) -> bool,
     ) -> Option<usize> {
-        self.free_from(0)
+        self.free_threads_from(0)
             .filter(|&thread| is_eligible(thread))
             .choose(rng)
     }
 
     /// Returns the free threads from `start` on, in order.
-    fn free_from(&self, start: usize) -> impl Iterator<Item = usize> {
-        let words = self.free.iter().enumerate().skip(start / WORD);
+    fn free_threads_from(&self, start: usize) -> impl Iterator<Item = usize> {
+        let words = self.free.iter().enumerate().skip(start / WORD_BITS);
         words
-            .flat_map(|(word, &bits)| set_bits(bits).map(move |bit| word * WORD + bit))
+            .flat_map(|(word_index, &bits)| {
+                set_bits(bits).map(move |bit| word_index * WORD_BITS + bit)
+            })
             .skip_while(move |&thread| thread < start)
     }
 
-    /// Records that an operation was given to a client thread, or to the nemesis (`None`).
+    /// Records that an operation was assigned to a client thread, or to the nemesis (`None`).
     pub fn dispatch(&mut self, thread: Option<usize>) {
         if let Some(thread) = thread {
             assert!(
                 self.is_free(thread),
                 "thread {thread} was given work while it is busy"
             );
-            self.free[thread / WORD] &= !(1 << (thread % WORD));
+            self.free[thread / WORD_BITS] &= !(1 << (thread % WORD_BITS));
             self.free_count -= 1;
         }
         self.cursor = (self.cursor + 1) % (self.len() + 1);
     }
 
-    /// Records that a thread's operation completed. If it crashed (an `info` completion), the thread continues as a new
-    /// process.
+    /// Records that a thread's operation completed. If the outcome is unknown (an `info` completion, which Jepsen calls
+    /// a crash), the thread continues as a new process.
     pub fn release(&mut self, thread: usize, crashed: bool) {
         assert!(!self.is_free(thread), "thread {thread} was not busy");
-        self.free[thread / WORD] |= 1 << (thread % WORD);
+        self.free[thread / WORD_BITS] |= 1 << (thread % WORD_BITS);
         self.free_count += 1;
         if crashed {
             self.process[thread] = self.new_process(thread);
@@ -149,7 +157,7 @@ impl Threads {
         self.next_process[thread] = self.next_process[thread].max(next);
     }
 
-    /// Moves a free thread to a new process.
+    /// Assigns a new process number to a free thread.
     pub(crate) fn abandon(&mut self, thread: usize) {
         self.process[thread] = self.new_process(thread);
     }
@@ -176,7 +184,7 @@ mod tests {
     use crate::seed::Seed;
 
     #[test]
-    fn bit_set_answers_like_a_plain_list() {
+    fn bit_set_matches_a_naive_model() {
         let mut rng = Seed(1).stream("threads");
         for count in [1, 3, 64, 65, 200] {
             let mut threads = Threads::new(count);
@@ -187,8 +195,8 @@ mod tests {
                 let next = free.iter().find(|&&thread| thread >= cursor);
                 assert_eq!(threads.next_free(), next.or(free.first()).copied());
                 assert_eq!(threads.all_free(), free.len() == count);
-                let odd = threads.random_free_among(&mut rng, |thread| thread % 2 == 1);
-                assert!(odd.is_none_or(|thread| thread % 2 == 1 && !busy[thread]));
+                let odd_thread = threads.random_free_among(&mut rng, |thread| thread % 2 == 1);
+                assert!(odd_thread.is_none_or(|thread| thread % 2 == 1 && !busy[thread]));
                 match threads.random_free(&mut rng) {
                     Some(thread) if rng.random() => {
                         threads.dispatch(Some(thread));
@@ -211,13 +219,13 @@ mod tests {
         let mut rng = Seed(2).stream("threads");
         let mut threads = Threads::new(70);
         (0..66).for_each(|thread| threads.dispatch(Some(thread)));
-        let mut chosen = [0; 4];
+        let mut counts = [0; 4];
         for _ in 0..4000 {
-            chosen[threads.random_free(&mut rng).unwrap() - 66] += 1;
+            counts[threads.random_free(&mut rng).unwrap() - 66] += 1;
         }
         assert!(
-            chosen.iter().all(|count| (900..1100).contains(count)),
-            "{chosen:?}"
+            counts.iter().all(|count| (900..1100).contains(count)),
+            "{counts:?}"
         );
     }
 }

@@ -1,10 +1,10 @@
-//! File names for nodes.
+//! Derives safe file names from node names.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// The longest file name made from a node's name, in bytes. File systems allow 255 bytes, which leaves room for an
-/// extension.
+/// The length in bytes at which an encoded node name is truncated. File systems allow 255 bytes, so there is room for a
+/// hash and an extension.
 const MAX_BYTES: usize = 200;
 
 /// Returns a file name for each node. Node names may be any text. A file name never escapes its directory, and
@@ -26,12 +26,12 @@ pub fn file_names(names: &[String]) -> Vec<String> {
     names.collect()
 }
 
-fn file_name(name: &str, may_have_capitals: bool) -> String {
+fn file_name(name: &str, allows_uppercase: bool) -> String {
     let mut file_name = String::with_capacity(name.len());
     for (position, byte) in name.bytes().enumerate() {
-        let is_letter = byte.is_ascii_lowercase() || may_have_capitals && byte.is_ascii_uppercase();
-        let is_plain = is_letter || byte.is_ascii_digit() || matches!(byte, b'-' | b'_');
-        if is_plain || (byte == b'.' && position > 0) {
+        let is_letter = byte.is_ascii_lowercase() || allows_uppercase && byte.is_ascii_uppercase();
+        let is_safe = is_letter || byte.is_ascii_digit() || matches!(byte, b'-' | b'_');
+        if is_safe || (byte == b'.' && position > 0) {
             file_name.push(char::from(byte));
         } else {
             write!(file_name, "%{byte:02X}").expect("writing to a string cannot fail");
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn only_unusual_bytes_are_replaced() {
+    fn only_unsafe_bytes_are_encoded() {
         assert_eq!(
             file_names_of(&["n1", "N2", "../x"]),
             ["n1", "N2", "%2E.%2Fx"]
@@ -73,18 +73,31 @@ mod tests {
     }
 
     #[test]
-    fn names_that_differ_only_in_case_get_distinct_files() {
+    fn case_collisions_get_distinct_file_names() {
         assert_eq!(file_names_of(&["n1", "N1", "N2"]), ["n1", "%4E1", "N2"]);
         assert_eq!(file_names_of(&["Ab", "aB"]), ["%41b", "a%42"]);
     }
 
     #[test]
     fn any_name_becomes_one_distinct_path_component() {
-        let long = "x".repeat(300);
-        let longer = format!("{long}y");
+        let long_name = "x".repeat(300);
+        let longer_name = format!("{long_name}y");
         let names = [
-            "n1", "N1", "", ".", "..", "../x", "a/b", "/etc", "a\0b", "%2E", "é", "a b", "a:b",
-            &long, &longer,
+            "n1",
+            "N1",
+            "",
+            ".",
+            "..",
+            "../x",
+            "a/b",
+            "/etc",
+            "a\0b",
+            "%2E",
+            "é",
+            "a b",
+            "a:b",
+            &long_name,
+            &longer_name,
         ];
         let mut seen = BTreeSet::new();
         for (name, file_name) in names.iter().zip(file_names_of(&names)) {

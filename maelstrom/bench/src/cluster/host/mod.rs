@@ -1,7 +1,8 @@
-//! Hosts run nodes: as processes in real time, as supervised processes in virtual time, or as tasks in virtual time.
+//! A [`Host`] runs the nodes of a cluster: as ordinary processes in real time, as ptrace-supervised processes in
+//! virtual time, or as in-process tasks in virtual time.
 //!
-//! A host starts nodes, delivers their input, and returns their output. It also owns the clock: time passes only in
-//! [`Host::wait`], so the runner, the network, the workloads and the nemesis work with every host.
+//! A host starts nodes, delivers their input, and returns their output. It also owns the clock, and time passes only in
+//! [`Host::wait`]. The runner, the network, the workloads and the nemesis therefore work unchanged with every host.
 
 mod file_name;
 #[cfg(unix)]
@@ -33,26 +34,26 @@ pub use supervised::{CannotSimulate, SupervisedHost, TooManyMessages};
 /// An event that a host reports to the event loop.
 #[derive(Debug)]
 pub enum Event {
-    /// A node wrote a line.
+    /// A node wrote a line to stdout.
     Line {
-        /// The node's number.
+        /// The node's index.
         node: usize,
         /// The line, without its line break.
         line: String,
     },
     /// A node exited on its own.
     Exited {
-        /// The node's number.
+        /// The node's index.
         node: usize,
         /// A description of the exit, with the node's last output.
         report: String,
     },
     /// The host asks the runner to kill and restart a node.
     Crash {
-        /// The node's number.
+        /// The node's index.
         node: usize,
     },
-    /// The time given to [`Host::wait`] was reached.
+    /// The deadline passed to [`Host::wait`] was reached.
     TimeReached,
     /// Another thread woke the host.
     Woken,
@@ -73,18 +74,18 @@ impl std::error::Error for Interrupted {}
 /// The recent output of a running node, used to explain why it does not reply.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecentOutput {
-    /// The last complete lines of its standard output, oldest first.
+    /// The last complete lines of stdout, oldest first.
     pub stdout: Vec<String>,
-    /// Its standard output after the last line break.
+    /// The text on stdout after the last line break.
     pub unfinished: String,
-    /// The last lines of its standard error, oldest first.
+    /// The last lines of stderr, oldest first.
     pub stderr: Vec<String>,
 }
 
 /// A line that a node wrote to stderr.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StderrLine {
-    /// The node's number.
+    /// The node's index.
     pub node: usize,
     /// The time on the host's clock.
     pub at: Duration,
@@ -107,15 +108,15 @@ pub trait Host {
     /// Passes a line to a node. Never blocks: lines are buffered until the node reads them.
     fn deliver(&mut self, node: usize, line: Vec<u8>);
 
-    /// Waits for the next event, at most until `until`.
+    /// Waits for the next event or for the deadline `until`, whichever comes first.
     ///
     /// # Errors
     ///
     /// Returns an error if the run was interrupted, or if an in-process node spins or panics.
     fn wait(&mut self, until: Option<Duration>) -> Result<Event>;
 
-    /// Waits like [`wait`](Host::wait), but without blocking. This is for hosts whose nodes can only run after this
-    /// thread yields. All other hosts never return `Pending`.
+    /// Polls for the next event. This is the non-blocking version of [`wait`](Host::wait), for hosts whose nodes can
+    /// run only after this thread yields. All other hosts never return `Pending`.
     ///
     /// The run is suspended while the result is pending. No waker is called, so the caller decides when to poll again.
     fn poll_wait(&mut self, until: Option<Duration>) -> Poll<Result<Event>> {
@@ -159,7 +160,7 @@ pub trait Host {
     /// Offsets a node's wall clock by `offset_ms` milliseconds. Hosts that cannot change clocks ignore this call.
     fn set_clock_offset(&mut self, _node: usize, _offset_ms: i64) {}
 
-    /// Returns the last output of a node. Empty on hosts that do not keep it.
+    /// Returns a node's recent output. The result is empty if the host does not keep output.
     fn recent_output(&self, _node: usize) -> RecentOutput {
         RecentOutput::default()
     }
@@ -175,7 +176,7 @@ pub trait Host {
         None
     }
 
-    /// Returns how many bytes of a node's standard error were left out of its log, which is capped.
+    /// Returns the number of stderr bytes that were omitted from a node's log because of the log's size limit.
     fn unlogged_bytes(&self, _node: usize) -> u64 {
         0
     }

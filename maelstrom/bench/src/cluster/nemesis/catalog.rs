@@ -11,27 +11,28 @@ use super::{
 };
 use crate::names::unknown;
 
-/// A kind of fault that has a name.
+/// A catalog entry, which names and describes a kind of fault.
 #[derive(Clone)]
 pub struct FaultSpec {
     /// The name on the command line, such as `one-way`.
     pub name: Cow<'static, str>,
     /// The name in legends and tables, such as `one-way partition`.
     pub label: Cow<'static, str>,
-    /// What happens, in one line.
+    /// A one-line description of the fault's effect.
     pub description: Cow<'static, str>,
-    /// The `:f` of the history entry that starts the fault, such as `start-partition`. Plots show kinds with the same
-    /// `:f` as one kind.
+    /// The `:f` of the history entry that starts the fault, such as `start-partition`. Plots do not distinguish between
+    /// faults that have the same `:f`.
     pub start: Cow<'static, str>,
     /// The `:f` of the history entry that stops the fault.
     pub stop: Cow<'static, str>,
     /// Whether the fault works only on simulated nodes.
     pub is_simulated_only: bool,
-    build: Arc<dyn Fn(Duration) -> Schedule + Send + Sync>,
+    build_schedule: Arc<dyn Fn(Duration) -> Schedule + Send + Sync>,
 }
 
 impl FaultSpec {
-    /// Describes the fault that `make` creates. The fault alternately starts and stops; see [`Fault::every`].
+    /// Creates a catalog entry for the fault that `make` returns. The fault alternately starts and stops; see
+    /// [`Fault::every`].
     ///
     /// ```
     /// use eddy_bench::nemesis::{FaultSpec, Faults, LatencySpike};
@@ -55,7 +56,7 @@ impl FaultSpec {
             stop: format!("stop-{name}").into(),
             name,
             is_simulated_only: false,
-            build: Arc::new(move |interval| make().every(interval)),
+            build_schedule: Arc::new(move |interval| make().every(interval)),
         }
     }
 
@@ -79,16 +80,15 @@ impl FaultSpec {
         self
     }
 
-    /// Marks the kind as one that cannot affect real processes.
+    /// Marks the fault as unavailable for real processes.
     pub fn simulated_only(mut self) -> FaultSpec {
         self.is_simulated_only = true;
         self
     }
 
-    /// Returns the fault with its schedule: both the faults and the pauses between them last
-    /// `interval` on average.
+    /// Returns a schedule for the fault in which faulty and healthy periods each last `interval` on average.
     pub fn schedule(&self, interval: Duration) -> Schedule {
-        (self.build)(interval)
+        (self.build_schedule)(interval)
     }
 }
 
@@ -103,18 +103,18 @@ impl fmt::Debug for FaultSpec {
 pub struct Faults(Vec<FaultSpec>);
 
 impl Default for Faults {
-    /// Returns the built-in kinds. Maelstrom's command line supports only the first.
+    /// Returns the built-in faults. Of these, Maelstrom's command line supports only `partition`.
     fn default() -> Faults {
-        Faults(built_in())
+        Faults(built_in_faults())
     }
 }
 
 impl Faults {
-    /// Adds a kind.
+    /// Adds a fault to the catalog.
     ///
     /// # Panics
     ///
-    /// Panics if a kind with the same name exists.
+    /// Panics if a fault with the same name exists.
     pub fn add(&mut self, spec: FaultSpec) {
         let name = &spec.name;
         assert!(
@@ -124,16 +124,16 @@ impl Faults {
         self.0.push(spec);
     }
 
-    /// Returns all kinds, in the order in which they were added.
+    /// Returns all faults in insertion order.
     pub fn iter(&self) -> impl Iterator<Item = &FaultSpec> {
         self.0.iter()
     }
 
-    /// Returns the kind called `name`.
+    /// Looks up a fault by name.
     ///
     /// # Errors
     ///
-    /// Returns an error that lists the known names if there is no such kind.
+    /// Returns an error if there is no such fault. The error lists the known names.
     pub fn find(&self, name: &str) -> Result<&FaultSpec, String> {
         let found = self.iter().find(|spec| spec.name == name);
         found.ok_or_else(|| {
@@ -143,7 +143,7 @@ impl Faults {
     }
 }
 
-fn built_in() -> Vec<FaultSpec> {
+fn built_in_faults() -> Vec<FaultSpec> {
     let delay = || Delays::of(0.1, Duration::from_secs(1));
     vec![
         FaultSpec::new("partition", Partition::any)
@@ -185,7 +185,7 @@ fn built_in() -> Vec<FaultSpec> {
             .simulated_only(),
         FaultSpec {
             // The adversary does its own scheduling.
-            build: Arc::new(|_| Adversary::new().always()),
+            build_schedule: Arc::new(|_| Adversary::new().always()),
             ..FaultSpec::new(Adversary::NAME, Adversary::new).describe(
                 Adversary::NAME,
                 "isolates whichever node is in charge, probes it, and delivers old messages late",
@@ -204,7 +204,7 @@ mod tests {
     use crate::seed::Seed;
 
     #[test]
-    fn every_kind_records_its_declared_start_and_stop() {
+    fn records_match_the_declared_function_names() {
         let nodes: Vec<String> = (0..5).map(|node| format!("n{node}")).collect();
         let mut rng = Seed(1).stream("nemesis");
         for spec in Faults::default().iter() {
@@ -216,15 +216,15 @@ mod tests {
                 actions: Vec::new(),
                 warnings: Vec::new(),
             };
-            let started = nemesis.act(Duration::ZERO, &mut context).unwrap();
-            let ended = nemesis.heal(&mut context);
-            assert_eq!(started.f, spec.start);
-            assert_eq!(ended[0].f, spec.stop);
+            let start_record = nemesis.act(Duration::ZERO, &mut context).unwrap();
+            let stop_records = nemesis.heal(&mut context);
+            assert_eq!(start_record.f, spec.start);
+            assert_eq!(stop_records[0].f, spec.stop);
         }
     }
 
     #[test]
-    fn unknown_name_is_refused_with_the_choices() {
+    fn unknown_name_error_lists_the_valid_names() {
         let error = Faults::default().find("storm").unwrap_err();
         assert!(error.contains("there are partition, kill"), "{error}");
     }

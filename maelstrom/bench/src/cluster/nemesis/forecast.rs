@@ -1,4 +1,4 @@
-//! Predicts the faults of a seed without running any node.
+//! Predicts which faults a seed will produce, without running any nodes.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use super::{FaultContext, Nemesis, STREAM};
 use crate::seed::Seed;
 
 impl Nemesis {
-    /// Returns how long a partition cuts at least one link in the first `time_limit` of a run with this seed.
+    /// Returns the total time during which at least one link is cut, in a run with this seed and time limit.
     ///
     /// The result can be zero even though partitions start. As in Maelstrom, a partition may isolate a third of the
     /// nodes, which rounds down to zero in a cluster of two.
@@ -40,18 +40,21 @@ mod tests {
     }
 
     #[test]
-    fn only_partitions_that_cut_a_link_count_and_only_until_the_time_limit() {
+    fn forecast_ignores_empty_partitions_and_respects_the_time_limit() {
         let seconds = Duration::from_secs;
-        let time = |count: usize| {
+        let time_partitioned = |count: usize| {
             let fault = Partition::of([PartitionKind::MinorityThird]);
             let nemesis = Nemesis::new(vec![fault.between(seconds(3), seconds(30))]);
             nemesis.time_partitioned(&nodes(count), Seed(1), seconds(10))
         };
-        assert_eq!([time(2), time(4)], [Duration::ZERO, seconds(7)]);
+        assert_eq!(
+            [time_partitioned(2), time_partitioned(4)],
+            [Duration::ZERO, seconds(7)]
+        );
     }
 
     #[test]
-    fn leaving_out_a_fault_does_not_change_the_later_ones() {
+    fn skipping_a_fault_does_not_change_later_faults() {
         let records = |kept: Kept| {
             let schedule = Partition::any().every(Duration::from_secs(1));
             let mut nemesis = Nemesis::new(vec![schedule]).keep(kept);

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::partition::{Blocked, healed, isolate};
-use super::process::{KILL, PAUSE, Transition, record};
+use super::partition::{Blocked, cut_links, heal_record};
+use super::process::{KILL, PAUSE, Transition, apply_transition};
 use super::{Delays, Duplication, Fault, FaultContext, FaultRecord, Loss};
 use crate::edn::Value;
 use crate::history::Operation;
@@ -15,8 +15,8 @@ use crate::trace::Faults;
 /// The active faults that were started manually.
 #[derive(Default)]
 pub(super) struct ManualFaults {
-    /// The killed or paused nodes, each with the transition that revives it.
-    stopped: BTreeMap<usize, Transition>,
+    /// Maps each killed or paused node to the transition that restarts or resumes it.
+    stopped_nodes: BTreeMap<usize, Transition>,
     /// The links that are cut.
     blocked: Blocked,
     cut: Option<FaultId>,
@@ -33,21 +33,26 @@ impl ManualFaults {
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         match command {
-            Command::Kill { node } => self.stop(node, KILL, cx),
-            Command::Restart { node } => self.revive(node_index(node, cx), KILL[1], cx),
-            Command::Pause { node } => self.stop(node, PAUSE, cx),
-            Command::Resume { node } => self.revive(node_index(node, cx), PAUSE[1], cx),
-            Command::Cut { groups, one_way } => self.cut(groups, *one_way, cx),
-            Command::Lose { share } => replace(&mut self.loss, *share, Loss::of(*share), cx),
-            Command::Duplicate { share } => {
-                let duplication = Duplication::of(*share);
-                replace(&mut self.duplication, *share, duplication, cx)
+            Command::Kill { node } => self.stop_node(node, KILL, cx),
+            Command::Restart { node } => self.recover_node(node_index(node, cx), KILL[1], cx),
+            Command::Pause { node } => self.stop_node(node, PAUSE, cx),
+            Command::Resume { node } => self.recover_node(node_index(node, cx), PAUSE[1], cx),
+            Command::Cut { groups, one_way } => self.cut_between_groups(groups, *one_way, cx),
+            Command::Lose { share: probability } => {
+                replace_fault(&mut self.loss, *probability, Loss::of(*probability), cx)
             }
-            Command::Delay { share, up_to_ms } => {
-                let delays = Delays::of(*share, Duration::from_millis(*up_to_ms));
-                replace(&mut self.delays, *share, delays, cx)
+            Command::Duplicate { share: probability } => {
+                let duplication = Duplication::of(*probability);
+                replace_fault(&mut self.duplication, *probability, duplication, cx)
             }
-            Command::Heal => self.heal(cx),
+            Command::Delay {
+                share: probability,
+                up_to_ms,
+            } => {
+                let delays = Delays::of(*probability, Duration::from_millis(*up_to_ms));
+                replace_fault(&mut self.delays, *probability, delays, cx)
+            }
+            Command::Heal => self.heal_network(cx),
             _ => Vec::new(),
         }
     }
@@ -65,8 +70,10 @@ impl ManualFaults {
         for fault in faults.in_force() {
             let nodes = fault.nodes.iter().map(node_index);
             match &*fault.name {
-                "kill" => self.stopped.extend(nodes.map(|node| (node, KILL[1]))),
-                "pause" => self.stopped.extend(nodes.map(|node| (node, PAUSE[1]))),
+                "kill" => self.stopped_nodes.extend(nodes.map(|node| (node, KILL[1]))),
+                "pause" => self
+                    .stopped_nodes
+                    .extend(nodes.map(|node| (node, PAUSE[1]))),
                 _ => {}
             }
             for (receiver, senders) in &fault.blocked {
@@ -75,55 +82,60 @@ impl ManualFaults {
             }
         }
         if !self.blocked.is_empty() {
-            self.cut = Some(isolate(&self.blocked, cx).0);
+            self.cut = Some(cut_links(&self.blocked, cx).0);
         }
-        let is_in_force = |name: &str| faults.in_force().any(|fault| fault.name == name);
-        let random = RANDOM_FAULTS
+        let is_active = |name: &str| faults.in_force().any(|fault| fault.name == name);
+        let active_random_faults = RANDOM_FAULTS
             .into_iter()
-            .filter(|(name, _)| is_in_force(name));
-        let ended = random.map(|(_, f)| FaultRecord {
+            .filter(|(name, _)| is_active(name));
+        let stop_records = active_random_faults.map(|(_, f)| FaultRecord {
             f,
             request: Value::Nil,
-            result: manual(),
+            result: manual_marker(),
         });
-        ended.collect()
+        stop_records.collect()
     }
 
     /// Ends every fault.
     pub(super) fn end_all(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
-        let mut records = self.heal(cx);
-        let (killed, paused): (Vec<_>, Vec<_>) = std::mem::take(&mut self.stopped)
+        let mut records = self.heal_network(cx);
+        let (killed, paused): (Vec<_>, Vec<_>) = std::mem::take(&mut self.stopped_nodes)
             .into_iter()
             .partition(|(_, (f, ..))| *f == KILL[1].0);
         for (node, transition) in killed.into_iter().chain(paused) {
-            records.extend(self.revive(node, transition, cx));
+            records.extend(self.recover_node(node, transition, cx));
         }
         records
     }
 
-    fn stop(
+    fn stop_node(
         &mut self,
         node: &str,
-        [stop, revive]: [Transition; 2],
+        [stop_transition, recovery_transition]: [Transition; 2],
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         let node = node_index(node, cx);
-        self.stopped.insert(node, revive);
-        vec![record(cx, &[node], manual(), stop)]
+        self.stopped_nodes.insert(node, recovery_transition);
+        vec![apply_transition(
+            cx,
+            &[node],
+            manual_marker(),
+            stop_transition,
+        )]
     }
 
-    fn revive(
+    fn recover_node(
         &mut self,
         node: usize,
         transition: Transition,
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
-        self.stopped.remove(&node);
-        vec![record(cx, &[node], manual(), transition)]
+        self.stopped_nodes.remove(&node);
+        vec![apply_transition(cx, &[node], manual_marker(), transition)]
     }
 
     /// Cuts the links between groups, in addition to the links that are already cut.
-    fn cut(
+    fn cut_between_groups(
         &mut self,
         groups: &[Vec<String>],
         one_way: bool,
@@ -131,9 +143,12 @@ impl ManualFaults {
     ) -> Vec<FaultRecord> {
         for (group_index, receivers) in groups.iter().enumerate() {
             let senders = groups.iter().enumerate();
-            let senders = senders.filter(|(sender_group, _)| match one_way {
-                true => *sender_group == 0 && group_index > 0,
-                false => *sender_group != group_index,
+            let senders = senders.filter(|(sender_group, _)| {
+                if one_way {
+                    *sender_group == 0 && group_index > 0
+                } else {
+                    *sender_group != group_index
+                }
             });
             let senders = senders.flat_map(|(_, group)| group);
             let senders: BTreeSet<usize> = senders.map(|name| node_index(name, cx)).collect();
@@ -142,28 +157,28 @@ impl ManualFaults {
                 blocked.extend(&senders);
             }
         }
-        let (cut, result) = isolate(&self.blocked, cx);
+        let (cut, result) = cut_links(&self.blocked, cx);
         let mut records = Vec::new();
         // A changed partition is recorded as the end of the old partition and the start of a new one.
-        if let Some(earlier) = self.cut.replace(cut) {
-            cx.faults.borrow_mut().remove(earlier);
-            records.push(healed());
+        if let Some(previous) = self.cut.replace(cut) {
+            cx.faults.borrow_mut().remove(previous);
+            records.push(heal_record());
         }
         records.push(FaultRecord {
             f: "start-partition",
-            request: manual(),
+            request: manual_marker(),
             result,
         });
         records
     }
 
-    /// Ends the faults of the network.
-    fn heal(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
+    /// Ends all network faults.
+    fn heal_network(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         self.blocked.clear();
         let mut records = Vec::new();
         if let Some(cut) = self.cut.take() {
             cx.faults.borrow_mut().remove(cut);
-            records.push(healed());
+            records.push(heal_record());
         }
         for fault in [&mut self.loss, &mut self.duplication, &mut self.delays] {
             records.extend(fault.take().map(|mut fault| fault.stop(cx)));
@@ -172,7 +187,7 @@ impl ManualFaults {
     }
 }
 
-/// The faults that affect random messages, each with the `:f` that stops it.
+/// The faults that affect random messages. Each pair is a fault's name and the `:f` of its stop entry.
 const RANDOM_FAULTS: [(&str, &str); 4] = [
     ("delays", "stop-delays"),
     ("duplication", "stop-duplication"),
@@ -181,13 +196,13 @@ const RANDOM_FAULTS: [(&str, &str); 4] = [
 ];
 
 /// Stops the active fault, if any, and starts `fault` in its place unless `probability` is 0.
-fn replace(
+fn replace_fault(
     slot: &mut Option<Box<dyn Fault>>,
     probability: f64,
     fault: impl Fault + 'static,
     cx: &mut FaultContext<'_>,
 ) -> Vec<FaultRecord> {
-    let mut records = Vec::from_iter(slot.take().map(|mut earlier| earlier.stop(cx)));
+    let mut records = Vec::from_iter(slot.take().map(|mut previous| previous.stop(cx)));
     if probability > 0.0 {
         records.push(slot.insert(Box::new(fault)).start(cx));
     }
@@ -195,11 +210,11 @@ fn replace(
 }
 
 fn node_index(name: &str, cx: &FaultContext<'_>) -> usize {
-    let found = cx.nodes.iter().position(|node| node == name);
-    found.expect("node names were validated with the command")
+    let index = cx.nodes.iter().position(|node| node == name);
+    index.expect("node names were validated with the command")
 }
 
-/// Returns the request value in the record of a manual fault.
-fn manual() -> Value {
+/// Returns the value that marks a history record as a manual fault.
+fn manual_marker() -> Value {
     Value::keyword("by-hand")
 }

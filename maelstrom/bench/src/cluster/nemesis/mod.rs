@@ -1,8 +1,8 @@
-//! The nemesis: the faults of a run, and their times.
+//! The nemesis, which injects faults into a run according to schedules.
 //!
-//! A [`Fault`] can be started and stopped, and a [`Schedule`] determines when. A run may have any number of independent
-//! schedules, including several for the same kind of fault. [`Faults`] lists the kinds that have a name on the command
-//! line. The [`Adversary`] is the only fault that reacts to the run.
+//! A [`Fault`] can be started and stopped, and a [`Schedule`] determines when that happens. A run may have any number
+//! of independent schedules, including several for the same kind of fault. [`Faults`] is the catalog of faults that can
+//! be selected by name on the command line. The [`Adversary`] is the only fault that reacts to the run.
 
 mod adversary;
 mod catalog;
@@ -38,7 +38,7 @@ use crate::net;
 use crate::seed::ChaCha8Rng;
 use crate::steering::Command;
 
-/// The name of the random stream from which a seed's faults are sampled.
+/// The name of the random number stream that is used to sample faults.
 pub(crate) const STREAM: &str = "nemesis";
 
 /// The parts of a run that a fault can affect.
@@ -50,14 +50,14 @@ pub struct FaultContext<'a> {
     pub faults: Rc<RefCell<net::Faults>>,
     /// The nemesis's random number generator.
     pub rng: &'a mut ChaCha8Rng,
-    /// Actions on nodes, which the runner performs.
+    /// The queue of node actions for the runner to perform.
     pub actions: Vec<Action>,
-    /// Warnings for the user, such as that a fault cannot have any effect.
+    /// Warnings for the user, for example when a fault cannot have any effect.
     pub warnings: Vec<String>,
 }
 
 impl<'a> FaultContext<'a> {
-    /// Creates a context that belongs to no run.
+    /// Creates a context that is not connected to a run, for dry runs.
     fn detached(nodes: &'a [String], rng: &'a mut ChaCha8Rng) -> FaultContext<'a> {
         FaultContext {
             nodes,
@@ -83,26 +83,26 @@ pub enum Action {
     Resume(usize),
     /// Offsets the node's wall clock by this many milliseconds.
     SetClock(usize, i64),
-    /// Sends the node a request with this body from one of the harness's clients, which ignores the reply.
+    /// Sends a request with this body to the node from a harness client. The reply is ignored.
     Request(usize, serde_json::Value),
-    /// Lets an adversary watch the run and attack it.
+    /// Starts an adversary, which observes and attacks the cluster.
     StartAdversary(Adversary),
     /// Ends the adversary's attack and its faults.
     StopAdversary,
 }
 
-/// The record of what a fault did, for the history.
+/// A fault's start or stop, as recorded in the history.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FaultRecord {
     /// The function, such as `start-partition`.
     pub f: &'static str,
     /// The requested action.
     pub request: Value,
-    /// The performed action.
+    /// The result of the action.
     pub result: Value,
 }
 
-/// A fault that can be started and undone.
+/// A fault that can be started and stopped.
 pub trait Fault {
     /// Starts the fault, replacing the effects of any earlier start.
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord;
@@ -139,7 +139,7 @@ pub trait Fault {
         Schedule::new(Box::new(self), Timing::Between(Duration::ZERO, None))
     }
 
-    /// Starts the fault at `from` and stops it at `to`, both counted from the run's origin.
+    /// Starts the fault at `from` and stops it at `to`, both measured from the start of the history.
     fn between(self, from: Duration, to: Duration) -> Schedule
     where
         Self: Sized + 'static,
@@ -148,8 +148,8 @@ pub trait Fault {
     }
 }
 
-/// Declares public faults that share one implementation.
-macro_rules! named_faults {
+/// Declares public fault types as newtypes that delegate to one shared implementation.
+macro_rules! newtype_faults {
     ($shared:ty: $($(#[$doc:meta])* $name:ident,)*) => {$(
         $(#[$doc])*
         pub struct $name($shared);
@@ -169,7 +169,7 @@ macro_rules! named_faults {
         }
     )*};
 }
-use named_faults;
+use newtype_faults;
 
 impl Fault for Box<dyn Fault> {
     fn start(&mut self, context: &mut FaultContext<'_>) -> FaultRecord {
@@ -185,46 +185,46 @@ impl Fault for Box<dyn Fault> {
     }
 }
 
-/// When a fault starts and stops.
+/// Determines when a fault starts and stops.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Timing {
-    /// Alternating, with the mean lengths of the healthy and the faulty periods.
+    /// Alternates between healthy and faulty periods. The fields are the mean lengths of these periods, in that order.
     Every(Duration, Duration),
-    /// Once, from a start time until a stop time. The default stop time is the end of the main phase.
+    /// Runs once, from a start time until a stop time. The default stop time is the end of the main phase.
     Between(Duration, Option<Duration>),
 }
 
-/// A fault and its times.
+/// A fault and the times at which it starts and stops.
 pub struct Schedule {
     fault: Box<dyn Fault>,
     timing: Timing,
-    /// When the next start or stop is due; `None` if there is none.
+    /// The time of the next start or stop, if any.
     next_at: Option<Duration>,
-    active: bool,
-    /// Whether the latest start of the fault was omitted, as in a shrunk run.
-    is_left_out: bool,
+    is_active: bool,
+    /// Whether the latest start of the fault was skipped, which happens when a failing run is shrunk.
+    is_skipped: bool,
 }
 
 impl Schedule {
     pub(crate) fn new(fault: Box<dyn Fault>, timing: Timing) -> Schedule {
-        let first = match timing {
+        let first_start = match timing {
             Timing::Every(..) => Duration::ZERO,
             Timing::Between(from, _) => from,
         };
         Schedule {
             fault,
             timing,
-            next_at: Some(first),
-            active: false,
-            is_left_out: false,
+            next_at: Some(first_start),
+            is_active: false,
+            is_skipped: false,
         }
     }
 
-    /// Starts or stops an omitted fault on a dummy network. This consumes the same random numbers as the real fault, so
+    /// Starts or stops a skipped fault on a dummy network. This consumes the same random numbers as the real fault, so
     /// all later faults keep their times and targets.
     fn dry_run(&mut self, cx: &mut FaultContext<'_>) {
         let mut dummy_context = FaultContext::detached(cx.nodes, cx.rng);
-        if self.active {
+        if self.is_active {
             self.fault.start(&mut dummy_context);
         } else {
             self.fault.stop(&mut dummy_context);
@@ -250,11 +250,11 @@ impl fmt::Display for Schedule {
     }
 }
 
-/// All schedules of a run.
+/// Injects the scheduled and manual faults of a run.
 #[derive(Default)]
 pub struct Nemesis {
     schedules: Vec<Schedule>,
-    manual: ManualFaults,
+    manual_faults: ManualFaults,
     kept_starts: Kept,
     start_count: u64,
 }
@@ -276,18 +276,18 @@ impl Nemesis {
         }
     }
 
-    /// Returns the number of fault starts so far, including omitted starts.
+    /// Returns the number of fault starts so far, including skipped starts.
     pub fn start_count(&self) -> u64 {
         self.start_count
     }
 
     /// Returns whether no fault is active or scheduled.
     pub fn is_over(&self) -> bool {
-        let is_finished = |schedule: &Schedule| !schedule.active && schedule.next_at.is_none();
+        let is_finished = |schedule: &Schedule| !schedule.is_active && schedule.next_at.is_none();
         self.schedules.iter().all(is_finished)
     }
 
-    /// Returns when the next fault starts or stops, counted from the run's origin.
+    /// Returns the time of the next fault start or stop, measured from the start of the history.
     pub fn next_at(&self) -> Option<Duration> {
         self.schedules
             .iter()
@@ -295,33 +295,38 @@ impl Nemesis {
             .min()
     }
 
-    /// Starts or stops the fault that is due first, if it is due by `now`. Returns `None` if none
-    /// is due, or the start is left out.
+    /// Performs the earliest scheduled start or stop, if it is due by `now`. Returns `None` if nothing is due or if the
+    /// fault is skipped.
     pub fn act(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Option<FaultRecord> {
-        let due = |schedule: &&mut Schedule| schedule.next_at.is_some_and(|at| at <= now);
-        let earliest = self.schedules.iter_mut().filter(due);
-        let schedule = earliest.min_by_key(|schedule| schedule.next_at)?;
+        let is_due = |schedule: &&mut Schedule| schedule.next_at.is_some_and(|at| at <= now);
+        let due_schedules = self.schedules.iter_mut().filter(is_due);
+        let schedule = due_schedules.min_by_key(|schedule| schedule.next_at)?;
         let at = schedule.next_at?;
-        schedule.active = !schedule.active;
+        schedule.is_active = !schedule.is_active;
         schedule.next_at = match schedule.timing {
             Timing::Every(interval, duration) => {
-                let mean = if schedule.active { duration } else { interval };
+                let mean = if schedule.is_active {
+                    duration
+                } else {
+                    interval
+                };
                 Some(at + mean.mul_f64(2.0 * cx.rng.random::<f64>()))
             }
-            Timing::Between(_, to) if schedule.active => to,
+            Timing::Between(_, to) if schedule.is_active => to,
             Timing::Between(..) => None,
         };
-        if schedule.active {
-            schedule.is_left_out = !self.kept_starts.contains(self.start_count);
+        if schedule.is_active {
+            schedule.is_skipped = !self.kept_starts.contains(self.start_count);
             self.start_count += 1;
         }
-        if schedule.is_left_out {
+        if schedule.is_skipped {
             schedule.dry_run(cx);
             return None;
         }
-        Some(match schedule.active {
-            true => schedule.fault.start(cx),
-            false => schedule.fault.stop(cx),
+        Some(if schedule.is_active {
+            schedule.fault.start(cx)
+        } else {
+            schedule.fault.stop(cx)
         })
     }
 
@@ -331,7 +336,7 @@ impl Nemesis {
         command: &Command,
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
-        self.manual.execute(command, cx)
+        self.manual_faults.execute(command, cx)
     }
 
     /// Takes over the faults that were active at the end of `history`, as if they had been started manually.
@@ -340,14 +345,14 @@ impl Nemesis {
         history: &[Operation],
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
-        self.manual.adopt(history, cx)
+        self.manual_faults.adopt(history, cx)
     }
 
-    /// Stops every fault and cancels all further ones.
+    /// Stops every fault and cancels all schedules.
     pub fn heal(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
-        let mut records = self.manual.end_all(cx);
+        let mut records = self.manual_faults.end_all(cx);
         for schedule in &mut self.schedules {
-            (schedule.active, schedule.next_at) = (false, None);
+            (schedule.is_active, schedule.next_at) = (false, None);
             records.push(schedule.fault.stop(cx));
         }
         records

@@ -10,22 +10,23 @@ use crate::edn::Value;
 use crate::net::{EndpointId, FaultId};
 use crate::seed::ChaCha8Rng;
 
-/// For each node, the nodes from which it receives nothing.
+/// Maps each receiver to the senders whose messages are blocked.
 pub(super) type Blocked = BTreeMap<usize, BTreeSet<usize>>;
 
 /// The shape of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PartitionKind {
-    /// One node against the rest.
+    /// Isolates one node from the rest.
     One,
-    /// A third of the nodes, rounded down, against the rest. With three or fewer nodes, no node is cut off.
+    /// Isolates the largest group that is smaller than a third of the nodes. With three or fewer nodes, no node is cut
+    /// off.
     MinorityThird,
-    /// One half, rounded down, against the other.
+    /// Splits the cluster into halves. If the number of nodes is odd, one side is a majority.
     Majority,
-    /// Every node receives messages from a majority, a different one for each node.
+    /// Each node can hear a majority of the nodes, but different nodes hear different majorities.
     MajoritiesRing,
-    /// One node receives nothing from another, but can send to it.
+    /// Cuts the link between two nodes in one direction only.
     OneWay,
 }
 
@@ -48,15 +49,15 @@ impl PartitionKind {
         }
     }
 
-    fn sample(self, count: usize, rng: &mut ChaCha8Rng) -> Blocked {
-        let mut nodes: Vec<usize> = (0..count).collect();
+    fn sample(self, node_count: usize, rng: &mut ChaCha8Rng) -> Blocked {
+        let mut nodes: Vec<usize> = (0..node_count).collect();
         nodes.shuffle(rng);
         match self {
-            PartitionKind::One => split(&nodes, 1),
-            PartitionKind::MinorityThird => split(&nodes, count.saturating_sub(1) / 3),
-            PartitionKind::Majority => split(&nodes, count / 2),
-            PartitionKind::MajoritiesRing if count <= 5 => small_ring(&nodes),
-            PartitionKind::MajoritiesRing => large_ring(count, rng),
+            PartitionKind::One => split_nodes(&nodes, 1),
+            PartitionKind::MinorityThird => split_nodes(&nodes, node_count.saturating_sub(1) / 3),
+            PartitionKind::Majority => split_nodes(&nodes, node_count / 2),
+            PartitionKind::MajoritiesRing if node_count <= 5 => small_ring(&nodes),
+            PartitionKind::MajoritiesRing => large_ring(node_count, rng),
             PartitionKind::OneWay => match nodes[..] {
                 [receiver, sender, ..] => BTreeMap::from([(receiver, BTreeSet::from([sender]))]),
                 _ => BTreeMap::new(),
@@ -66,7 +67,7 @@ impl PartitionKind {
 }
 
 /// Cuts off the first `size` nodes from the others.
-pub(super) fn split(nodes: &[usize], size: usize) -> Blocked {
+pub(super) fn split_nodes(nodes: &[usize], size: usize) -> Blocked {
     let (left, right) = nodes.split_at(size.min(nodes.len()));
     let mut blocked: Blocked = nodes.iter().map(|&node| (node, BTreeSet::new())).collect();
     for &a in left {
@@ -81,13 +82,13 @@ pub(super) fn split(nodes: &[usize], size: usize) -> Blocked {
 /// Slides a majority-sized window around the ring. The node in the middle of each window receives messages only from
 /// that window.
 fn small_ring(ring: &[usize]) -> Blocked {
-    let count = ring.len();
-    let majority = count / 2 + 1;
-    let window = |start: usize| (0..majority).map(move |k| ring[(start + k) % count]);
-    (0..count)
+    let node_count = ring.len();
+    let majority = node_count / 2 + 1;
+    let window = |start: usize| (0..majority).map(move |k| ring[(start + k) % node_count]);
+    (0..node_count)
         .map(|start| {
             let reachable: BTreeSet<usize> = window(start).collect();
-            let middle_node = ring[(start + majority / 2) % count];
+            let middle_node = ring[(start + majority / 2) % node_count];
             (
                 middle_node,
                 ring.iter()
@@ -99,71 +100,75 @@ fn small_ring(ring: &[usize]) -> Blocked {
         .collect()
 }
 
-/// Links the nodes with the lowest degree until every node is linked to a majority, including itself.
-fn large_ring(count: usize, rng: &mut ChaCha8Rng) -> Blocked {
-    let majority = count / 2 + 1;
-    let mut links = Links::new(count);
+/// Repeatedly links the nodes with the lowest degree until every node is linked to a majority. A node counts as linked
+/// to itself.
+fn large_ring(node_count: usize, rng: &mut ChaCha8Rng) -> Blocked {
+    let majority = node_count / 2 + 1;
+    let mut links = LinkGraph::new(node_count);
     for degree in 1..majority {
         while let Some(node) = links.sample(degree, None, rng) {
             // A node that lacks a majority has unlinked peers. Link it to a peer with the lowest degree.
-            let other = (degree..count).find_map(|other| links.sample(other, Some(node), rng));
-            links.add(node, other.expect("the node is not linked to all others"));
+            let peer = (degree..node_count)
+                .find_map(|peer_degree| links.sample(peer_degree, Some(node), rng));
+            links.add(node, peer.expect("the node is not linked to all others"));
         }
     }
     let blocked_senders = |node: usize| {
-        let others = 0..count;
-        others.filter(|&other| !links.has(node, other)).collect()
+        let peers = 0..node_count;
+        peers.filter(|&peer| !links.is_linked(node, peer)).collect()
     };
-    (0..count)
+    (0..node_count)
         .map(|node| (node, blocked_senders(node)))
         .collect()
 }
 
-/// A graph of links that can sample a node of a given degree in expected constant time. This matters because a thousand
-/// nodes need a quarter of a million links.
-struct Links {
-    count: usize,
-    linked: Vec<bool>,
+/// A graph of the links between nodes. It can sample a node of a given degree in expected constant time. This matters
+/// because a thousand nodes need a quarter of a million links.
+struct LinkGraph {
+    node_count: usize,
+    adjacency_matrix: Vec<bool>,
     /// The nodes, grouped by degree.
-    by_degree: Vec<Vec<usize>>,
+    nodes_by_degree: Vec<Vec<usize>>,
     degree: Vec<usize>,
-    /// The position of each node in its `by_degree` list.
+    /// The position of each node in its `nodes_by_degree` list.
     position: Vec<usize>,
 }
 
 /// The number of failed attempts after which rejection sampling gives up and scans the list of nodes.
-const MAX_SAMPLES: usize = 16;
+const MAX_SAMPLE_ATTEMPTS: usize = 16;
 
-impl Links {
+impl LinkGraph {
     /// Creates a graph in which each node is linked only to itself.
-    fn new(count: usize) -> Links {
-        let mut by_degree = vec![Vec::new(); count + 1];
-        by_degree[1] = (0..count).collect();
-        let linked = (0..count * count).map(|at| at / count == at % count);
-        Links {
-            count,
-            linked: linked.collect(),
-            by_degree,
-            degree: vec![1; count],
-            position: (0..count).collect(),
+    fn new(node_count: usize) -> LinkGraph {
+        let mut nodes_by_degree = vec![Vec::new(); node_count + 1];
+        nodes_by_degree[1] = (0..node_count).collect();
+        let adjacency_matrix =
+            (0..node_count * node_count).map(|cell| cell / node_count == cell % node_count);
+        LinkGraph {
+            node_count,
+            adjacency_matrix: adjacency_matrix.collect(),
+            nodes_by_degree,
+            degree: vec![1; node_count],
+            position: (0..node_count).collect(),
         }
     }
 
-    fn has(&self, a: usize, b: usize) -> bool {
-        self.linked[a * self.count + b]
+    fn is_linked(&self, a: usize, b: usize) -> bool {
+        self.adjacency_matrix[a * self.node_count + b]
     }
 
-    /// Samples a node of this degree that is not linked to `unlinked_to`.
+    /// Samples a node of the given degree. If `unlinked_to` is given, nodes that are linked to it are excluded.
     fn sample(
         &self,
         degree: usize,
         unlinked_to: Option<usize>,
         rng: &mut ChaCha8Rng,
     ) -> Option<usize> {
-        let nodes = &self.by_degree[degree];
-        let is_eligible =
-            |node: &&usize| unlinked_to.is_none_or(|unlinked_to| !self.has(**node, unlinked_to));
-        for _ in 0..MAX_SAMPLES {
+        let nodes = &self.nodes_by_degree[degree];
+        let is_eligible = |node: &&usize| {
+            unlinked_to.is_none_or(|unlinked_to| !self.is_linked(**node, unlinked_to))
+        };
+        for _ in 0..MAX_SAMPLE_ATTEMPTS {
             if let Some(node) = Some(nodes.choose(rng)?).filter(is_eligible) {
                 return Some(*node);
             }
@@ -173,14 +178,14 @@ impl Links {
 
     fn add(&mut self, a: usize, b: usize) {
         for (node, other) in [(a, b), (b, a)] {
-            self.linked[node * self.count + other] = true;
-            let nodes = &mut self.by_degree[self.degree[node]];
+            self.adjacency_matrix[node * self.node_count + other] = true;
+            let nodes = &mut self.nodes_by_degree[self.degree[node]];
             nodes.swap_remove(self.position[node]);
-            if let Some(&moved) = nodes.get(self.position[node]) {
-                self.position[moved] = self.position[node];
+            if let Some(&moved_node) = nodes.get(self.position[node]) {
+                self.position[moved_node] = self.position[node];
             }
             self.degree[node] += 1;
-            let nodes = &mut self.by_degree[self.degree[node]];
+            let nodes = &mut self.nodes_by_degree[self.degree[node]];
             self.position[node] = nodes.len();
             nodes.push(node);
         }
@@ -194,7 +199,7 @@ pub struct Partition {
 }
 
 impl Partition {
-    /// Creates a partition whose kind is sampled from `kinds` at each start.
+    /// Creates a partition whose kind is sampled from `kinds` each time the fault starts.
     pub fn of(kinds: impl Into<Vec<PartitionKind>>) -> Partition {
         Partition {
             kinds: kinds.into(),
@@ -207,17 +212,17 @@ impl Partition {
         Partition::of(PartitionKind::UPSTREAM)
     }
 
-    /// Creates a partition of one half against the other.
+    /// Creates a partition that splits the cluster into halves.
     pub fn halves() -> Partition {
         Partition::of([PartitionKind::Majority])
     }
 
-    /// Creates a partition of one node against the rest.
+    /// Creates a partition that isolates one node.
     pub fn one() -> Partition {
         Partition::of([PartitionKind::One])
     }
 
-    /// Creates a partition in which one node receives nothing from another.
+    /// Creates a partition that cuts one link in one direction only.
     pub fn one_way() -> Partition {
         Partition::of([PartitionKind::OneWay])
     }
@@ -234,9 +239,9 @@ impl Fault for Partition {
             cx.warnings.push(text);
         }
         let blocked = kind.sample(cx.nodes.len(), cx.rng);
-        let (cut, result) = isolate(&blocked, cx);
-        if let Some(old) = self.cut.replace(cut) {
-            cx.faults.borrow_mut().remove(old);
+        let (cut, result) = cut_links(&blocked, cx);
+        if let Some(previous_cut) = self.cut.replace(cut) {
+            cx.faults.borrow_mut().remove(previous_cut);
         }
         FaultRecord {
             f: "start-partition",
@@ -249,7 +254,7 @@ impl Fault for Partition {
         if let Some(cut) = self.cut.take() {
             cx.faults.borrow_mut().remove(cut);
         }
-        healed()
+        heal_record()
     }
 
     fn name(&self) -> String {
@@ -265,7 +270,7 @@ impl Fault for Partition {
 }
 
 /// Cuts links. Returns the fault's ID and the value to record in the history.
-pub(super) fn isolate(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, Value) {
+pub(super) fn cut_links(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, Value) {
     let name = |node: &usize| Value::from(cx.nodes[*node].as_str());
     let blocked_edn = blocked
         .iter()
@@ -285,8 +290,8 @@ pub(super) fn isolate(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, Val
     )
 }
 
-/// Returns the record of a partition that has ended.
-pub(super) fn healed() -> FaultRecord {
+/// Returns the history record for the end of a partition.
+pub(super) fn heal_record() -> FaultRecord {
     FaultRecord {
         f: "stop-partition",
         request: Value::Nil,
@@ -294,10 +299,14 @@ pub(super) fn healed() -> FaultRecord {
     }
 }
 
-/// Returns a random subset of the nodes, of a random size from 1 to `size_max`.
-pub(super) fn random_subset(count: usize, size_max: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
-    let size = rng.random_range(1..=size_max.max(1)).min(count);
-    let mut nodes: Vec<usize> = (0..count).sample(rng, size);
+/// Returns a random subset of the nodes, of a random size from 1 to `max_size`.
+pub(super) fn random_subset(
+    node_count: usize,
+    max_size: usize,
+    rng: &mut ChaCha8Rng,
+) -> Vec<usize> {
+    let size = rng.random_range(1..=max_size.max(1)).min(node_count);
+    let mut nodes: Vec<usize> = (0..node_count).sample(rng, size);
     nodes.sort();
     nodes
 }
@@ -308,54 +317,57 @@ mod tests {
 
     use super::*;
 
-    fn samples(kind: PartitionKind, count: usize) -> impl Iterator<Item = Blocked> {
-        (0..50).map(move |seed| kind.sample(count, &mut ChaCha8Rng::seed_from_u64(seed)))
+    fn samples(kind: PartitionKind, node_count: usize) -> impl Iterator<Item = Blocked> {
+        (0..50).map(move |seed| kind.sample(node_count, &mut ChaCha8Rng::seed_from_u64(seed)))
     }
 
-    fn sizes(blocked: &Blocked) -> Vec<usize> {
-        let mut sizes: Vec<usize> = blocked.values().map(BTreeSet::len).collect();
-        sizes.sort_unstable();
-        sizes
+    fn blocked_counts(blocked: &Blocked) -> Vec<usize> {
+        let mut blocked_counts: Vec<usize> = blocked.values().map(BTreeSet::len).collect();
+        blocked_counts.sort_unstable();
+        blocked_counts
     }
 
     #[test]
-    fn partition_of_one_cuts_it_off_in_both_directions() {
+    fn single_node_is_isolated_in_both_directions() {
         for blocked in samples(PartitionKind::One, 5) {
-            assert_eq!(sizes(&blocked), [1, 1, 1, 1, 4]);
+            assert_eq!(blocked_counts(&blocked), [1, 1, 1, 1, 4]);
         }
     }
 
     #[test]
-    fn third_of_three_nodes_is_not_cut_off() {
+    fn minority_third_isolates_less_than_a_third() {
         for blocked in samples(PartitionKind::MinorityThird, 3) {
-            assert_eq!(sizes(&blocked), [0, 0, 0]);
+            assert_eq!(blocked_counts(&blocked), [0, 0, 0]);
         }
         for blocked in samples(PartitionKind::MinorityThird, 7) {
-            assert_eq!(sizes(&blocked), [2, 2, 2, 2, 2, 5, 5]);
+            assert_eq!(blocked_counts(&blocked), [2, 2, 2, 2, 2, 5, 5]);
         }
     }
 
     #[test]
     fn every_node_in_a_ring_hears_a_different_majority() {
-        for count in [3, 5, 6, 7, 25] {
-            for blocked in samples(PartitionKind::MajoritiesRing, count) {
+        for node_count in [3, 5, 6, 7, 25] {
+            for blocked in samples(PartitionKind::MajoritiesRing, node_count) {
                 for blocked_senders in blocked.values() {
-                    assert!(count - blocked_senders.len() > count / 2, "{blocked:?}");
+                    assert!(
+                        node_count - blocked_senders.len() > node_count / 2,
+                        "{blocked:?}"
+                    );
                 }
-                if count <= 5 {
+                if node_count <= 5 {
                     let views: BTreeSet<_> = blocked.values().collect();
-                    assert_eq!(views.len(), count, "{blocked:?}");
+                    assert_eq!(views.len(), node_count, "{blocked:?}");
                 }
             }
         }
     }
 
     #[test]
-    fn large_ring_links_no_node_to_many_more_than_a_majority() {
-        let count = 300;
-        for blocked in samples(PartitionKind::MajoritiesRing, count).take(2) {
+    fn large_ring_degrees_stay_close_to_a_majority() {
+        let node_count = 300;
+        for blocked in samples(PartitionKind::MajoritiesRing, node_count).take(2) {
             for blocked_senders in blocked.values() {
-                let reachable = count - blocked_senders.len();
+                let reachable = node_count - blocked_senders.len();
                 assert!((151..=154).contains(&reachable), "{reachable}");
             }
         }
@@ -364,7 +376,7 @@ mod tests {
     #[test]
     fn ring_of_two_nodes_cuts_nothing() {
         for blocked in samples(PartitionKind::MajoritiesRing, 2) {
-            assert_eq!(sizes(&blocked), [0, 0]);
+            assert_eq!(blocked_counts(&blocked), [0, 0]);
         }
     }
 }

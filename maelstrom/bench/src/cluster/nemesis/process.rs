@@ -5,32 +5,32 @@ use std::fmt;
 use rand::RngExt;
 
 use super::partition::random_subset;
-use super::{Action, Fault, FaultContext, FaultRecord, named_faults};
+use super::{Action, Fault, FaultContext, FaultRecord, newtype_faults};
 use crate::edn::Value;
 use crate::seed::ChaCha8Rng;
 
-/// The nodes that a fault affects at a time.
+/// Selects the nodes that a fault affects each time it starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Target {
-    /// One node.
+    /// One random node.
     One,
-    /// Between one node and the largest minority.
+    /// A random minority of the nodes, and at least one node.
     Minority,
     /// The node with this index.
     Node(usize),
 }
 
 impl Target {
-    fn sample(self, count: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
+    fn sample(self, node_count: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
         match self {
-            Target::One => random_subset(count, 1, rng),
-            Target::Minority => random_subset(count, count.saturating_sub(1) / 2, rng),
+            Target::One => random_subset(node_count, 1, rng),
+            Target::Minority => random_subset(node_count, node_count.saturating_sub(1) / 2, rng),
             Target::Node(node) => vec![node],
         }
     }
 
-    fn name(self) -> Value {
+    fn to_edn(self) -> Value {
         match self {
             Target::One => Value::keyword("one"),
             Target::Minority => Value::keyword("minority"),
@@ -49,20 +49,21 @@ impl fmt::Display for Target {
     }
 }
 
-/// A change to a node: the `:f` of its record, the node's resulting state, and the action.
+/// A node state transition: the `:f` of its history entry, the name of the resulting state, and the action to perform.
 pub(super) type Transition = (&'static str, &'static str, fn(usize) -> Action);
 
-/// The transitions that stop a node and revive it.
+/// The transitions that kill a node and restart it.
 pub(super) const KILL: [Transition; 2] = [
     ("kill", "killed", Action::Kill),
     ("start", "started", Action::Restart),
 ];
+/// The transitions that pause a node and resume it.
 pub(super) const PAUSE: [Transition; 2] = [
     ("pause", "paused", Action::Pause),
     ("resume", "resumed", Action::Resume),
 ];
 
-/// Returns the action that is recorded as `f`, if it stops or revives a node.
+/// Returns the action for the history function `f`, if `f` is `kill`, `start`, `pause` or `resume`.
 pub(crate) fn action_called(f: &str) -> Option<fn(usize) -> Action> {
     let mut transitions = [KILL, PAUSE].into_iter().flatten();
     let transition = transitions.find(|(function, ..)| *function == f);
@@ -72,11 +73,11 @@ pub(crate) fn action_called(f: &str) -> Option<fn(usize) -> Action> {
 /// Kills a node and restarts it immediately.
 pub(crate) fn crash(node: usize, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
     let name = Value::from(cx.nodes[node].as_str());
-    let records = KILL.map(|transition| record(cx, &[node], name.clone(), transition));
+    let records = KILL.map(|transition| apply_transition(cx, &[node], name.clone(), transition));
     records.into()
 }
 
-named_faults! { NodeOutage:
+newtype_faults! { NodeOutage:
     /// Kills nodes and restarts them without their in-memory state.
     Kill,
     /// Pauses nodes. They keep their memory, and continue as if no time had passed.
@@ -84,7 +85,7 @@ named_faults! { NodeOutage:
 }
 
 impl Kill {
-    /// Kills the target nodes at each start.
+    /// Kills the target nodes each time the fault starts.
     pub fn of(target: Target) -> Kill {
         Kill(NodeOutage::new(target, KILL))
     }
@@ -96,7 +97,7 @@ impl Kill {
 }
 
 impl Pause {
-    /// Pauses the target nodes at each start.
+    /// Pauses the target nodes each time the fault starts.
     pub fn of(target: Target) -> Pause {
         Pause(NodeOutage::new(target, PAUSE))
     }
@@ -107,7 +108,7 @@ impl Pause {
     }
 }
 
-/// Stops nodes and revives them later.
+/// Kills or pauses nodes, and later restarts or resumes them.
 struct NodeOutage {
     target: Target,
     transitions: [Transition; 2],
@@ -127,12 +128,12 @@ impl NodeOutage {
 impl Fault for NodeOutage {
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         self.nodes = self.target.sample(cx.nodes.len(), cx.rng);
-        record(cx, &self.nodes, self.target.name(), self.transitions[0])
+        apply_transition(cx, &self.nodes, self.target.to_edn(), self.transitions[0])
     }
 
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         let nodes = std::mem::take(&mut self.nodes);
-        record(cx, &nodes, Value::keyword("all"), self.transitions[1])
+        apply_transition(cx, &nodes, Value::keyword("all"), self.transitions[1])
     }
 
     fn name(&self) -> String {
@@ -140,8 +141,8 @@ impl Fault for NodeOutage {
     }
 }
 
-/// Queues a transition for the nodes, and records their resulting state, such as `{"n1" :killed}`.
-pub(super) fn record(
+/// Queues a transition for the nodes. Returns a record of their resulting state, such as `{"n1" :killed}`.
+pub(super) fn apply_transition(
     cx: &mut FaultContext<'_>,
     nodes: &[usize],
     request: Value,
@@ -155,13 +156,13 @@ pub(super) fn record(
 
 /// Offsets each node's wall clock by a random amount. Affects simulated nodes only.
 pub struct ClockSkew {
-    offset_max_ms: i64,
+    max_offset_ms: i64,
 }
 
 impl ClockSkew {
     /// Offsets each clock by up to this many milliseconds, in either direction.
-    pub fn up_to_ms(offset_max_ms: i64) -> ClockSkew {
-        ClockSkew { offset_max_ms }
+    pub fn up_to_ms(max_offset_ms: i64) -> ClockSkew {
+        ClockSkew { max_offset_ms }
     }
 }
 
@@ -171,14 +172,14 @@ impl Fault for ClockSkew {
         for (node, name) in cx.nodes.iter().enumerate() {
             let offset = cx
                 .rng
-                .random_range(-self.offset_max_ms..=self.offset_max_ms);
+                .random_range(-self.max_offset_ms..=self.max_offset_ms);
             cx.actions.push(Action::SetClock(node, offset));
             offsets.push((Value::from(name.as_str()), Value::from(offset)));
         }
         let result = Value::Map(offsets.into_iter().collect());
         FaultRecord {
             f: "bump-clock",
-            request: Value::from(self.offset_max_ms),
+            request: Value::from(self.max_offset_ms),
             result,
         }
     }
@@ -195,6 +196,6 @@ impl Fault for ClockSkew {
     }
 
     fn name(&self) -> String {
-        format!("clocks ±{} ms", self.offset_max_ms)
+        format!("clocks ±{} ms", self.max_offset_ms)
     }
 }

@@ -8,10 +8,11 @@ impl Net {
     /// Records a message that was sent in the earlier run.
     pub(crate) fn adopt_sent(&mut self, at: Duration, message: &Message, operation: Option<usize>) {
         self.next_id = self.next_id.max(message.id + 1);
-        let traffic = self.traffic(message);
-        self.journal.record(EventKind::Send, at, message, traffic);
+        let traffic_kind = self.traffic_kind(message);
+        self.journal
+            .record(EventKind::Send, at, message, traffic_kind);
         if let Some(log) = &mut self.journal.log {
-            log.sent(at, message, operation);
+            log.write_send(at, message, operation);
         }
     }
 
@@ -25,9 +26,9 @@ impl Net {
     ) {
         match message.filter(|_| fate == Fate::Received) {
             Some(message) => {
-                let traffic = self.traffic(message);
+                let traffic_kind = self.traffic_kind(message);
                 self.journal
-                    .record(EventKind::Receive, at, message, traffic);
+                    .record(EventKind::Receive, at, message, traffic_kind);
             }
             None => self.journal.log_fate(at, id, fate),
         }

@@ -1,4 +1,5 @@
-//! The limit on queued messages, which are waiting for their latency, an idle client, or a node that is down.
+//! Limits the memory used by queued messages. A message is queued until its latency has elapsed, or while its receiver
+//! is an idle client or a node that is down.
 
 use anyhow::{Result, bail};
 
@@ -8,7 +9,7 @@ use crate::limits::BACKLOG_BYTES;
 /// The memory that a queued message uses in addition to its body: its envelope, and spare capacity in its queue.
 const OVERHEAD_BYTES: usize = 128;
 
-/// The number of sent bytes between two measurements of the backlog. A measurement visits every queued message, so the
+/// The number of bytes sent between two measurements of the backlog. A measurement visits every queued message, so the
 /// interval is large: an eighth of the limit.
 const MEASUREMENT_INTERVAL_BYTES: usize = BACKLOG_BYTES.get() as usize / 8;
 
@@ -27,8 +28,8 @@ impl Net {
         let inbox_bytes: usize = inboxes
             .map(|envelope| queued_bytes(&envelope.message.body))
             .sum();
-        let in_flight = self.in_flight.as_ref().map_or(0, InFlight::bytes);
-        if BACKLOG_BYTES.is_exceeded_by(inbox_bytes + in_flight) {
+        let in_flight_bytes = self.in_flight.as_ref().map_or(0, InFlight::bytes);
+        if BACKLOG_BYTES.is_exceeded_by(inbox_bytes + in_flight_bytes) {
             bail!(
                 "More than the limit of {BACKLOG_BYTES} of messages is waiting in the network: does a node \
                  send messages in a loop?"
@@ -47,10 +48,10 @@ mod tests {
     use crate::seed::Seed;
 
     #[test]
-    fn flood_that_waits_in_the_network_is_an_error() {
+    fn backlog_above_the_limit_is_an_error() {
         let latency = Latency::constant(Duration::from_secs(1));
-        let new = || Net::new(latency, Seed(1), Recording::First(0));
-        for mut net in [new(), new().reordering(InFlight::default())] {
+        let new_net = || Net::new(latency, Seed(1), Recording::First(0));
+        for mut net in [new_net(), new_net().reordering(InFlight::default())] {
             let [a, b] = ["n0", "n1"].map(|name| net.register(name, Role::Node));
             let body: Body = "x".repeat(1 << 20).into();
             let failed_at = (1..400).find(|_| {

@@ -1,11 +1,13 @@
-//! Tracks which client operations can have influenced an endpoint, using Lamport's happened-before relation.
+//! Tracks which client operations may have influenced an endpoint, using Lamport's happened-before relation.
 
 use std::rc::Rc;
 
-/// The maximum length of a [`CausalPast`]. Larger clusters share entries among nodes, which bounds the cost per message.
+/// The maximum length of a [`CausalPast`]. In larger clusters, several nodes share an entry, which bounds the cost per
+/// message.
 const MAX_ENTRIES: usize = 64;
 
-/// A vector clock. Each node's entry is the history index up to which that node's client requests may be known.
+/// A vector clock with one entry per node. The entry is an exclusive upper bound on history indices: the clock's owner
+/// may know of any request to that node with a lower index.
 ///
 /// The clock ignores the content of messages, so it overapproximates. If it does not [include](CausalPast::includes) an
 /// operation, no chain of delivered messages leads from that operation to the clock's owner.
@@ -15,15 +17,15 @@ pub(crate) struct CausalPast(Option<Rc<[usize]>>);
 /// The request of a client operation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Request {
-    /// The node to which it was sent.
+    /// The node to which the request was sent.
     pub node: usize,
     /// The index of the invocation in the history.
     pub operation: usize,
 }
 
 impl Request {
-    /// Returns the clock entry that tracks this request. If two requests share an entry, a past that includes the later
-    /// request also includes the earlier request.
+    /// Returns the index of the clock entry that tracks this request. If two requests share an entry, a clock that
+    /// includes the later request also includes the earlier request.
     pub fn entry(self) -> usize {
         self.node % MAX_ENTRIES
     }
@@ -32,36 +34,36 @@ impl Request {
 impl CausalPast {
     /// Returns whether information about a request may have reached the clock's owner.
     pub fn includes(&self, request: Request) -> bool {
-        let end = self.ends().get(request.entry());
-        end.is_some_and(|&end| request.operation < end)
+        let bound = self.bounds().get(request.entry());
+        bound.is_some_and(|&bound| request.operation < bound)
     }
 
     /// Adds a request, and with it all earlier requests to the same node.
     pub(super) fn add(&mut self, request: Request) {
-        let mut ends = [0; MAX_ENTRIES];
-        ends[request.entry()] = request.operation + 1;
-        self.extend(&ends[..=request.entry()]);
+        let mut bounds = [0; MAX_ENTRIES];
+        bounds[request.entry()] = request.operation + 1;
+        self.merge_bounds(&bounds[..=request.entry()]);
     }
 
-    /// Adds everything that another past includes.
+    /// Merges another clock into this clock.
     pub(super) fn merge(&mut self, other: &CausalPast) {
-        self.extend(other.ends());
+        self.merge_bounds(other.bounds());
     }
 
-    fn extend(&mut self, other: &[usize]) {
-        let own = self.ends();
+    fn merge_bounds(&mut self, other: &[usize]) {
+        let own = self.bounds();
         // Most messages add nothing. Returning early lets the messages in flight keep sharing one allocation.
         if own.len() >= other.len() && own.iter().zip(other).all(|(own, other)| own >= other) {
             return;
         }
-        let end = |ends: &[usize], entry: usize| ends.get(entry).copied().unwrap_or(0);
+        let bound_at = |bounds: &[usize], entry: usize| bounds.get(entry).copied().unwrap_or(0);
         let merged = (0..own.len().max(other.len()))
-            .map(|entry| end(own, entry).max(end(other, entry)))
+            .map(|entry| bound_at(own, entry).max(bound_at(other, entry)))
             .collect();
         self.0 = Some(merged);
     }
 
-    fn ends(&self) -> &[usize] {
+    fn bounds(&self) -> &[usize] {
         self.0.as_deref().unwrap_or_default()
     }
 }
@@ -75,7 +77,7 @@ mod tests {
     use crate::seed::Seed;
 
     #[test]
-    fn request_is_known_after_a_chain_of_deliveries_even_if_a_sender_is_forged() {
+    fn causal_past_propagates_even_with_a_forged_sender() {
         let now = Duration::ZERO;
         let mut net = Net::new(Latency::constant(now), Seed(1), Recording::First(0));
         let nodes: Vec<EndpointId> = (0..MAX_ENTRIES + 3)
@@ -94,7 +96,7 @@ mod tests {
         assert!(!net.past(contacted_node).includes(request(8)));
         assert!(
             !net.past(nodes[0]).includes(request(7)),
-            "it was sent too early"
+            "the message to n0 was sent before the request arrived"
         );
 
         net.note_author(contacted_node, nodes[1]);

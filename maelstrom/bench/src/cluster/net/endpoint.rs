@@ -12,7 +12,7 @@ use super::message::Message;
 pub enum Role {
     /// A node under test.
     Node,
-    /// One of the services.
+    /// A service, such as `lin-kv`.
     Service,
     /// A client.
     Client,
@@ -22,12 +22,12 @@ pub enum Role {
 pub(super) struct Endpoint {
     pub(super) name: Rc<str>,
     pub(super) role: Role,
-    /// Whether the name starts with `c`, which is how Maelstrom recognizes a client, regardless of its role.
+    /// Whether the name starts with `c`. Maelstrom treats any such endpoint as a client, regardless of `role`.
     pub(super) counts_as_client: bool,
     pub(super) inbox: BinaryHeap<Envelope>,
     pub(super) pump: Pump,
     /// The operations that may have influenced this endpoint. A kill does not reset it, because a node may have a disk.
-    pub(super) past: CausalPast,
+    pub(super) causal_past: CausalPast,
 }
 
 /// The state of an endpoint's receive loop.
@@ -40,7 +40,7 @@ pub(super) enum Pump {
     Stopped,
     /// Drops incoming messages. This is the state of a node that is down.
     Down,
-    /// Unregistered.
+    /// The endpoint has been unregistered.
     Gone,
 }
 

@@ -12,13 +12,13 @@ use std::time::Duration;
 use rand::RngExt;
 
 use super::Intervention;
-use super::dropped::Dropped;
+use super::dropped::DroppedMessages;
 use super::message::{EndpointId, Message};
 use crate::decisions::Kept;
 use crate::seed::ChaCha8Rng;
 
 /// The maximum delay of a duplicate after the original message, in milliseconds.
-const MAX_COPY_DELAY_MS: u64 = 50;
+const MAX_DUPLICATE_DELAY_MS: u64 = 50;
 
 /// Identifies an active fault, so that it can be removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,14 +35,14 @@ pub enum LinkFault {
     Loss(f64),
     /// Each message arrives a second time with this probability, up to 50 ms later.
     Duplication(f64),
-    /// Each message is held back with this probability, so that later ones overtake it.
+    /// Each message is held back with this probability, so that later messages overtake it.
     Delay {
         /// The probability that a message is delayed.
         probability: f64,
         /// The longest time that a message is held back.
         max: Duration,
     },
-    /// Latencies are this many times longer.
+    /// Latencies are multiplied by this factor.
     LatencyFactor(u32),
 }
 
@@ -57,7 +57,7 @@ pub struct FaultCounts {
     pub lost: u64,
     /// Messages delivered twice.
     pub duplicated: u64,
-    /// Messages held back, or slowed down.
+    /// Messages delayed, either at random or by a latency factor.
     pub delayed: u64,
 }
 
@@ -65,13 +65,14 @@ pub struct FaultCounts {
 #[derive(Debug, Default)]
 pub struct Faults {
     cuts: BTreeMap<FaultId, Blocked>,
-    links: BTreeMap<FaultId, LinkFault>,
+    link_faults: BTreeMap<FaultId, LinkFault>,
     next_id: u64,
     counts: FaultCounts,
-    kept: Kept,
+    /// The messages that faults may affect. All other messages are spared.
+    eligible_messages: Kept,
     affected_count: u64,
     intervention: Option<Intervention>,
-    pub(super) dropped: Dropped,
+    pub(super) dropped: DroppedMessages,
     /// The lowest ID of a message that a partition may drop while it is in flight.
     pub(super) first_droppable_id: u64,
     /// The time at which the history began, on the network's clock.
@@ -79,30 +80,30 @@ pub struct Faults {
 }
 
 impl Faults {
-    /// Blocks the messages from each receiver's listed senders until the fault is removed.
+    /// Adds a partition that cuts the links in `blocked` until the fault is removed.
     pub fn cut(&mut self, blocked: Blocked) -> FaultId {
-        let id = self.next_id();
+        let id = self.allocate_id();
         self.cuts.insert(id, blocked);
         id
     }
 
     /// Adds a fault that affects all links between nodes until it is removed.
     pub fn add(&mut self, fault: LinkFault) -> FaultId {
-        let id = self.next_id();
-        self.links.insert(id, fault);
+        let id = self.allocate_id();
+        self.link_faults.insert(id, fault);
         id
     }
 
     /// Removes a fault. Does nothing if the fault is not active.
     pub fn remove(&mut self, id: FaultId) {
         self.cuts.remove(&id);
-        self.links.remove(&id);
+        self.link_faults.remove(&id);
     }
 
     /// Removes every fault.
     pub fn remove_all(&mut self) {
         self.cuts.clear();
-        self.links.clear();
+        self.link_faults.clear();
     }
 
     /// Returns how many messages were affected so far.
@@ -113,17 +114,17 @@ impl Faults {
     /// Restricts faults to the messages in `kept`, and spares all others. Messages are numbered in the order in which
     /// faults affect them.
     pub fn keep(&mut self, kept: Kept) {
-        self.kept = kept;
+        self.eligible_messages = kept;
     }
 
-    /// Applies an intervention, which turns the run into an experiment.
+    /// Applies an intervention, which disables some faults in order to test the suspected cause of an anomaly.
     #[doc(hidden)]
     pub fn intervene(&mut self, intervention: Intervention) {
         self.intervention = Some(intervention);
     }
 
     /// Returns the messages that were dropped while the network [intercepted](super::Net::intercept) them.
-    pub(crate) fn dropped(&mut self) -> &mut Dropped {
+    pub(crate) fn dropped(&mut self) -> &mut DroppedMessages {
         &mut self.dropped
     }
 
@@ -132,19 +133,19 @@ impl Faults {
         self.first_droppable_id = id;
     }
 
-    /// Converts a time in the history to the network's clock.
+    /// Converts a history timestamp to a time on the network's clock.
     pub(crate) fn network_time(&self, at: Duration) -> Duration {
         self.origin + at
     }
 
-    /// Returns whether an experiment suspends all faults at this time of the network's clock.
+    /// Returns whether the intervention suspends all faults at `now`, a time on the network's clock.
     pub(crate) fn are_suspended(&self, now: Duration) -> bool {
         let at = now.saturating_sub(self.origin);
         matches!(self.intervention, Some(Intervention::SuspendFaults(from, to)) if (from..=to).contains(&at))
     }
 
-    /// Returns whether an experiment protects a message from faults.
-    fn protects(&self, now: Duration, message: &Message) -> bool {
+    /// Returns whether the intervention exempts a message from faults.
+    fn is_exempt(&self, now: Duration, message: &Message) -> bool {
         self.intervention == Some(Intervention::Deliver(message.id)) || self.are_suspended(now)
     }
 
@@ -153,14 +154,14 @@ impl Faults {
         self.affected_count
     }
 
-    /// Counts a message that a fault affects, and returns whether it is spared.
-    fn spares_next(&mut self) -> bool {
+    /// Increments `affected_count`, and returns whether the current message is spared from the fault.
+    fn should_spare_next(&mut self) -> bool {
         let index = self.affected_count;
         self.affected_count += 1;
-        !self.kept.contains(index)
+        !self.eligible_messages.contains(index)
     }
 
-    fn next_id(&mut self) -> FaultId {
+    fn allocate_id(&mut self) -> FaultId {
         self.next_id += 1;
         FaultId(self.next_id)
     }
@@ -173,7 +174,7 @@ impl Faults {
                 .get(&receiver)
                 .is_some_and(|senders| senders.contains(&sender))
         });
-        let is_dropped = is_blocked && !self.spares_next() && !self.protects(now, message);
+        let is_dropped = is_blocked && !self.should_spare_next() && !self.is_exempt(now, message);
         self.counts.dropped += u64::from(is_dropped);
         is_dropped
     }
@@ -188,7 +189,7 @@ impl Faults {
 
     /// Returns whether any link fault is active.
     pub(super) fn has_link_faults(&self) -> bool {
-        !self.links.is_empty()
+        !self.link_faults.is_empty()
     }
 
     /// Samples the delay of each copy of a message. The result is empty if the message is lost.
@@ -199,9 +200,9 @@ impl Faults {
         latency: Duration,
         rng: &mut ChaCha8Rng,
     ) -> Vec<Duration> {
-        // Sample the delays even for a protected message, so that the faults of later messages stay the same.
+        // Sample the delays even for an exempt message, so that the faults of later messages stay the same.
         let delays = self.sample_delays(latency, rng);
-        if self.protects(now, message) {
+        if self.is_exempt(now, message) {
             vec![latency]
         } else {
             delays
@@ -210,11 +211,11 @@ impl Faults {
 
     fn sample_delays(&mut self, latency: Duration, rng: &mut ChaCha8Rng) -> Vec<Duration> {
         let mut delays = vec![latency];
-        let faults: Vec<LinkFault> = self.links.values().copied().collect();
+        let faults: Vec<LinkFault> = self.link_faults.values().copied().collect();
         for fault in faults {
             match fault {
                 LinkFault::Loss(probability) => {
-                    if rng.random_bool(probability) && !self.spares_next() {
+                    if rng.random_bool(probability) && !self.should_spare_next() {
                         self.counts.lost += 1;
                         return Vec::new();
                     }
@@ -222,8 +223,8 @@ impl Faults {
                 LinkFault::Duplication(probability) => {
                     if rng.random_bool(probability) {
                         let copy_delay =
-                            Duration::from_millis(rng.random_range(0..MAX_COPY_DELAY_MS));
-                        if self.spares_next() {
+                            Duration::from_millis(rng.random_range(0..MAX_DUPLICATE_DELAY_MS));
+                        if self.should_spare_next() {
                             continue;
                         }
                         self.counts.duplicated += 1;
@@ -233,7 +234,7 @@ impl Faults {
                 LinkFault::Delay { probability, max } => {
                     if rng.random_bool(probability) {
                         let extra_delay = max.mul_f64(rng.random());
-                        if self.spares_next() {
+                        if self.should_spare_next() {
                             continue;
                         }
                         self.counts.delayed += 1;
@@ -250,7 +251,7 @@ impl Faults {
     }
 }
 
-/// A guard that removes a cut when dropped.
+/// A guard for a set of cut links. Dropping the guard restores the links.
 #[must_use = "the cut ends when this is dropped"]
 pub struct Cut {
     id: FaultId,

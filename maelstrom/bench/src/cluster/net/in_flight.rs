@@ -2,8 +2,8 @@
 //!
 //! Maelstrom's network delivers one message at a time to each endpoint, so a message can wait behind a later message,
 //! and many delivery orders never occur. Here each message between servers has its own arrival time. The holder of a
-//! run's [`InFlight`] can also list the messages in flight, and deliver, hold or drop each by its number. Live clusters
-//! and the exhaustive search rely on this.
+//! run's [`InFlight`] can also list the messages in flight, and deliver, hold or drop each message by its sequence
+//! number. Live clusters and the exhaustive search rely on this.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,24 +37,24 @@ pub struct InFlight(Rc<RefCell<Messages>>);
 #[derive(Debug, Default)]
 struct Messages {
     by_number: BTreeMap<u64, PendingMessage>,
-    /// The times and numbers of the messages that are not held.
+    /// The due time and sequence number of each message, except for held messages.
     due: BTreeSet<(Duration, u64)>,
     /// The messages that were dropped manually and are not yet in the journal.
     dropped: Vec<Message>,
-    holds_new: bool,
+    holds_new_messages: bool,
     next_number: u64,
 }
 
 #[derive(Debug)]
 struct PendingMessage {
     message: Message,
-    /// When the message arrives; `None` while it is held.
+    /// The arrival time, or `None` while the message is held.
     due: Option<Duration>,
 }
 
 impl InFlight {
-    /// Returns the messages in flight, in send order. A message's number never changes, and a duplicate has its own
-    /// number.
+    /// Returns the messages in flight with their sequence numbers, in send order. A message's number never changes, and
+    /// a duplicate has its own number.
     pub fn list(&self) -> Vec<(u64, Message)> {
         self.list_from(0)
     }
@@ -73,7 +73,7 @@ impl InFlight {
             .collect()
     }
 
-    /// Returns the memory that the messages use, in bytes.
+    /// Returns the memory usage of the messages, in bytes.
     pub(super) fn bytes(&self) -> usize {
         let messages = self.0.borrow();
         let pending = messages.by_number.values();
@@ -118,33 +118,33 @@ impl InFlight {
     }
 
     /// Sets whether messages that are sent from now on are held back.
-    pub fn hold_new(&self, holds_new: bool) {
-        self.0.borrow_mut().holds_new = holds_new;
+    pub fn hold_new(&self, holds_new_messages: bool) {
+        self.0.borrow_mut().holds_new_messages = holds_new_messages;
     }
 
     /// Discards all messages at the start of a run.
     pub(super) fn clear(&self) {
-        let holds_new = self.0.borrow().holds_new;
+        let holds_new_messages = self.0.borrow().holds_new_messages;
         self.0.replace(Messages {
-            holds_new,
+            holds_new_messages,
             ..Messages::default()
         });
     }
 
     pub(super) fn insert(&self, due: Duration, message: Message) {
         let mut messages = self.0.borrow_mut();
-        let due = (!messages.holds_new).then_some(due);
+        let due = (!messages.holds_new_messages).then_some(due);
         messages.insert(due, message);
     }
 
-    /// Returns when the next message arrives.
+    /// Returns the arrival time of the next message.
     pub(super) fn next_due(&self) -> Option<Duration> {
         let messages = self.0.borrow();
         let next = messages.due.first().map(|(due, _)| *due);
         next.or((!messages.dropped.is_empty()).then_some(Duration::ZERO))
     }
 
-    /// Takes the first message that is due by `now`, with its due time.
+    /// Removes the first message that is due by `now`, and returns it with its due time.
     pub(super) fn take_due(&self, now: Duration) -> Option<(Duration, Message)> {
         let mut messages = self.0.borrow_mut();
         let &(due, number) = messages.due.first()?;
@@ -154,7 +154,7 @@ impl InFlight {
         messages.remove(number).map(|message| (due, message))
     }
 
-    /// Takes the messages that were dropped manually.
+    /// Removes and returns the messages that were dropped manually.
     pub(super) fn take_dropped(&self) -> Vec<Message> {
         std::mem::take(&mut self.0.borrow_mut().dropped)
     }

@@ -1,4 +1,4 @@
-//! The journal of sent and received messages. Messages are always counted, but are stored only on request.
+//! The journal of sent and received messages. Messages are always counted, but storing them is optional.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use super::message::{EndpointId, Message};
 use super::message_log::{Fate, MessageLog};
 use crate::edn::Value;
 
-/// The group in which a message is counted.
+/// The category of a message in the statistics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Traffic {
@@ -38,7 +38,7 @@ pub struct Event {
     pub message: Message,
 }
 
-/// How much of the traffic is kept.
+/// Selects which events the journal stores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recording {
     /// Only the first N events.
@@ -47,7 +47,7 @@ pub enum Recording {
     All,
 }
 
-/// The counts of one group of messages.
+/// The message counts for one category of traffic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counts {
@@ -58,7 +58,7 @@ pub struct Counts {
 }
 
 impl Counts {
-    fn count(&mut self, kind: EventKind) {
+    fn increment(&mut self, kind: EventKind) {
         match kind {
             EventKind::Send => self.sent += 1,
             EventKind::Receive => self.received += 1,
@@ -127,17 +127,17 @@ impl Journal {
         traffic: Traffic,
     ) {
         match traffic {
-            Traffic::Client => self.clients.count(kind),
-            Traffic::Server => self.servers.count(kind),
+            Traffic::Client => self.clients.increment(kind),
+            Traffic::Server => self.servers.increment(kind),
         }
         if kind == EventKind::Receive {
             self.log_fate(time, message.id, Fate::Received);
         }
-        let keep = match self.recording {
+        let should_store = match self.recording {
             Recording::First(count) => self.events.len() < count,
             Recording::All => true,
         };
-        if keep {
+        if should_store {
             self.events.push(Event {
                 kind,
                 time,
@@ -149,7 +149,7 @@ impl Journal {
     /// Writes a message's fate to the log, if there is a log.
     pub(super) fn log_fate(&mut self, at: Duration, id: u64, fate: Fate) {
         if let Some(log) = &mut self.log {
-            log.ended(at, id, fate);
+            log.write_fate(at, id, fate);
         }
     }
 
@@ -165,7 +165,7 @@ impl Journal {
         log.close().err()
     }
 
-    /// Returns the events that were kept, in order.
+    /// Returns the stored events, in order.
     pub fn events(&self) -> &[Event] {
         &self.events
     }
@@ -175,7 +175,7 @@ impl Journal {
         &self.names[endpoint.index()]
     }
 
-    /// Returns the time at which the history began, on the clock of the events.
+    /// Returns the start of the history, as a time since the network started.
     pub fn origin(&self) -> Duration {
         self.origin
     }
@@ -188,7 +188,7 @@ impl Journal {
         }
     }
 
-    /// Returns the results under `:net`, for a run of this many operations.
+    /// Returns the `:net` section of the results. `operations` is the number of operations in the run.
     pub fn to_edn(&self, operations: usize) -> Value {
         Value::map([
             ("all", self.all().to_edn(self.all().per_op(operations))),

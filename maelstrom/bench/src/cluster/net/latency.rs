@@ -13,7 +13,7 @@ use crate::seed::ChaCha8Rng;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Distribution {
-    /// Every latency is the mean.
+    /// Every latency equals the mean.
     #[default]
     Constant,
     /// Latencies are whole milliseconds in [0, 2 · mean).
@@ -35,7 +35,7 @@ impl FromStr for Distribution {
     }
 }
 
-/// The latency of messages between servers.
+/// The latency model for messages between servers: a mean and a distribution.
 #[derive(Clone, Copy, Debug)]
 pub struct Latency {
     mean_ms: u64,
@@ -43,7 +43,7 @@ pub struct Latency {
 }
 
 impl Latency {
-    /// Creates latencies with a mean in milliseconds and a distribution.
+    /// Creates a latency model from a mean in milliseconds and a distribution.
     ///
     /// # Errors
     ///
@@ -68,17 +68,17 @@ impl Latency {
         }
     }
 
-    /// Creates latencies that are uniform in [0, 2 · mean), or constant if the mean is 0.
+    /// Creates a latency that is uniformly distributed in [0, 2 · mean), or constant if the mean is 0.
     pub fn uniform(mean: Duration) -> Latency {
-        Latency::random(mean, Distribution::Uniform)
+        Latency::with_distribution(mean, Distribution::Uniform)
     }
 
-    /// Creates exponential latencies, or constant ones if the mean is 0.
+    /// Creates an exponentially distributed latency, or a constant latency if the mean is 0.
     pub fn exponential(mean: Duration) -> Latency {
-        Latency::random(mean, Distribution::Exponential)
+        Latency::with_distribution(mean, Distribution::Exponential)
     }
 
-    fn random(mean: Duration, distribution: Distribution) -> Latency {
+    fn with_distribution(mean: Duration, distribution: Distribution) -> Latency {
         let mean_ms = mean.as_millis() as u64;
         Latency::new(mean_ms, distribution).unwrap_or(Latency::constant(mean))
     }

@@ -21,7 +21,7 @@ impl EndpointId {
         EndpointId(u32::try_from(node).expect("the number of nodes fits into 32 bits"))
     }
 
-    /// Returns the position among all endpoints.
+    /// Returns the ID as an index into the list of endpoints.
     pub fn index(self) -> usize {
         self.0 as usize
     }
@@ -30,8 +30,8 @@ impl EndpointId {
 /// A message's body: the text of a JSON object, which is forwarded unchanged.
 pub type Body = Rc<str>;
 
-/// Returns the text of a body with its `type` first, and `in_reply_to` and `msg_id` last: some
-/// parsers need the tag first, and people read it first.
+/// Serializes a body with `type` first, and `in_reply_to` and `msg_id` last. Some parsers require the type tag to come
+/// first, and this order is also easier to read.
 pub fn body_text(body: &Json) -> Body {
     let Some(fields) = body.as_object() else {
         return json_text(body).into();
@@ -42,15 +42,15 @@ pub fn body_text(body: &Json) -> Body {
         "msg_id" => 3,
         _ => 1,
     };
-    let mut ordered: Vec<(&String, &Json)> = fields.iter().collect();
-    ordered.sort_by_key(|(name, _)| rank(name));
+    let mut sorted_fields: Vec<(&String, &Json)> = fields.iter().collect();
+    sorted_fields.sort_by_key(|(name, _)| rank(name));
     let mut text = String::new();
-    write_fields(ordered, &mut text);
+    write_fields(sorted_fields, &mut text);
     text.into()
 }
 
-/// Returns whether a body refers to a request in its top-level `in_reply_to`. The values `null` and 0 do not count,
-/// because Serde and Go write them for an unset field.
+/// Returns whether a body has a top-level `in_reply_to` field. The values `null` and 0 do not count, because Serde and
+/// Go write them for an unset field.
 pub(crate) fn is_reply(body: &str) -> bool {
     #[derive(Deserialize)]
     struct Fields {
@@ -75,8 +75,8 @@ pub struct Message {
     pub dest: EndpointId,
     /// The content.
     pub body: Body,
-    /// The client operations that can have influenced the sender.
-    pub(super) past: CausalPast,
+    /// The client operations that may have influenced the sender.
+    pub(super) causal_past: CausalPast,
 }
 
 impl Message {
@@ -87,12 +87,12 @@ impl Message {
             src,
             dest,
             body,
-            past: CausalPast::default(),
+            causal_past: CausalPast::default(),
         }
     }
 }
 
-/// The message on a line that a node wrote.
+/// A message parsed from one line of a node's stdout.
 #[derive(Debug)]
 pub struct ParsedLine<'a> {
     /// The sender's name, as given in the message.
@@ -114,37 +114,39 @@ pub struct ParsedLine<'a> {
 )]
 struct Envelope<'a> {
     /// Nodes may set an ID, but the network assigns its own.
-    #[serde(borrow, default, deserialize_with = "present")]
+    #[serde(borrow, default, deserialize_with = "deserialize_present")]
     id: Option<&'a RawValue>,
     #[serde(borrow)]
     src: Cow<'a, str>,
     #[serde(borrow)]
     dest: Cow<'a, str>,
-    #[serde(borrow, default, deserialize_with = "present")]
+    #[serde(borrow, default, deserialize_with = "deserialize_present")]
     body: Option<&'a RawValue>,
 }
 
-/// Deserializes a field that is present. By default, Serde would treat a `null` field as missing.
-fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<&'de RawValue>, D::Error> {
+/// Deserializes any value, including `null`, as `Some`. By default, Serde would treat a `null` field as missing.
+fn deserialize_present<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<&'de RawValue>, D::Error> {
     Deserialize::deserialize(deserializer).map(Some)
 }
 
-/// Parses a line that a node wrote. As in Maelstrom, only the first message on a line counts.
+/// Parses a line that a node wrote. As in Maelstrom, anything after the first message on the line is ignored.
 ///
 /// # Errors
 ///
 /// Returns an error that explains what is wrong with the line and what was expected.
 pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
-    let without_mark = line.strip_prefix('\u{feff}');
-    let text = without_mark.unwrap_or(line).trim_start();
+    let without_bom = line.strip_prefix('\u{feff}');
+    let text = without_bom.unwrap_or(line).trim_start();
     if !text.starts_with('{') {
-        return Err(not_an_object(text));
+        return Err(non_object_error(text));
     }
     let mut values = serde_json::Deserializer::from_str(text).into_iter::<Envelope<'_>>();
     let envelope = match values.next() {
         Some(Ok(envelope)) => envelope,
         Some(Err(error)) if is_json(text) => return Err(error.to_string()),
-        Some(Err(error)) => return Err(not_json(text, &error.to_string())),
+        Some(Err(error)) => return Err(invalid_json_error(text, &error.to_string())),
         None => unreachable!("the text begins with a bracket"),
     };
     let rest = text[values.byte_offset()..].trim();
@@ -153,7 +155,7 @@ pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
         return Err(format!("\"id\" must be an integer, not {id}"));
     }
     let body = match envelope.body.map_or("{}", RawValue::get) {
-        // Maelstrom also turns both of these into an empty map.
+        // Like Maelstrom, treat `null` and `[]` as an empty map.
         "null" | "[]" => "{}",
         body => body,
     };
@@ -165,26 +167,26 @@ pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
         dest: envelope.dest,
         body,
         rest,
-        has_byte_order_mark: without_mark.is_some(),
+        has_byte_order_mark: without_bom.is_some(),
     })
 }
 
 /// Escapes the control characters in a line's strings, as JSON requires. Returns `None` if there are none. Maelstrom
 /// accepts them unescaped, and shell scripts and C programs often write a raw tab.
 pub fn with_escapes(line: &str) -> Option<String> {
-    let (mut text, mut in_string, mut escaped) = (String::new(), false, false);
-    let mut found = false;
+    let (mut text, mut in_string, mut is_escaped) = (String::new(), false, false);
+    let mut has_control_chars = false;
     for c in line.chars() {
         if in_string && c.is_ascii_control() && c != '\u{7f}' {
             text += &format!("\\u{:04x}", u32::from(c));
-            found = true;
+            has_control_chars = true;
             continue;
         }
-        in_string ^= c == '"' && !escaped;
-        escaped = in_string && c == '\\' && !escaped;
+        in_string ^= c == '"' && !is_escaped;
+        is_escaped = in_string && c == '\\' && !is_escaped;
         text.push(c);
     }
-    found.then_some(text)
+    has_control_chars.then_some(text)
 }
 
 fn is_json(text: &str) -> bool {
@@ -196,8 +198,8 @@ fn is_integer(text: &str) -> bool {
     digits.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Explains a line that is not JSON.
-fn not_json(line: &str, error: &str) -> String {
+/// Returns the error message for a line that is not JSON.
+fn invalid_json_error(line: &str, error: &str) -> String {
     let advice = if line.matches("\"src\"").count() > 1 {
         "two messages run together: end each with a line break, and let only one thread write at a \
          time"
@@ -211,11 +213,11 @@ fn not_json(line: &str, error: &str) -> String {
     format!("not JSON ({error}); {advice}")
 }
 
-/// Explains a line that does not start with `{`.
-fn not_an_object(line: &str) -> String {
+/// Returns the error message for a line that does not start with `{`.
+fn non_object_error(line: &str) -> String {
     match serde_json::from_str::<IgnoredAny>(line) {
         Ok(_) => "a message must be an object".to_owned(),
-        Err(error) => not_json(line, &error.to_string()),
+        Err(error) => invalid_json_error(line, &error.to_string()),
     }
 }
 
@@ -226,7 +228,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn message_has_a_source_a_destination_and_perhaps_a_body_and_an_id() {
+    fn body_and_id_are_optional() {
         let line = r#"{"src":"n0","dest":"n\u0031","body":{"type":"x"},"id":7}"#;
         let message = parse_line(line).unwrap();
         assert_eq!((&*message.src, &*message.dest), ("n0", "n1"));
@@ -242,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_body_that_names_a_request_is_a_reply() {
+    fn reply_requires_top_level_in_reply_to() {
         assert!(is_reply(r#"{"type":"x_ok", "in_reply_to" : 7}"#));
         for body in [
             r#"{"type":"x"}"#,
@@ -256,18 +258,18 @@ mod tests {
     }
 
     #[test]
-    fn first_message_of_a_line_counts() {
+    fn trailing_text_and_byte_order_mark_are_ignored() {
         let message = r#"{"src":"n0","dest":"n1","body":{"type":"x"}}"#;
         for rest in [message, "// done", "}"] {
             let line = format!("{message} {rest}");
             assert_eq!(parse_line(&line).unwrap().rest, rest);
         }
-        let marked = format!("\u{feff}{message}");
-        assert!(parse_line(&marked).unwrap().has_byte_order_mark);
+        let line_with_bom = format!("\u{feff}{message}");
+        assert!(parse_line(&line_with_bom).unwrap().has_byte_order_mark);
     }
 
     #[test]
-    fn malformed_line_is_refused_with_the_reason() {
+    fn malformed_line_is_rejected_with_a_reason() {
         for (line, reason) in [
             ("hello", "logs belong on stderr"),
             ("12:30 started", "logs belong on stderr"),

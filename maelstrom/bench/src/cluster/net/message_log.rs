@@ -11,11 +11,12 @@
 //!
 //! Each event starts with its time and the message's ID. A send event continues with the sender, the receiver, the
 //! operation that caused the message (or `null`) and the body. A receive event has no further fields. Any other event
-//! continues with the message's fate. Times are in microseconds since the network started, and `origin` is the time at
-//! which the history began. If a run is killed, its log lacks only the last fraction of a second.
+//! continues with the message's [`Fate`]. Times are in microseconds since the network started, and `origin` is the time
+//! at which the history began. If a run is killed, its log lacks only the last fraction of a second.
 //!
-//! The log ends with the message that reaches [`RECORDED_MESSAGES`](crate::limits::RECORDED_MESSAGES) or
-//! [`RECORDED_MESSAGE_BYTES`](crate::limits::RECORDED_MESSAGE_BYTES). Only the fates of recorded messages follow.
+//! The log stops recording new messages when it reaches [`RECORDED_MESSAGES`](crate::limits::RECORDED_MESSAGES) or
+//! [`RECORDED_MESSAGE_BYTES`](crate::limits::RECORDED_MESSAGE_BYTES). After that, it records only the fates of earlier
+//! messages.
 //!
 //! Lines are arrays because a saturated run writes about 50 MB per second, and field names would make up almost half of
 //! the log. `eddy messages --json` prints objects.
@@ -32,7 +33,7 @@ use serde_json::Value as Json;
 use super::message::Message;
 use crate::limits::Quota;
 
-/// The interval at which the log is flushed.
+/// The time between flushes of the log.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The buffer size at which the log is flushed.
@@ -75,7 +76,7 @@ impl Fate {
     }
 }
 
-/// Writes the messages of a run.
+/// A buffered writer for the message log of a run.
 pub struct MessageLog {
     out: Box<dyn io::Write>,
     buffer: Vec<u8>,
@@ -113,7 +114,7 @@ impl MessageLog {
         }
     }
 
-    /// Flushes every line immediately, for readers that follow the run live.
+    /// Flushes every line immediately, so that the log can be tailed during the run.
     pub fn at_once(mut self) -> MessageLog {
         self.flush_interval = Duration::ZERO;
         self
@@ -139,69 +140,69 @@ impl MessageLog {
     }
 
     /// Writes the time at which the history began.
-    pub(super) fn origin(&mut self, origin: Duration) {
-        self.text("{\"origin\":");
-        self.micros(origin);
-        self.text("}\n");
+    pub(super) fn write_origin(&mut self, origin: Duration) {
+        self.push_str("{\"origin\":");
+        self.push_micros(origin);
+        self.push_str("}\n");
         self.flush(origin);
     }
 
     /// Writes a send event. `operation` is the history index of the operation that sent the message, if any.
-    pub(super) fn sent(&mut self, at: Duration, message: &Message, operation: Option<usize>) {
+    pub(super) fn write_send(&mut self, at: Duration, message: &Message, operation: Option<usize>) {
         if !self.quota.admit(message.body.len()) {
             self.first_omitted.get_or_insert(message.id);
             return;
         }
-        self.begin(at, message.id);
-        for end in [message.src, message.dest] {
-            self.text(",");
-            let name = &self.names[end.index()];
+        self.begin_event(at, message.id);
+        for endpoint in [message.src, message.dest] {
+            self.push_str(",");
+            let name = &self.names[endpoint.index()];
             self.buffer.extend_from_slice(name.as_bytes());
         }
-        self.text(",");
+        self.push_str(",");
         match operation {
-            Some(operation) => self.number(operation as u64),
-            None => self.text("null"),
+            Some(operation) => self.push_number(operation as u64),
+            None => self.push_str("null"),
         }
-        self.text(",");
-        self.text(&message.body);
-        self.text("]\n");
+        self.push_str(",");
+        self.push_str(&message.body);
+        self.push_str("]\n");
         self.flush_if_due(at);
     }
 
     /// Writes a message's fate.
-    pub(super) fn ended(&mut self, at: Duration, id: u64, fate: Fate) {
+    pub(super) fn write_fate(&mut self, at: Duration, id: u64, fate: Fate) {
         if self.first_omitted.is_some_and(|first| id >= first) {
             return;
         }
-        self.begin(at, id);
+        self.begin_event(at, id);
         if fate != Fate::Received {
-            self.text(",\"");
-            self.text(fate.name());
-            self.text("\"");
+            self.push_str(",\"");
+            self.push_str(fate.name());
+            self.push_str("\"");
         }
-        self.text("]\n");
+        self.push_str("]\n");
         self.flush_if_due(at);
     }
 
-    fn begin(&mut self, at: Duration, id: u64) {
-        self.text("[");
-        self.micros(at);
-        self.text(",");
-        self.number(id);
+    fn begin_event(&mut self, at: Duration, id: u64) {
+        self.push_str("[");
+        self.push_micros(at);
+        self.push_str(",");
+        self.push_number(id);
     }
 
-    fn text(&mut self, text: &str) {
+    fn push_str(&mut self, text: &str) {
         self.buffer.extend_from_slice(text.as_bytes());
     }
 
-    fn micros(&mut self, time: Duration) {
-        self.number(u64::try_from(time.as_micros()).unwrap_or(u64::MAX));
+    fn push_micros(&mut self, time: Duration) {
+        self.push_number(u64::try_from(time.as_micros()).unwrap_or(u64::MAX));
     }
 
     /// Writes a number. Using `write!` would raise the cost of logging from 0.2 µs to 0.3 µs per message.
-    fn number(&mut self, number: u64) {
-        self.text(itoa::Buffer::new().format(number));
+    fn push_number(&mut self, number: u64) {
+        self.push_str(itoa::Buffer::new().format(number));
     }
 
     fn flush_if_due(&mut self, now: Duration) {
@@ -214,8 +215,8 @@ impl MessageLog {
     pub(super) fn flush(&mut self, now: Duration) {
         self.flushed_at = now;
         if self.failure.is_none() {
-            let written = self.out.write_all(&self.buffer);
-            self.failure = written.and_then(|()| self.out.flush()).err();
+            let result = self.out.write_all(&self.buffer);
+            self.failure = result.and_then(|()| self.out.flush()).err();
         }
         self.buffer.clear();
     }

@@ -4,13 +4,13 @@
 //! that has arrived, and `Net::next_wake` returns the time of the next arrival. The caller owns the clock, so the same
 //! network serves real processes and simulated nodes.
 //!
-//! As in Maelstrom, each endpoint receives through a single **pump**. The pump takes the message with the earliest
-//! deadline, checks whether a partition drops it, sleeps until it is due, and delivers it. While the pump sleeps,
-//! nothing else reaches the endpoint, not even a client's request, although client links have no latency. This behavior
-//! is reproduced because it affects the metrics.
+//! As in Maelstrom, each endpoint receives through a single receive loop, called its **pump**. The pump takes the
+//! message with the earliest deadline, checks whether a partition drops it, sleeps until it is due, and delivers it.
+//! While the pump sleeps, nothing else reaches the endpoint, not even a client's request, although client links have no
+//! latency. This behavior is reproduced because it affects the metrics.
 //!
 //! Where the metrics do not matter, [`Net::reordering`] delivers the messages between servers independently, so that
-//! every order can occur. See [`InFlight`].
+//! every delivery order is possible. See [`InFlight`].
 
 mod adopted;
 mod backlog;
@@ -65,29 +65,29 @@ pub enum SendError {
     clippy::disallowed_types,
     reason = "never iterated, and faster than a BTreeMap with thousands of nodes"
 )]
-type ByName = std::collections::HashMap<Rc<str>, EndpointId>;
+type EndpointsByName = std::collections::HashMap<Rc<str>, EndpointId>;
 
 /// The network of one run.
 pub struct Net {
     endpoints: Vec<Endpoint>,
-    by_name: ByName,
+    by_name: EndpointsByName,
     latency: Latency,
-    least_latency: Duration,
+    min_latency: Duration,
     /// The time that is added to the latency of each message between two nodes.
-    lag: Duration,
+    extra_latency: Duration,
     latency_rng: ChaCha8Rng,
     fault_rng: ChaCha8Rng,
     faults: Rc<RefCell<Faults>>,
     journal: Journal,
     next_id: u64,
     next_sequence: u64,
-    wakes: BinaryHeap<Reverse<(Duration, EndpointId)>>,
-    arrived: VecDeque<(EndpointId, Message)>,
+    wakeups: BinaryHeap<Reverse<(Duration, EndpointId)>>,
+    ready_messages: VecDeque<(EndpointId, Message)>,
     /// The messages in flight between servers, if they are delivered independently.
     in_flight: Option<InFlight>,
     /// Whether an adversary is active; see [`Net::intercept`].
-    intercepts: bool,
-    /// The bytes that were sent since the backlog was last measured.
+    is_intercepting: bool,
+    /// The number of bytes sent since the backlog was last measured.
     unmeasured_bytes: usize,
 }
 
@@ -96,26 +96,26 @@ impl Net {
     pub fn new(latency: Latency, seed: Seed, recording: Recording) -> Net {
         Net {
             endpoints: Vec::new(),
-            by_name: ByName::default(),
+            by_name: EndpointsByName::default(),
             latency,
-            least_latency: Duration::ZERO,
-            lag: Duration::ZERO,
+            min_latency: Duration::ZERO,
+            extra_latency: Duration::ZERO,
             latency_rng: seed.stream("latency"),
             fault_rng: seed.stream("network faults"),
             faults: Rc::default(),
             journal: Journal::new(recording),
             next_id: 0,
             next_sequence: 0,
-            wakes: BinaryHeap::new(),
-            arrived: VecDeque::new(),
+            wakeups: BinaryHeap::new(),
+            ready_messages: VecDeque::new(),
             in_flight: None,
-            intercepts: false,
+            is_intercepting: false,
             unmeasured_bytes: 0,
         }
     }
 
-    /// Delivers the messages between servers independently, so that none waits behind another. The messages are kept in
-    /// `in_flight`, through which they can be listed and controlled. `in_flight` is cleared first.
+    /// Delivers the messages between servers independently, so that no message waits behind another. The caller can
+    /// list and control these messages through `in_flight`. `in_flight` is cleared first.
     pub fn reordering(self, in_flight: InFlight) -> Net {
         in_flight.clear();
         Net {
@@ -143,7 +143,7 @@ impl Net {
             counts_as_client,
             inbox: BinaryHeap::new(),
             pump,
-            past: CausalPast::default(),
+            causal_past: CausalPast::default(),
         });
         id
     }
@@ -155,7 +155,7 @@ impl Net {
         endpoint.inbox = BinaryHeap::new();
     }
 
-    /// Returns the endpoint called `name`.
+    /// Looks up an endpoint by name.
     ///
     /// # Errors
     ///
@@ -178,9 +178,9 @@ impl Net {
         self.endpoints[id.index()].role
     }
 
-    /// Returns the client operations that can have influenced an endpoint.
+    /// Returns the client operations that may have influenced an endpoint.
     pub(crate) fn past(&self, id: EndpointId) -> &CausalPast {
-        &self.endpoints[id.index()].past
+        &self.endpoints[id.index()].causal_past
     }
 
     /// Records that `author` wrote the next message from `src`. A node that forwards a request may keep the original
@@ -188,7 +188,7 @@ impl Net {
     pub(crate) fn note_author(&mut self, author: EndpointId, src: EndpointId) {
         if author != src {
             let past = self.past(author).clone();
-            self.endpoints[src.index()].past.merge(&past);
+            self.endpoints[src.index()].causal_past.merge(&past);
         }
     }
 
@@ -197,7 +197,7 @@ impl Net {
         self.faults.clone()
     }
 
-    /// Replaces the faults with a handle that the caller shares.
+    /// Replaces the network's fault state with a shared handle from the caller.
     pub(crate) fn share_faults(&mut self, faults: Rc<RefCell<Faults>>) {
         self.faults = faults;
     }
@@ -223,7 +223,7 @@ impl Net {
         &self.journal
     }
 
-    /// Writes all messages to a log from now on. Must precede the registration of endpoints.
+    /// Writes all messages to a log from now on. Must be called before any endpoint is registered.
     pub fn keep_messages(&mut self, log: MessageLog) {
         assert!(
             self.endpoints.is_empty(),
@@ -236,7 +236,7 @@ impl Net {
     pub fn begin_history(&mut self, origin: Duration) {
         self.faults.borrow_mut().origin = origin;
         if let Some(log) = &mut self.journal.log {
-            log.origin(origin);
+            log.write_origin(origin);
         }
     }
 
@@ -252,37 +252,38 @@ impl Net {
     ) -> u64 {
         self.unmeasured_bytes += backlog::queued_bytes(&body);
         let id = self.next_id;
-        let past = &mut self.endpoints[src.index()].past;
+        let past = &mut self.endpoints[src.index()].causal_past;
         if let Some(operation) = operation {
             let node = dest.index();
             past.add(Request { node, operation });
         }
         let message = Message {
-            past: past.clone(),
+            causal_past: past.clone(),
             ..Message::new(id, src, dest, body)
         };
         self.next_id += 1;
-        let traffic = self.traffic(&message);
-        self.journal.record(EventKind::Send, now, &message, traffic);
+        let traffic_kind = self.traffic_kind(&message);
+        self.journal
+            .record(EventKind::Send, now, &message, traffic_kind);
         if let Some(log) = &mut self.journal.log {
-            log.sent(now, &message, operation);
+            log.write_send(now, &message, operation);
         }
-        let latency = match traffic {
+        let latency = match traffic_kind {
             Traffic::Client => Duration::ZERO,
             Traffic::Server => self
                 .latency
                 .draw(&mut self.latency_rng)
-                .max(self.least_latency)
-                .max(self.time_to_intercept()),
+                .max(self.min_latency)
+                .max(self.intercept_delay()),
         };
-        let between_nodes =
+        let is_between_nodes =
             src != dest && self.role(src) == Role::Node && self.role(dest) == Role::Node;
-        let latency = if between_nodes {
-            latency + self.lag
+        let latency = if is_between_nodes {
+            latency + self.extra_latency
         } else {
             latency
         };
-        if !between_nodes || !self.faults.borrow().has_link_faults() {
+        if !is_between_nodes || !self.faults.borrow().has_link_faults() {
             self.enqueue(now, now + latency, message);
             return id;
         }
@@ -301,8 +302,8 @@ impl Net {
     }
 
     /// Sets a lower bound on the latency of messages between servers.
-    pub(crate) fn set_least_latency(&mut self, least_latency: Duration) {
-        self.least_latency = least_latency;
+    pub(crate) fn set_least_latency(&mut self, min_latency: Duration) {
+        self.min_latency = min_latency;
     }
 
     /// Sets the latency of later messages between servers.
@@ -312,7 +313,7 @@ impl Net {
 
     /// Adds `lag` to the latency of later messages between two nodes. Services are not affected.
     pub(crate) fn set_lag(&mut self, lag: Duration) {
-        self.lag = lag;
+        self.extra_latency = lag;
     }
 
     /// Sets whether an endpoint receives messages. While it does not, its messages are queued.
@@ -322,7 +323,7 @@ impl Net {
             (Pump::Ready, false) => *pump = Pump::Stopped,
             (Pump::Stopped, true) => {
                 *pump = Pump::Ready;
-                self.pull(now, id);
+                self.run_pump(now, id);
             }
             _ => {}
         }
@@ -337,7 +338,7 @@ impl Net {
     }
 
     /// Marks a node as up again. As on a real network, messages that are still in flight reach its new process. The
-    /// pump starts with the next message sent to the node, so its `init` arrives first.
+    /// pump resumes only when the next message is sent to the node, so the `init` message arrives first.
     pub fn bring_up(&mut self, now: Duration, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
         let (pending, lost): (Vec<Envelope>, Vec<Envelope>) = std::mem::take(&mut endpoint.inbox)
@@ -354,41 +355,44 @@ impl Net {
     /// Returns the time of the next arrival, assuming that nothing else is sent.
     pub fn next_wake(&self) -> Option<Duration> {
         // Messages that have already arrived are due immediately.
-        if !self.arrived.is_empty() {
+        if !self.ready_messages.is_empty() {
             return Some(Duration::ZERO);
         }
-        let next_wake = self.wakes.peek().map(|Reverse((at, _))| *at);
+        let next_wake = self.wakeups.peek().map(|Reverse((at, _))| *at);
         let next_due = self.in_flight.as_ref().and_then(InFlight::next_due);
-        let next_late = self.faults.borrow().dropped.next_due();
-        [next_wake, next_due, next_late].into_iter().flatten().min()
+        let next_late_delivery = self.faults.borrow().dropped.next_due();
+        [next_wake, next_due, next_late_delivery]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Returns the next message that has arrived by `now`, with its receiver.
     pub fn next_delivery(&mut self, now: Duration) -> Option<(EndpointId, Message)> {
-        if self.arrived.is_empty() {
+        if self.ready_messages.is_empty() {
             self.deliver_next_due(now);
         }
-        while self.arrived.is_empty() {
-            let Reverse((at, id)) = *self.wakes.peek()?;
+        while self.ready_messages.is_empty() {
+            let Reverse((at, id)) = *self.wakeups.peek()?;
             if at > now {
                 return None;
             }
-            self.wakes.pop();
+            self.wakeups.pop();
             let pump = &mut self.endpoints[id.index()].pump;
             match pump {
-                // Skip a stale wake-up, whose node has been killed since it was scheduled.
+                // A wakeup is stale, and is skipped, if the node was killed after the wakeup was scheduled.
                 Pump::Sleeping(until, _) if *until == at => {}
                 _ => continue,
             }
             if let Pump::Sleeping(_, envelope) = std::mem::replace(pump, Pump::Ready) {
-                self.arrive(at, id, envelope.message);
+                self.record_arrival(at, id, envelope.message);
             }
-            self.pull(at.max(now), id);
+            self.run_pump(at.max(now), id);
         }
-        self.arrived.pop_front()
+        self.ready_messages.pop_front()
     }
 
-    /// Moves the next independently delivered message that is due to `arrived`.
+    /// In reordering mode, appends the next due message between servers to `ready_messages`.
     fn deliver_next_due(&mut self, now: Duration) {
         let Some(in_flight) = self.in_flight.clone() else {
             return;
@@ -396,7 +400,7 @@ impl Net {
         for message in in_flight.take_dropped() {
             self.journal.log_fate(now, message.id, Fate::Lost);
         }
-        while self.arrived.is_empty()
+        while self.ready_messages.is_empty()
             && let Some((at, message)) = self.take_due(&in_flight, now)
         {
             let dest = message.dest;
@@ -405,13 +409,13 @@ impl Net {
                     self.journal.log_fate(now, message.id, Fate::ReceiverDown);
                 }
                 // A manually delivered message has a due time of zero.
-                _ => self.arrive(if at.is_zero() { now } else { at }, dest, message),
+                _ => self.record_arrival(if at.is_zero() { now } else { at }, dest, message),
             }
         }
     }
 
-    /// Returns how a message is counted. Client traffic has no latency.
-    fn traffic(&self, message: &Message) -> Traffic {
+    /// Classifies a message as client or server traffic. Client traffic has no latency.
+    fn traffic_kind(&self, message: &Message) -> Traffic {
         let is_client = |id: EndpointId| self.endpoints[id.index()].counts_as_client;
         if is_client(message.src) || is_client(message.dest) {
             Traffic::Client
@@ -423,10 +427,11 @@ impl Net {
     fn enqueue(&mut self, now: Duration, deadline: Duration, message: Message) {
         let dest = message.dest;
         if let Some(in_flight) = &self.in_flight
-            && self.traffic(&message) == Traffic::Server
+            && self.traffic_kind(&message) == Traffic::Server
         {
-            // A partition drops messages when they are sent. Under an adversary, it drops them on arrival instead.
-            if !self.intercepts && self.faults.borrow_mut().is_partitioned(now, &message) {
+            // A partition drops messages when they are sent. While an adversary is active, they are dropped on arrival
+            // instead.
+            if !self.is_intercepting && self.faults.borrow_mut().is_partitioned(now, &message) {
                 self.journal.log_fate(now, message.id, Fate::Partitioned);
             } else {
                 in_flight.insert(deadline, message);
@@ -440,11 +445,11 @@ impl Net {
             sequence,
             message,
         });
-        self.pull(now, dest);
+        self.run_pump(now, dest);
     }
 
-    /// Lets a ready pump take messages until it has to wait for one, or until the inbox is empty.
-    fn pull(&mut self, now: Duration, id: EndpointId) {
+    /// Runs an endpoint's pump, if it is ready, until the inbox is empty or the next message is not yet due.
+    fn run_pump(&mut self, now: Duration, id: EndpointId) {
         loop {
             let endpoint = &mut self.endpoints[id.index()];
             if !matches!(endpoint.pump, Pump::Ready) {
@@ -464,22 +469,24 @@ impl Net {
                 continue;
             }
             // The wait is rounded down to whole milliseconds, so a message may arrive slightly early.
-            let wait = envelope.deadline.saturating_sub(now).as_millis() as u64;
-            if wait == 0 {
-                self.arrive(now, id, envelope.message);
+            let wait_ms = envelope.deadline.saturating_sub(now).as_millis() as u64;
+            if wait_ms == 0 {
+                self.record_arrival(now, id, envelope.message);
             } else {
-                let until = now + Duration::from_millis(wait);
-                self.wakes.push(Reverse((until, id)));
+                let until = now + Duration::from_millis(wait_ms);
+                self.wakeups.push(Reverse((until, id)));
                 endpoint.pump = Pump::Sleeping(until, envelope);
             }
         }
     }
 
-    fn arrive(&mut self, now: Duration, id: EndpointId, message: Message) {
-        let traffic = self.traffic(&message);
+    fn record_arrival(&mut self, now: Duration, id: EndpointId, message: Message) {
+        let traffic_kind = self.traffic_kind(&message);
         self.journal
-            .record(EventKind::Receive, now, &message, traffic);
-        self.endpoints[id.index()].past.merge(&message.past);
-        self.arrived.push_back((id, message));
+            .record(EventKind::Receive, now, &message, traffic_kind);
+        self.endpoints[id.index()]
+            .causal_past
+            .merge(&message.causal_past);
+        self.ready_messages.push_back((id, message));
     }
 }

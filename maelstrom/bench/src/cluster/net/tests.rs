@@ -52,7 +52,7 @@ fn server_messages_have_latency_and_client_messages_do_not() {
 }
 
 #[test]
-fn client_request_waits_behind_the_message_that_the_pump_sleeps_on() {
+fn client_request_waits_behind_a_delayed_server_message() {
     let (mut net, [n0, n1, _, client]) = net();
     net.send(ms(0), n0, n1, "peer".into());
     net.send(ms(10), client, n1, "client".into());
@@ -61,7 +61,7 @@ fn client_request_waits_behind_the_message_that_the_pump_sleeps_on() {
 }
 
 #[test]
-fn pump_takes_the_earliest_deadline_first() {
+fn earliest_deadline_is_delivered_first() {
     let (mut net, [n0, n1, _, client]) = net();
     net.send(ms(0), n0, n1, "first".into());
     net.send(ms(50), n0, n1, "second".into());
@@ -75,12 +75,12 @@ fn sleep_is_rounded_down_to_whole_milliseconds() {
     let (mut net, [n0, n1, ..]) = net();
     net.send(us(0), n0, n1, "first".into());
     net.send(us(300), n0, n1, "second".into());
-    // The second message is taken at 100.0 ms, and its remaining 0.3 ms rounds down to zero.
+    // The second message is dequeued at 100.0 ms, and its remaining 0.3 ms rounds down to zero.
     assert_eq!(arrivals(&mut net, ms(100)), ["first", "second"]);
 }
 
 #[test]
-fn partition_is_decided_when_the_pump_takes_the_message() {
+fn partition_is_checked_when_a_message_is_dequeued() {
     let (mut net, [n0, n1, ..]) = net();
     let blocked = BTreeMap::from([(n1, BTreeSet::from([n0]))]);
     net.send(ms(0), n0, n1, "taken before".into());
@@ -134,7 +134,7 @@ fn client_receives_only_while_it_waits() {
 }
 
 #[test]
-fn message_to_a_node_that_is_down_is_lost_and_not_received() {
+fn message_is_lost_if_its_receiver_is_down() {
     let (mut net, [n0, n1, _, client]) = net();
     net.send(ms(0), n0, n1, "due while down".into());
     net.send(ms(60), n0, n1, "due after the restart".into());
@@ -150,7 +150,7 @@ fn message_to_a_node_that_is_down_is_lost_and_not_received() {
 }
 
 #[test]
-fn node_that_goes_down_twice_receives_a_message_once() {
+fn message_is_delivered_once_across_two_restarts() {
     let (mut net, [n0, n1, _, client]) = net();
     net.send(ms(0), n0, n1, "message".into());
     for time in [20, 40] {
@@ -170,10 +170,10 @@ fn removing_a_fault_keeps_others_of_its_kind_active() {
     let zero_loss = faults.borrow_mut().add(LinkFault::Loss(0.0));
     faults.borrow_mut().remove(zero_loss);
     net.send(ms(0), n0, n1, "lost".into());
-    let slow = faults.borrow_mut().add(LinkFault::LatencyFactor(3));
+    let latency_fault = faults.borrow_mut().add(LinkFault::LatencyFactor(3));
     faults.borrow_mut().remove(total_loss);
     net.send(ms(0), n0, n1, "slow".into());
-    faults.borrow_mut().remove(slow);
+    faults.borrow_mut().remove(latency_fault);
     net.send(ms(0), n0, n1, "as usual".into());
     assert_eq!(arrivals(&mut net, ms(299)), [""; 0]);
     assert_eq!(arrivals(&mut net, ms(300)), ["slow", "as usual"]);
@@ -192,7 +192,7 @@ fn cut_ends_when_its_guard_is_dropped() {
 }
 
 #[test]
-fn loss_and_duplication_have_their_probabilities() {
+fn loss_and_duplication_rates_match_their_probabilities() {
     let (mut net, [n0, n1, service, _]) = net();
     let faults = net.faults();
     faults.borrow_mut().add(LinkFault::Loss(0.5));
@@ -201,20 +201,20 @@ fn loss_and_duplication_have_their_probabilities() {
         net.send(ms(0), n0, n1, "x".into());
         net.send(ms(0), n0, service, "y".into());
     }
-    let arrived = arrivals(&mut net, ms(1000));
+    let bodies = arrivals(&mut net, ms(1000));
     let counts = faults.borrow().counts();
     assert!((400..600).contains(&counts.lost), "{counts:?}");
     assert!((80..180).contains(&counts.duplicated), "{counts:?}");
-    let copies = arrived.iter().filter(|body| *body == "x").count() as u64;
+    let copies = bodies.iter().filter(|body| *body == "x").count() as u64;
     assert_eq!(copies, 1000 - counts.lost + counts.duplicated);
     assert_eq!(
-        arrived.iter().filter(|body| *body == "y").count(),
+        bodies.iter().filter(|body| *body == "y").count(),
         1000,
         "services are not affected"
     );
 }
 
-/// Returns the network of [`net`] with reordering enabled.
+/// Returns the same network as [`net`], with reordering enabled.
 fn reordering_net() -> (Net, [EndpointId; 4], InFlight) {
     let (net, ids) = net();
     let in_flight = InFlight::default();
@@ -236,7 +236,7 @@ fn reordered_message_does_not_wait_behind_a_later_one() {
 }
 
 #[test]
-fn message_in_flight_is_delivered_held_or_dropped_by_its_number() {
+fn in_flight_messages_can_be_delivered_held_or_dropped() {
     let (mut net, [n0, n1, ..], in_flight) = reordering_net();
     for body in ["a", "b", "c"] {
         net.send(ms(0), n0, n1, body.into());
@@ -254,7 +254,7 @@ fn message_in_flight_is_delivered_held_or_dropped_by_its_number() {
 }
 
 #[test]
-fn reordered_message_survives_an_outage_that_ends_before_it_arrives() {
+fn reordered_message_survives_a_receiver_restart() {
     let (mut net, [n0, n1, ..], _) = reordering_net();
     net.send(ms(0), n0, n1, "early".into());
     net.send(ms(50), n0, n1, "late".into());

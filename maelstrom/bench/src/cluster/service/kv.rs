@@ -1,4 +1,4 @@
-//! The request handling that all key-value services share, and `lin-kv`, the simplest service.
+//! Request handling for all key-value services. This module also implements the simplest service, `lin-kv`.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,13 @@ use super::Service;
 use crate::edn::Value;
 use crate::seed::ChaCha8Rng;
 
-/// A key as its JSON text. Any value can be a key, and `1`, `1.0` and `"1"` are three keys.
+/// A key as its JSON text. Any value can be a key, and `1`, `1.0` and `"1"` are three different keys.
 pub(super) type Key = String;
 
-/// A request to a key-value store. A field that is missing is `null`.
+/// A request to a key-value store. Missing fields default to `null`.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Request {
-    /// The key to read or assign.
+    /// The key to read or write.
     pub key: Key,
     action: Action,
 }
@@ -28,14 +28,13 @@ enum Action {
     Cas {
         from: Json,
         to: Json,
-        create: bool,
+        create_if_not_exists: bool,
         /// Whether the text of error 22 prints `from` as EDN, with strings in quotes.
-        is_quoted: bool,
+        quotes_strings: bool,
     },
 }
 
-/// The response to a request, and the value that it writes to the key, if any. The written value may equal the old
-/// value.
+/// The response to a request, and the value that the request writes, if any. The written value may equal the old value.
 pub(super) type Effect = (Json, Option<Json>);
 
 impl Request {
@@ -50,11 +49,11 @@ impl Request {
             Some("cas") => Action::Cas {
                 from: field("from"),
                 to: field("to"),
-                create: !matches!(
+                create_if_not_exists: !matches!(
                     field("create_if_not_exists"),
                     Json::Null | Json::Bool(false)
                 ),
-                is_quoted: true,
+                quotes_strings: true,
             },
             _ => return None,
         };
@@ -68,10 +67,12 @@ impl Request {
     /// strings.
     pub fn for_lww_kv(mut self) -> Request {
         if let Action::Cas {
-            create, is_quoted, ..
+            create_if_not_exists,
+            quotes_strings,
+            ..
         } = &mut self.action
         {
-            (*create, *is_quoted) = (false, false);
+            (*create_if_not_exists, *quotes_strings) = (false, false);
         }
         self
     }
@@ -84,19 +85,29 @@ impl Request {
             (Action::Cas { from, to, .. }, Some(value)) if value == from => cas_success(to),
             (
                 Action::Cas {
-                    from, is_quoted, ..
+                    from,
+                    quotes_strings,
+                    ..
                 },
                 Some(value),
             ) => {
-                // This is Maelstrom's text, which some programs parse.
+                // Keep Maelstrom's exact wording, because some programs parse it.
                 let value = Value::from_json(value);
-                let from = match is_quoted {
-                    true => Value::from_json(from).to_string(),
-                    false => clojure_text(from),
+                let from = if *quotes_strings {
+                    Value::from_json(from).to_string()
+                } else {
+                    clojure_text(from)
                 };
                 error_response(22, &format!("current value {value} is not {from}"))
             }
-            (Action::Cas { to, create, .. }, None) if *create => cas_success(to),
+            (
+                Action::Cas {
+                    to,
+                    create_if_not_exists,
+                    ..
+                },
+                None,
+            ) if *create_if_not_exists => cas_success(to),
             (Action::Read | Action::Cas { .. }, None) => error_response(20, "key does not exist"),
         }
     }
@@ -111,7 +122,7 @@ fn error_response(code: u32, text: &str) -> Effect {
     (error, None)
 }
 
-/// Returns a value as Clojure's `str` shows it: strings without quotes, and everything else as EDN.
+/// Formats a value like Clojure's `str`: strings without quotes, and everything else as EDN.
 fn clojure_text(value: &Json) -> String {
     match value {
         Json::Null => String::new(),
@@ -120,7 +131,7 @@ fn clojure_text(value: &Json) -> String {
     }
 }
 
-/// `lin-kv`: a single copy of the data that handles one request at a time.
+/// `lin-kv`: a single replica that handles one request at a time.
 #[derive(Clone, Debug, Default)]
 pub struct LinKv {
     values: BTreeMap<Key, Json>,

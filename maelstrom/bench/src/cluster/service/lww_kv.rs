@@ -1,4 +1,4 @@
-//! `lww-kv`: a store of two replicas, where the last write wins.
+//! `lww-kv`: a last-write-wins store with two replicas.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -15,13 +15,13 @@ use crate::seed::ChaCha8Rng;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Merges {
-    /// Every merge is lost, so the replicas never converge and a read may be stale at any time. This is Maelstrom's
-    /// behavior: it stores the result of a merge, and then overwrites it with the result of applying the request to the
-    /// replicas from before the merge.
+    /// Every merge is lost, so the replicas never converge and a read may be stale at any time. This matches Maelstrom,
+    /// which stores the merged state but then applies the request to the pre-merge state and stores that result
+    /// instead.
     #[default]
     Lost,
-    /// A merge is kept unless the request is performed on the merge's destination. This seems to be what Maelstrom's
-    /// code intends. Replicas converge after a few requests.
+    /// A merge is kept unless its destination replica also serves the request. This seems to be what Maelstrom's code
+    /// intends. Replicas converge after a few requests.
     Kept,
 }
 
@@ -46,9 +46,9 @@ impl fmt::Display for Merges {
     }
 }
 
-/// A store with two replicas. Every request makes three independent random choices: the source of a merge, its
-/// destination, and the replica that performs the request. The request sees the state from before the merge. [`Merges`]
-/// determines whether the merge is kept.
+/// A store with two replicas. Every request makes three independent random choices: the source replica of a merge, the
+/// destination replica, and the replica that serves the request. The request sees the state from before the merge.
+/// [`Merges`] determines whether the merge is kept.
 ///
 /// Maelstrom documents five replicas, but implements two.
 #[derive(Clone, Debug, Default)]
@@ -59,28 +59,29 @@ pub struct LwwKv {
 
 #[derive(Clone, Debug, Default)]
 struct Replica {
-    /// The timestamp of the next write, which is greater than that of every entry.
+    /// The timestamp of the next write, which is greater than every entry's timestamp.
     clock: u64,
     entries: BTreeMap<Key, Entry>,
     /// The keys that this replica has written since it was last merged into the other replica.
-    unmerged: BTreeSet<Key>,
+    unmerged_keys: BTreeSet<Key>,
 }
 
 #[derive(Clone, Debug)]
 struct Entry {
-    time: u64,
+    timestamp: u64,
     value: Json,
 }
 
 impl Service for LwwKv {
     fn handle(&mut self, _: &str, body: &Json, rng: &mut ChaCha8Rng) -> Option<Json> {
         let request = Request::parse(body)?.for_lww_kv();
-        let mut sample = || rng.random_range(0..self.replicas.len());
-        let (source, destination, serving_replica) = (sample(), sample(), sample());
+        let mut pick_replica = || rng.random_range(0..self.replicas.len());
+        let (source, destination, serving_replica) =
+            (pick_replica(), pick_replica(), pick_replica());
         if self.merges == Merges::Kept && serving_replica != destination {
             self.merge(source, destination);
         }
-        Some(self.replicas[serving_replica].perform(request))
+        Some(self.replicas[serving_replica].apply_request(request))
     }
 }
 
@@ -100,11 +101,11 @@ impl LwwKv {
             return;
         };
         destination.clock = destination.clock.max(source.clock);
-        for key in std::mem::take(&mut source.unmerged) {
+        for key in std::mem::take(&mut source.unmerged_keys) {
             let entry = &source.entries[&key];
             let existing = destination.entries.get(&key);
-            if existing.is_none_or(|existing| existing.time <= entry.time) {
-                destination.unmerged.remove(&key);
+            if existing.is_none_or(|existing| existing.timestamp <= entry.timestamp) {
+                destination.unmerged_keys.remove(&key);
                 destination.entries.insert(key, entry.clone());
             }
         }
@@ -112,14 +113,14 @@ impl LwwKv {
 }
 
 impl Replica {
-    fn perform(&mut self, request: Request) -> Json {
+    fn apply_request(&mut self, request: Request) -> Json {
         let current = self.entries.get(&request.key).map(|entry| &entry.value);
         let (response, written_value) = request.apply(current);
         if let Some(value) = written_value {
-            let time = self.clock;
+            let timestamp = self.clock;
             self.clock += 1;
-            self.unmerged.insert(request.key.clone());
-            self.entries.insert(request.key, Entry { time, value });
+            self.unmerged_keys.insert(request.key.clone());
+            self.entries.insert(request.key, Entry { timestamp, value });
         }
         response
     }

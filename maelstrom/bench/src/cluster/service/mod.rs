@@ -1,12 +1,12 @@
 //! Maelstrom's services: the stores and the timestamp oracle that nodes may use.
 //!
-//! Each service is a state machine: one request in, one response out. The network adds queues,
-//! latency and `in_reply_to`, so the same services serve real processes and simulated nodes.
-//! Randomness comes from the caller, so that a run can be replayed.
+//! Each service is a state machine: one request in, one response out. The network adds queues, latency and
+//! `in_reply_to`, so the same services serve real processes and simulated nodes. The caller supplies the random number
+//! generator, so that a run can be replayed.
 //!
 //! | id | guarantee |
 //! |---|---|
-//! | `lin-kv` | linearizable: a single copy |
+//! | `lin-kv` | linearizable: a single replica |
 //! | `seq-kv` | sequentially consistent: reads may be stale |
 //! | `lww-kv` | last write wins: two replicas |
 //! | `lin-tso` | strictly increasing timestamps |
@@ -37,10 +37,10 @@ pub trait Service {
 /// The names under which nodes reach the services.
 pub const NAMES: [&str; 4] = ["lin-kv", "lin-tso", "lww-kv", "seq-kv"];
 
-/// The options of the services of a run.
+/// The service configuration for a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ServiceOptions {
-    /// Whether the replicas of `lww-kv` keep merges.
+    /// Whether merges between the replicas of `lww-kv` take effect.
     pub lww_kv: Merges,
 }
 

@@ -26,13 +26,13 @@ impl<S: Service + Default> TestClient<S> {
     }
 
     /// Sends a request as `requester`, and returns the response.
-    fn ask(&mut self, requester: &str, body: Json) -> Json {
+    fn request(&mut self, requester: &str, body: Json) -> Json {
         let response = self.service.handle(requester, &body, &mut self.rng);
         response.unwrap_or_else(|| panic!("no response to {body}"))
     }
 
     fn read(&mut self, requester: &str, key: impl Into<Json>) -> Json {
-        let response = self.ask(requester, json!({ "type": "read", "key": key.into() }));
+        let response = self.request(requester, json!({ "type": "read", "key": key.into() }));
         match response["type"].as_str() {
             Some("read_ok") => response["value"].clone(),
             _ => response["code"].clone(),
@@ -41,7 +41,7 @@ impl<S: Service + Default> TestClient<S> {
 
     fn write(&mut self, requester: &str, key: impl Into<Json>, value: impl Into<Json>) {
         let body = json!({ "type": "write", "key": key.into(), "value": value.into() });
-        assert_eq!(self.ask(requester, body), json!({ "type": "write_ok" }));
+        assert_eq!(self.request(requester, body), json!({ "type": "write_ok" }));
     }
 
     /// Performs a compare-and-set. Returns 0 if it succeeded, and the error code otherwise.
@@ -54,7 +54,7 @@ impl<S: Service + Default> TestClient<S> {
     ) -> u64 {
         let (from, to) = (from.into(), to.into());
         let body = json!({ "type": "cas", "key": key, "from": from, "to": to });
-        code(&self.ask(requester, body))
+        error_code(&self.request(requester, body))
     }
 }
 
@@ -67,7 +67,8 @@ impl TestClient<LwwKv> {
     }
 }
 
-fn code(response: &Json) -> u64 {
+/// Returns the error code of a compare-and-set response, or 0 if it succeeded.
+fn error_code(response: &Json) -> u64 {
     match response["type"].as_str() {
         Some("cas_ok") => 0,
         Some("error") => response["code"].as_u64().expect("an error has a code"),
@@ -76,7 +77,7 @@ fn code(response: &Json) -> u64 {
 }
 
 #[test]
-fn run_has_the_four_services() {
+fn all_returns_the_four_services() {
     let names: Vec<_> = all(ServiceOptions::default())
         .into_iter()
         .map(|(name, _)| name)
@@ -99,22 +100,22 @@ fn request_of_unknown_type_gets_no_response() {
 }
 
 #[test]
-fn timestamps_count_from_zero_one_per_request() {
+fn timestamps_are_consecutive_from_zero() {
     let mut tso = TestClient::<LinTso>::new(0);
     for ts in 0..5 {
         let requester = ["n0", "n1"][ts % 2];
-        let response = tso.ask(requester, json!({ "type": "ts" }));
+        let response = tso.request(requester, json!({ "type": "ts" }));
         assert_eq!(response, json!({ "type": "ts_ok", "ts": ts }));
     }
 }
 
 #[test]
-fn missing_key_is_error_20_and_mismatch_error_22() {
+fn missing_key_and_cas_mismatch_return_error_codes() {
     let mut kv = TestClient::<LinKv>::new(0);
     assert_eq!(kv.read("n0", "k"), json!(20));
     assert_eq!(kv.cas("n0", "k", 1, 2), 20);
     kv.write("n0", "k", 41);
-    let mismatch = kv.ask(
+    let mismatch = kv.request(
         "n0",
         json!({ "type": "cas", "key": "k", "from": 52, "to": 3 }),
     );
@@ -125,19 +126,19 @@ fn missing_key_is_error_20_and_mismatch_error_22() {
 }
 
 #[test]
-fn cas_creates_a_missing_key_only_on_request() {
+fn cas_creates_a_missing_key_only_if_the_flag_is_set() {
     let mut kv = TestClient::<LinKv>::new(0);
     let cas = |flag: Json| json!({ "type": "cas", "key": "k", "from": null, "to": 2, "create_if_not_exists": flag });
-    assert_eq!(code(&kv.ask("n0", cas(json!(false)))), 20);
-    assert_eq!(code(&kv.ask("n0", cas(json!(null)))), 20);
-    assert_eq!(code(&kv.ask("n0", cas(json!(true)))), 0);
+    assert_eq!(error_code(&kv.request("n0", cas(json!(false)))), 20);
+    assert_eq!(error_code(&kv.request("n0", cas(json!(null)))), 20);
+    assert_eq!(error_code(&kv.request("n0", cas(json!(true)))), 0);
     assert_eq!(kv.read("n0", "k"), json!(2));
-    // The flag has no effect if the key exists.
-    assert_eq!(code(&kv.ask("n0", cas(json!(true)))), 22);
+    // `create_if_not_exists` has no effect if the key exists.
+    assert_eq!(error_code(&kv.request("n0", cas(json!(true)))), 22);
 }
 
 #[test]
-fn values_and_keys_are_distinguished_by_type_and_compared_deeply() {
+fn keys_and_values_are_compared_structurally() {
     let similar_values = [
         json!(1),
         json!(1.0),
@@ -166,7 +167,7 @@ fn values_and_keys_are_distinguished_by_type_and_compared_deeply() {
 }
 
 #[test]
-fn objects_are_equal_in_any_order_of_their_fields() {
+fn object_equality_ignores_field_order() {
     let parse = |text: &str| serde_json::from_str::<Json>(text).expect("valid JSON");
     let mut kv = TestClient::<LinKv>::new(0);
     kv.write("n0", parse(r#"{"a":1,"b":2}"#), parse(r#"{"c":1,"d":2}"#));
@@ -177,12 +178,12 @@ fn objects_are_equal_in_any_order_of_their_fields() {
 }
 
 #[test]
-fn lww_kv_never_creates_by_cas() {
+fn lww_kv_cas_never_creates_a_key() {
     let mut kv = TestClient::<LwwKv>::new(0);
     let body = json!({
         "type": "cas", "key": "k", "from": 0, "to": 1, "create_if_not_exists": true
     });
-    assert_eq!(code(&kv.ask("n0", body)), 20);
+    assert_eq!(error_code(&kv.request("n0", body)), 20);
     assert_eq!(kv.read("n0", "k"), json!(20));
 }
 
@@ -194,16 +195,16 @@ fn lww_kv_replicas_never_converge() {
         for value in 0..20 {
             kv.write("n0", "k", value);
         }
-        let read: BTreeSet<_> = (0..100).map(|_| kv.read("n0", "k").as_u64()).collect();
-        let later: BTreeSet<_> = (0..100).map(|_| kv.read("n0", "k").as_u64()).collect();
-        assert_eq!(read.len(), 2, "one value of each replica");
-        assert_eq!(read, later, "no merge changes them");
+        let first_values: BTreeSet<_> = (0..100).map(|_| kv.read("n0", "k").as_u64()).collect();
+        let later_values: BTreeSet<_> = (0..100).map(|_| kv.read("n0", "k").as_u64()).collect();
+        assert_eq!(first_values.len(), 2, "one value of each replica");
+        assert_eq!(first_values, later_values, "no merge changes them");
     }
 }
 
 #[test]
-fn merging_lww_kv_may_lose_an_acknowledged_write_to_the_other_replica() {
-    let lost = (0..200).filter(|&seed| {
+fn lww_kv_merge_can_lose_an_acknowledged_write() {
+    let failing_seeds = (0..200).filter(|&seed| {
         let mut kv = TestClient::merging(seed);
         kv.write("n0", "k", 1);
         kv.write("n0", "k", 2);
@@ -213,13 +214,13 @@ fn merging_lww_kv_may_lose_an_acknowledged_write_to_the_other_replica() {
         }
         kv.read("n0", "k") == json!(1)
     });
-    assert!(lost.count() > 0, "the second write always won");
+    assert!(failing_seeds.count() > 0, "the second write always won");
 }
 
 #[test]
 fn lww_kv_key_is_readable_only_on_the_replica_that_wrote_it() {
-    // The first request writes to an empty store, so merges do not matter. The read sees the value exactly if it goes
-    // to the same replica as the write.
+    // The first request writes to an empty store, so merges do not matter. The read sees the value if and only if the
+    // same replica serves both requests.
     for seed in 0..200 {
         for mut kv in [TestClient::new(seed), TestClient::merging(seed)] {
             let mut mirror_rng = Seed(seed).stream("service");
@@ -243,7 +244,7 @@ fn lww_kv_key_is_readable_only_on_the_replica_that_wrote_it() {
 }
 
 #[test]
-fn mismatch_shows_values_as_clojure_does() {
+fn cas_error_formats_values_as_edn() {
     let mut kv = TestClient::<LinKv>::new(0);
     for (value, from, text) in [
         (
@@ -262,23 +263,23 @@ fn mismatch_shows_values_as_clojure_does() {
     ] {
         kv.write("n0", "k", value);
         let body = json!({ "type": "cas", "key": "k", "from": from, "to": 0 });
-        assert_eq!(kv.ask("n0", body)["text"], text);
+        assert_eq!(kv.request("n0", body)["text"], text);
     }
 }
 
 #[test]
-fn only_lww_kv_prints_a_mismatch_without_quotes() {
-    let mut replica = TestClient::<LwwKv>::new(0);
+fn lww_kv_cas_error_does_not_quote_strings() {
+    let mut kv = TestClient::<LwwKv>::new(0);
     for (from, text) in [
         (json!("x"), "current value 2 is not x"),
         (json!(null), "current value 2 is not "),
     ] {
         // Repeat until a replica that has the value responds.
         let texts = (0..100).map(|_| {
-            replica.write("n0", "k", 2);
+            kv.write("n0", "k", 2);
             let body = json!({ "type": "cas", "key": "k", "from": from, "to": 0 });
-            replica.ask("n0", body)["text"].clone()
+            kv.request("n0", body)["text"].clone()
         });
-        assert!(texts.into_iter().any(|found| found == text), "{text}");
+        assert!(texts.into_iter().any(|actual| actual == text), "{text}");
     }
 }

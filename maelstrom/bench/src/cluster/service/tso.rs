@@ -5,10 +5,10 @@ use serde_json::{Value as Json, json};
 use super::Service;
 use crate::seed::ChaCha8Rng;
 
-/// Returns 0, 1, 2, …: each request gets the next number.
+/// A timestamp oracle that answers requests with consecutive integers, starting at 0.
 #[derive(Clone, Debug, Default)]
 pub struct LinTso {
-    next: u64,
+    next_timestamp: u64,
 }
 
 impl Service for LinTso {
@@ -16,8 +16,8 @@ impl Service for LinTso {
         if body.get("type").and_then(Json::as_str) != Some("ts") {
             return None;
         }
-        let ts = self.next;
-        self.next += 1;
+        let ts = self.next_timestamp;
+        self.next_timestamp += 1;
         Some(json!({ "type": "ts_ok", "ts": ts }))
     }
 }

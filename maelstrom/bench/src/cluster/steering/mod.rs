@@ -1,4 +1,4 @@
-//! Steering: commands that control a run in progress, given by a person or read from a schedule.
+//! Steering: commands that control a run in progress, entered interactively or read from a schedule.
 //!
 //! A steered run uses the same runner, network and checker as any other run, but its nemesis and generator also accept
 //! [`Command`]s. Each executed command is recorded as one line of a schedule, with its time in seconds since the start
@@ -10,7 +10,7 @@
 //! {"at":9,"do":"stop"}
 //! ```
 //!
-//! A [`Schedule`] replays a manual session by giving the same commands at the same times.
+//! A [`Schedule`] replays a manual session by issuing the same commands at the same times.
 
 mod schedule;
 mod source;
@@ -24,7 +24,7 @@ use crate::service;
 pub use schedule::{Schedule, ScheduledCommand};
 pub use source::{Given, Person, Response, Steering};
 
-/// Something that a person can do to a running cluster.
+/// A command that acts on a running cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case", deny_unknown_fields)]
 #[non_exhaustive]
@@ -61,7 +61,7 @@ pub enum Command {
     Cut {
         /// The groups.
         groups: Vec<Vec<String>>,
-        /// Whether only the messages from the first group to the others are lost.
+        /// Whether the cut drops only the messages from the first group to the other groups.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         one_way: bool,
     },
@@ -79,7 +79,7 @@ pub enum Command {
     Delay {
         /// The probability that a message is delayed, from 0 to 1.
         share: f64,
-        /// The longest delay, in milliseconds.
+        /// The maximum delay, in milliseconds.
         up_to_ms: u64,
     },
     /// Ends all network faults. Killed or paused nodes are unaffected.
@@ -108,14 +108,14 @@ pub enum Command {
     },
     /// Delivers the oldest message in flight between servers.
     Step,
-    /// Sets the rate of the workload's own traffic, in the unit of [`Workload::traffic`].
+    /// Sets the rate at which the workload generates operations, in the same unit as [`Workload::traffic`].
     ///
     /// [`Workload::traffic`]: crate::workload::Workload::traffic
     Traffic {
-        /// The rate; 0 for no traffic.
+        /// The rate, or 0 for no traffic.
         rate: f64,
     },
-    /// Rewinds to an earlier time by replaying the run up to that point. Only for simulated nodes.
+    /// Rewinds to an earlier time by replaying the run up to that point. Only simulated nodes support this command.
     Back {
         /// The time, in seconds since the start of the history. `None` rewinds to just before the last command.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -131,8 +131,8 @@ pub enum Command {
 pub enum MessageName {
     /// The message with this number in the message log. It must be in flight.
     Number(u64),
-    /// The nth message on a link, which also identifies the message in other runs. If the message has not been sent
-    /// yet, the command takes effect when it is sent.
+    /// The nth message on a link. Unlike a message number, this form also identifies the message in other runs. If the
+    /// message has not been sent yet, the command takes effect when it is sent.
     OnLink {
         /// The sender.
         from: String,
@@ -144,29 +144,29 @@ pub enum MessageName {
 }
 
 impl Command {
-    /// Checks that the command is valid for a cluster of these nodes.
+    /// Checks that the command is valid for a cluster that consists of `nodes`.
     ///
     /// # Errors
     ///
-    /// Returns an error if the command names an unknown node or has an invalid argument. The message states what was
+    /// Returns an error if the command names an unknown node or has an invalid argument. The error states what was
     /// expected.
     pub fn validate(&self, nodes: &[String]) -> Result<(), String> {
         let require = |condition: bool, error: String| if condition { Ok(()) } else { Err(error) };
         let require_node = |name: &String| {
-            let all = nodes.join(", ");
-            let problem = format!("there is no node {name:?}; there are {all}");
-            require(nodes.contains(name), problem)
+            let node_list = nodes.join(", ");
+            let error = format!("there is no node {name:?}; there are {node_list}");
+            require(nodes.contains(name), error)
         };
         let require_fraction = |name: &str, number: f64| {
-            let problem = format!("{name} must be a number from 0 to 1, not {number}");
-            require((0.0..=1.0).contains(&number), problem)
+            let error = format!("{name} must be a number from 0 to 1, not {number}");
+            require((0.0..=1.0).contains(&number), error)
         };
         match self {
             Command::Request { node, body } => {
-                let problem = format!(
+                let error = format!(
                     "a request is an object with a type, such as {{\"type\":\"read\"}}, not {body}"
                 );
-                require(body["type"].is_string(), problem)?;
+                require(body["type"].is_string(), error)?;
                 require_node(node)
             }
             Command::Kill { node }
@@ -174,18 +174,18 @@ impl Command {
             | Command::Pause { node }
             | Command::Resume { node } => require_node(node),
             Command::Cut { groups, .. } => {
-                let mut seen = Vec::new();
+                let mut seen_nodes = Vec::new();
                 for node in groups.iter().flatten() {
                     require_node(node)?;
                     require(
-                        !seen.contains(&node),
+                        !seen_nodes.contains(&node),
                         format!("node {node} is in two groups"),
                     )?;
-                    seen.push(node);
+                    seen_nodes.push(node);
                 }
-                let count = groups.iter().filter(|group| !group.is_empty()).count();
+                let group_count = groups.iter().filter(|group| !group.is_empty()).count();
                 require(
-                    count > 1,
+                    group_count > 1,
                     "a cut needs at least two groups of nodes".to_owned(),
                 )
             }
@@ -193,13 +193,13 @@ impl Command {
                 require_fraction("share", *share)
             }
             Command::Delay { share, up_to_ms } => {
-                let problem = format!("up_to_ms must be at most {MILLISECONDS}, not {up_to_ms}");
-                require(*up_to_ms <= MILLISECONDS.get(), problem)?;
+                let error = format!("up_to_ms must be at most {MILLISECONDS}, not {up_to_ms}");
+                require(*up_to_ms <= MILLISECONDS.get(), error)?;
                 require_fraction("share", *share)
             }
             Command::Traffic { rate } => {
-                let problem = format!("rate must be a non-negative number, not {rate}");
-                require(rate.is_finite() && *rate >= 0.0, problem)
+                let error = format!("rate must be a non-negative number, not {rate}");
+                require(rate.is_finite() && *rate >= 0.0, error)
             }
             Command::Pace { pace } => require_fraction("pace", *pace),
             Command::Hold { message }
@@ -210,14 +210,14 @@ impl Command {
                     Err("messages between two nodes are counted from 1".to_owned())
                 }
                 MessageName::OnLink { from, to, .. } => {
-                    let is_server = |name: &&String| service::NAMES.contains(&name.as_str());
-                    let mut ends = [from, to].into_iter().filter(|name| !is_server(name));
-                    ends.try_for_each(require_node)
+                    let is_service = |name: &&String| service::NAMES.contains(&name.as_str());
+                    let mut node_names = [from, to].into_iter().filter(|name| !is_service(name));
+                    node_names.try_for_each(require_node)
                 }
             },
             Command::Back { to: Some(to) } => {
-                let problem = format!("to must be a time in seconds, not {to}");
-                require(to.is_finite() && *to >= 0.0, problem)
+                let error = format!("to must be a time in seconds, not {to}");
+                require(to.is_finite() && *to >= 0.0, error)
             }
             Command::Heal | Command::Step | Command::Stop | Command::Back { to: None } => Ok(()),
         }

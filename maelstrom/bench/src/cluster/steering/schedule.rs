@@ -1,4 +1,4 @@
-//! Schedules: timed commands, and their file format.
+//! Schedules, which are lists of timed commands, and their file format.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::limits::SECONDS_OR_RUNS;
 /// A command with its time, measured from the start of the history.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ScheduledCommand {
-    /// The time.
+    /// The time at which the command is due.
     pub at: Duration,
     /// The command.
     pub command: Command,
@@ -20,8 +20,8 @@ pub struct ScheduledCommand {
 impl ScheduledCommand {
     /// Formats the command as a line of a schedule, without the line break.
     pub fn to_line(&self) -> String {
-        // Round to microseconds. The live page of a simulated cluster uses that precision, and an exact replay needs
-        // it.
+        // Round to microseconds, because the live page of a simulated cluster uses that precision. Coarser times would
+        // not replay exactly.
         let at = (self.at.as_secs_f64() * 1e6).round() / 1e6;
         let command = serde_json::to_string(&self.command).expect("a command is plain data");
         format!("{{\"at\":{at},{}", &command[1..])
@@ -53,10 +53,10 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Creates a schedule of these commands.
+    /// Creates a schedule from a list of commands.
     pub fn new(commands: impl IntoIterator<Item = ScheduledCommand>) -> Schedule {
-        // A message may be sent earlier than in the original run. Holds and drops are therefore registered at time 0,
-        // and take effect when the message is sent.
+        // In a replay, a message may be sent earlier than in the original run. Holds and drops are therefore registered
+        // at time 0, and take effect when the message is sent.
         let commands = commands
             .into_iter()
             .map(|scheduled| match scheduled.command {
@@ -87,8 +87,8 @@ impl Schedule {
         }
     }
 
-    /// Makes the run use Maelstrom's network, so that its metrics are comparable with those of a run without a
-    /// schedule. By default, a run with a schedule delivers each message independently, as a live cluster does.
+    /// Makes the run use Maelstrom's network, so that its metrics are comparable with an unscheduled run's metrics. By
+    /// default, a run with a schedule delivers each message independently, as a live cluster does.
     ///
     /// # Errors
     ///
@@ -115,20 +115,20 @@ impl Schedule {
         })
     }
 
-    /// Parses a schedule with one command per line, for a cluster of these nodes. Ignores empty lines and lines that
-    /// start with `#`.
+    /// Parses a schedule with one command per line, for a cluster that consists of `nodes`. Ignores empty lines and
+    /// lines that start with `#`.
     ///
     /// # Errors
     ///
-    /// Returns an error with the line number if a line is not a valid command for these nodes.
+    /// Returns an error with the line number if a line is not a valid command for that cluster.
     pub fn parse(text: &str, nodes: &[String]) -> Result<Schedule, String> {
         let lines = text.lines().map(str::trim).enumerate();
         let lines = lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
-        let commands = lines.map(|(number, line)| {
+        let commands = lines.map(|(line_index, line)| {
             let parsed = ScheduledCommand::parse(line);
             parsed
                 .and_then(|parsed| parsed.command.validate(nodes).map(|()| parsed))
-                .map_err(|problem| format!("line {}: {problem}", number + 1))
+                .map_err(|error| format!("line {}: {error}", line_index + 1))
         });
         Ok(Schedule::new(commands.collect::<Result<Vec<_>, _>>()?))
     }
@@ -140,14 +140,14 @@ impl Schedule {
     ///
     /// Returns an error that names the first rate above `max`.
     pub fn with_rates_up_to(self, max: f64) -> Result<Schedule, String> {
-        let excess = self
+        let excessive_rate = self
             .commands
             .iter()
             .find_map(|scheduled| match scheduled.command {
                 Command::Traffic { rate } if rate > max => Some(rate),
                 _ => None,
             });
-        excess.map_or(Ok(self), |rate| {
+        excessive_rate.map_or(Ok(self), |rate| {
             Err(format!("rate must be from 0 to {max}, not {rate:?}"))
         })
     }
@@ -166,9 +166,9 @@ impl Schedule {
 impl Steering for Schedule {
     fn next(&mut self, now: Duration) -> Option<Given> {
         let is_due = self.commands.front().is_some_and(|first| first.at <= now);
-        let due = is_due.then(|| self.commands.pop_front()).flatten()?;
+        let scheduled = is_due.then(|| self.commands.pop_front()).flatten()?;
         Some(Given {
-            command: due.command,
+            command: scheduled.command,
             answer_to: None,
         })
     }
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn schedule_is_written_as_it_was_read() {
+    fn schedule_round_trips() {
         let text = r#"
 {"at":0.5,"do":"request","node":"n1","body":{"key":1.5,"type":"read"}}
 {"at":2.002,"do":"kill","node":"n1"}
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_line_is_refused_with_its_number_and_what_was_expected() {
+    fn parse_error_includes_line_number_and_reason() {
         for (line, expected) in [
             ("kill n1", "expected"),
             ("[1]", "an object"),

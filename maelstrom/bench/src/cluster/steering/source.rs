@@ -12,28 +12,28 @@ pub trait Steering {
     /// Returns the next command that is due at `now`, measured from the start of the history.
     fn next(&mut self, now: Duration) -> Option<Given>;
 
-    /// Returns when the next command is due, if that is known.
+    /// Returns the due time of the next command, if known.
     fn next_at(&self) -> Option<Duration>;
 
-    /// Returns whether a person gives the commands. If so, the run continues when a node exits, and an interrupt ends
-    /// the main phase as [`Command::Stop`] does.
+    /// Returns whether the commands are entered interactively. If so, the run continues when a node exits, and an
+    /// interrupt ends the main phase as [`Command::Stop`] does.
     fn is_interactive(&self) -> bool {
         false
     }
 
     /// Returns whether each message between servers must be delivered independently, so that commands can hold, drop
-    /// and deliver it. Otherwise the run keeps Maelstrom's network.
+    /// and deliver it. Otherwise, the run uses Maelstrom's delivery order.
     fn controls_messages(&self) -> bool {
         true
     }
 }
 
-/// A command with an optional channel for its outcome.
+/// A command that has been issued, with an optional channel for the response.
 #[derive(Debug)]
 pub struct Given {
     /// The command.
     pub command: Command,
-    /// The channel for the outcome, if the sender waits for it.
+    /// The channel for the response, or `None` if the issuer does not wait for a response.
     pub answer_to: Option<Sender<Response>>,
 }
 
@@ -50,7 +50,7 @@ pub enum Response {
     Timeout,
 }
 
-/// Interactive commands from other threads, each due as soon as it arrives.
+/// An interactive source of commands. Other threads send the commands, and each command is due as soon as it arrives.
 pub struct Person(Receiver<Given>);
 
 impl Person {

@@ -1,4 +1,4 @@
-//! The lines of `messages.jsonl`: what happened to each message.
+//! Parses `messages.jsonl`, which records each message and its fate, such as received or lost.
 
 use std::borrow::Cow;
 
@@ -7,8 +7,8 @@ use serde_json::value::RawValue;
 
 use crate::net::Fate;
 
-/// An event in the log, which starts with its time and the message's ID. A send event continues with the sender,
-/// receiver, operation and body. In other events, the third field is the fate, which defaults to received.
+/// An event as a JSON array. Every event starts with its time and the message ID. A send event continues with the
+/// sender, receiver, operation and body. In other events, the third field is the fate, which defaults to `received`.
 #[derive(Deserialize)]
 struct Line<'a>(
     i64,
@@ -19,7 +19,7 @@ struct Line<'a>(
     #[serde(borrow, default)] Option<&'a RawValue>,
 );
 
-/// The log line with the time at which the history began.
+/// The log line that records the start time of the history.
 #[derive(Deserialize)]
 struct Origin {
     origin: i64,
@@ -40,7 +40,7 @@ pub enum MessageEvent<'a> {
         src: Cow<'a, str>,
         /// The receiver.
         dest: Cow<'a, str>,
-        /// The index in the history of the operation that caused it, if that is known.
+        /// The history index of the operation that caused the message, if known.
         operation: Option<usize>,
         /// The body.
         body: &'a str,
@@ -57,7 +57,7 @@ pub enum MessageEvent<'a> {
 }
 
 impl<'a> MessageEvent<'a> {
-    /// Parses a line. Returns `None` if the line has a fate that this version does not recognize.
+    /// Parses a line. Returns `None` if the line has a fate that this version of Eddy does not recognize.
     ///
     /// # Errors
     ///

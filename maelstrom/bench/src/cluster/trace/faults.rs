@@ -1,4 +1,4 @@
-//! The injected faults: the intervals of a run between a fault and its repair.
+//! Fault intervals: the time from the injection of each fault to its repair.
 //!
 //! [`Faults`] builds the intervals from the nemesis's history entries, one entry at a time, during or after a run. No
 //! other code reads these entries.
@@ -11,11 +11,11 @@ use crate::edn::Value;
 use crate::history::{History, Operation, Process};
 use crate::text::shortened;
 
-/// The maximum length of a fault's location text, in characters.
+/// The maximum length of `FaultInterval::place`, in characters.
 const MAX_PLACE_CHARS: usize = 120;
 
 /// The kinds of faults whose history entries are not named `start-<name>` and `stop-<name>`.
-const KINDS: [Kind; 4] = [
+const IRREGULAR_KINDS: [FaultKind; 4] = [
     ("kill", "kill", "start"),
     ("pause", "pause", "resume"),
     ("clock skew", "bump-clock", "reset-clock"),
@@ -23,7 +23,7 @@ const KINDS: [Kind; 4] = [
 ];
 
 /// The name of a fault, and the `:f` of the entries that start and repair it.
-type Kind = (&'static str, &'static str, &'static str);
+type FaultKind = (&'static str, &'static str, &'static str);
 
 /// The kinds of faults in legend order, with their colors. User-defined faults come last.
 pub const COLOURS: [(&str, &str); 9] = [
@@ -49,13 +49,13 @@ pub struct FaultInterval {
     pub repair: Option<usize>,
     /// The time at which the fault began.
     pub from: Duration,
-    /// The time at which the fault was repaired, or else the end of the history.
+    /// The time at which the fault was repaired, or the end of the history if it never was.
     pub to: Duration,
     /// The fault's effect, as recorded in the history.
     pub effect: Value,
     /// The nodes that the fault affected directly, or empty if it affected the whole network.
     pub nodes: Vec<String>,
-    /// For a partition, the senders whose messages each receiver did not get.
+    /// For a partition, maps each receiver to the senders that it was cut off from.
     pub blocked: BTreeMap<String, BTreeSet<String>>,
     /// The fault's location in a few words, such as `n1, n3` or `n0, n1 | n2`.
     pub place: String,
@@ -70,27 +70,32 @@ impl FaultInterval {
     /// Returns whether the fault affected the node, one of its links, or the whole network.
     pub fn hits(&self, node: &str) -> bool {
         let affects_whole_network = self.nodes.is_empty() && self.blocked.is_empty();
-        let is_cut_off = |senders: &BTreeSet<String>| senders.contains(node);
+        let contains_node = |senders: &BTreeSet<String>| senders.contains(node);
         affects_whole_network
             || self.nodes.iter().any(|name| name == node)
-            || self.blocked.values().any(is_cut_off)
+            || self.blocked.values().any(contains_node)
     }
 
     /// Returns whether the fault blocked messages between the two nodes in either direction.
     pub fn separates(&self, a: &str, b: &str) -> bool {
-        let is_blocked = |(to, from)| self.blocked.get(to).is_some_and(|it| it.contains(from));
+        let is_blocked = |(to, from)| {
+            self.blocked
+                .get(to)
+                .is_some_and(|senders| senders.contains(from))
+        };
         [(a, b), (b, a)].into_iter().any(is_blocked)
     }
 
     fn set_effect(&mut self, effect: &Value) {
         self.effect = effect.clone();
-        self.blocked = blocked(effect);
-        (self.nodes, self.place) = match self.blocked.is_empty() {
-            true => (nodes(effect), node_list(&nodes(effect))),
-            false => (
+        self.blocked = blocked_senders(effect);
+        (self.nodes, self.place) = if self.blocked.is_empty() {
+            (affected_nodes(effect), node_list(&affected_nodes(effect)))
+        } else {
+            (
                 sorted_names(self.blocked.keys()),
                 describe_partition(&self.blocked),
-            ),
+            )
         };
     }
 }
@@ -100,11 +105,12 @@ impl FaultInterval {
 pub struct Faults {
     /// The intervals that later entries can still change.
     intervals: Vec<FaultInterval>,
-    /// The completed intervals. They are kept separately so that the time per entry does not grow with the length of
-    /// the run.
-    past: Vec<FaultInterval>,
-    /// The `:f` and index of the last entry, if that entry requested an action. The next entry holds the result.
-    requested: Option<(String, usize)>,
+    /// The completed intervals. They are kept separately so that the cost of processing an entry does not grow with the
+    /// length of the run.
+    completed: Vec<FaultInterval>,
+    /// The nemesis records each action in two entries: a request and a result. If the last entry was a request, this
+    /// field holds its `:f` and index.
+    pending_request: Option<(String, usize)>,
     /// For each kind, the number of starts minus the number of repairs.
     active_counts: BTreeMap<String, usize>,
 }
@@ -115,28 +121,31 @@ impl Faults {
         if entry.process != Process::Nemesis {
             return;
         }
-        let request = self.requested.take().filter(|(f, _)| *f == entry.f);
+        let request = self.pending_request.take().filter(|(f, _)| *f == entry.f);
         let request = request.map(|(_, index)| index);
         if request.is_none() {
-            self.requested = Some((entry.f.to_string(), entry.index));
+            self.pending_request = Some((entry.f.to_string(), entry.index));
             let repaired = self
                 .intervals
                 .extract_if(.., |fault| fault.repair.is_some());
-            self.past.extend(repaired);
+            self.completed.extend(repaired);
         }
-        let fault_name = |matches_kind: fn(&Kind, &str) -> bool, prefix| {
-            let kind = KINDS.iter().find(|kind| matches_kind(kind, &entry.f));
-            let other = || Some(entry.f.strip_prefix(prefix)?.replace('-', " "));
-            kind.map(|(name, ..)| (*name).to_owned()).or_else(other)
+        let fault_name = |matches_kind: fn(&FaultKind, &str) -> bool, prefix| {
+            let kind = IRREGULAR_KINDS
+                .iter()
+                .find(|kind| matches_kind(kind, &entry.f));
+            let name_from_prefix = || Some(entry.f.strip_prefix(prefix)?.replace('-', " "));
+            kind.map(|(name, ..)| (*name).to_owned())
+                .or_else(name_from_prefix)
         };
         if let Some(name) = fault_name(|(_, start, _), f| *start == f, "start-") {
-            self.begin(name.into(), entry, request.is_some());
+            self.begin_fault(name.into(), entry, request.is_some());
         } else if let Some(name) = fault_name(|(.., stop), f| *stop == f, "stop-") {
-            self.end(&name, entry, request);
+            self.end_fault(&name, entry, request);
         }
     }
 
-    fn begin(&mut self, name: Cow<'static, str>, entry: &Operation, is_result: bool) {
+    fn begin_fault(&mut self, name: Cow<'static, str>, entry: &Operation, is_result: bool) {
         if !is_result {
             *self.active_counts.entry(name.to_string()).or_default() += 1;
             self.intervals.push(FaultInterval {
@@ -156,28 +165,29 @@ impl Faults {
         }
         // A node that is killed is no longer paused.
         if entry.f == "kill" {
-            self.end_for_nodes("pause", &nodes(&entry.value), entry);
+            self.end_for_nodes("pause", &affected_nodes(&entry.value), entry);
         }
     }
 
-    fn end(&mut self, name: &str, entry: &Operation, request: Option<usize>) {
-        // End a kill or a pause per node, because one node can be revived while others are still stopped.
+    fn end_fault(&mut self, name: &str, entry: &Operation, request: Option<usize>) {
+        // End a kill or a pause per node, because one node can be restarted or resumed while others are still stopped.
         let targets_nodes = |fault: &FaultInterval| {
             let is_stopped = ["kill", "pause"].contains(&name) && !fault.nodes.is_empty();
             fault.name == name && fault.repair.is_none() && is_stopped
         };
         if self.intervals.iter().any(targets_nodes) {
-            return self.end_for_nodes(name, &nodes(&entry.value), entry);
+            return self.end_for_nodes(name, &affected_nodes(&entry.value), entry);
         }
         if request.is_none() {
-            // The entries do not identify which of several faults ends, so all of them last until the final repair.
+            // A repair entry does not identify its fault, so overlapping faults of one kind all last until the final
+            // repair.
             let active_count = self.active_counts.entry(name.to_owned()).or_default();
             *active_count = active_count.saturating_sub(1);
             if *active_count > 0 {
                 return;
             }
         }
-        // A request entry ends the active faults. Its result entry then moves their end time to the time of the result.
+        // The request entry ends the active faults provisionally. The result entry then sets their final end time.
         let faults = self.intervals.iter_mut().filter(|fault| fault.name == name);
         for fault in faults.filter(|fault| fault.repair == request) {
             (fault.repair, fault.to) = (Some(entry.index), entry.time);
@@ -186,7 +196,7 @@ impl Faults {
 
     /// Ends a kind of fault on some nodes. Nodes that were affected and repaired together share an interval.
     fn end_for_nodes(&mut self, name: &str, nodes: &[String], entry: &Operation) {
-        let mut ended = Vec::new();
+        let mut ended_intervals = Vec::new();
         self.intervals.retain_mut(|fault| {
             let repaired = fault.nodes.iter().filter(|node| nodes.contains(node));
             let repaired: Vec<String> = repaired.cloned().collect();
@@ -195,7 +205,7 @@ impl Faults {
             }
             fault.nodes.retain(|node| !nodes.contains(node));
             fault.place = node_list(&fault.nodes);
-            ended.push(FaultInterval {
+            ended_intervals.push(FaultInterval {
                 repair: Some(entry.index),
                 to: entry.time,
                 place: node_list(&repaired),
@@ -204,7 +214,7 @@ impl Faults {
             });
             !fault.nodes.is_empty()
         });
-        self.intervals.extend(ended);
+        self.intervals.extend(ended_intervals);
     }
 
     /// Returns the active faults.
@@ -214,15 +224,15 @@ impl Faults {
 
     /// Returns all intervals so far, sorted by kind and then by time. The intervals of active faults end at `end`.
     pub fn intervals(mut self, end: Duration) -> Vec<FaultInterval> {
-        self.past.append(&mut self.intervals);
-        for fault in &mut self.past {
+        self.completed.append(&mut self.intervals);
+        for fault in &mut self.completed {
             fault.to = fault.to.min(end.max(fault.from));
         }
-        self.past.sort_by_key(|fault| {
+        self.completed.sort_by_key(|fault| {
             let rank = COLOURS.iter().position(|(name, _)| *name == fault.name);
             (rank.unwrap_or(COLOURS.len()), fault.index, fault.to)
         });
-        self.past
+        self.completed
     }
 }
 
@@ -235,9 +245,9 @@ pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
 }
 
 /// Returns the nodes in a fault's record, which maps each node to its new state.
-fn nodes(record: &Value) -> Vec<String> {
+fn affected_nodes(record: &Value) -> Vec<String> {
     let names = record.as_map().into_iter().flatten();
-    let names: Vec<String> = names.filter_map(|(node, _)| name(node)).collect();
+    let names: Vec<String> = names.filter_map(|(node, _)| node_name(node)).collect();
     sorted_names(&names)
 }
 
@@ -246,24 +256,24 @@ fn node_list(nodes: &[String]) -> String {
 }
 
 /// Returns each receiver's blocked senders, from a record such as `[:isolated {"n1" #{"n2"}}]`.
-fn blocked(record: &Value) -> BTreeMap<String, BTreeSet<String>> {
+fn blocked_senders(record: &Value) -> BTreeMap<String, BTreeSet<String>> {
     let isolated = record.as_seq().and_then(|record| record.last()?.as_map());
     let isolated = isolated.into_iter().flatten();
     let blocked = isolated.filter_map(|(receiver, senders)| {
         let senders: BTreeSet<String> = match senders {
-            Value::Set(senders) => senders.iter().filter_map(name).collect(),
-            other => other.as_seq()?.iter().filter_map(name).collect(),
+            Value::Set(senders) => senders.iter().filter_map(node_name).collect(),
+            other => other.as_seq()?.iter().filter_map(node_name).collect(),
         };
-        Some((name(receiver)?, senders)).filter(|(_, senders)| !senders.is_empty())
+        Some((node_name(receiver)?, senders)).filter(|(_, senders)| !senders.is_empty())
     });
     blocked.collect()
 }
 
-fn name(value: &Value) -> Option<String> {
+fn node_name(value: &Value) -> Option<String> {
     value.as_str().map(str::to_owned)
 }
 
-/// Returns names in an order in which `n10` comes after `n9`.
+/// Returns the names in natural order, so that `n10` comes after `n9`.
 fn sorted_names<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<String> {
     let mut names: Vec<String> = names.into_iter().cloned().collect();
     names.sort_by_key(|name| (name.len(), name.clone()));
@@ -283,8 +293,8 @@ fn describe_partition(blocked: &BTreeMap<String, BTreeSet<String>>) -> String {
     let groups: Vec<_> = groups.collect();
     let text = match &groups[..] {
         [(a, b), (c, d)] if **a == *d && *b == **c => {
-            let (few, many) = if b.len() <= d.len() { (b, d) } else { (d, b) };
-            format!("{} | {}", few.join(", "), many.join(", "))
+            let (smaller, larger) = if b.len() <= d.len() { (b, d) } else { (d, b) };
+            format!("{} | {}", smaller.join(", "), larger.join(", "))
         }
         groups => {
             let groups = groups.iter().map(|(senders, receivers)| {
@@ -302,7 +312,7 @@ mod tests {
     use eddy_judge::notation::history;
 
     #[test]
-    fn partition_names_its_sides() {
+    fn partition_description_lists_both_sides() {
         let history = history(
             "nemesis info start-partition :one
              nemesis info start-partition [:isolated {\"n0\" #{\"n2\"}, \"n1\" #{\"n2\"}, \"n2\" #{\"n1\" \"n0\"}}]",
@@ -331,12 +341,12 @@ mod tests {
              0 invoke read nil",
         );
         let intervals = fault_intervals(&history);
-        let found: Vec<_> = intervals
+        let summaries: Vec<_> = intervals
             .iter()
             .map(|i| format!("{} {:?} {:?}", i.name, i.from, i.to))
             .collect();
         assert_eq!(
-            found,
+            summaries,
             [
                 "partition 0ns 50ms",
                 "partition 70ms 100ms",
@@ -352,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn repaired_faults_are_not_searched_again() {
+    fn repaired_faults_are_not_rescanned() {
         let round = "nemesis info start-partition :one
                      nemesis info start-partition [:isolated {}]
                      nemesis info stop-partition nil
@@ -380,10 +390,10 @@ mod tests {
              nemesis info start {\"n2\" :started, \"n3\" :started}
              0 invoke read nil",
         );
-        let found: Vec<_> = fault_intervals(&history)
+        let summaries: Vec<_> = fault_intervals(&history)
             .iter()
             .map(|i| format!("{} {:?} {:?}", i.place, i.from, i.to))
             .collect();
-        assert_eq!(found, ["n1 0ns 40ms", "n2, n3 20ms 50ms"]);
+        assert_eq!(summaries, ["n1 0ns 40ms", "n2, n3 20ms 50ms"]);
     }
 }

@@ -13,17 +13,17 @@ pub struct Timing {
     pub index: usize,
     /// The time of its invocation, in seconds.
     pub start_secs: f64,
-    /// How long it took.
+    /// The operation's latency, in milliseconds.
     pub latency_ms: f64,
-    /// How it ended.
+    /// The type of its completion: `ok`, `fail` or `info`.
     pub outcome: Kind,
 }
 
-/// Returns the completed operations, grouped by function and in invocation order.
+/// Returns the completed operations, grouped by function (`:f`). Each group is in invocation order.
 pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
-    let mut by_f: BTreeMap<&str, Vec<Timing>> = BTreeMap::new();
+    let mut by_function: BTreeMap<&str, Vec<Timing>> = BTreeMap::new();
     for (invocation, completion) in history.pairs().filter_map(|(op, end)| Some((op, end?))) {
-        by_f.entry(&invocation.f).or_default().push(Timing {
+        by_function.entry(&invocation.f).or_default().push(Timing {
             index: invocation.index,
             start_secs: invocation.time.as_secs_f64(),
             latency_ms: completion
@@ -34,11 +34,11 @@ pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
             outcome: completion.kind,
         });
     }
-    by_f
+    by_function
 }
 
 /// Returns a chart of the latencies of successful operations, with and without faults. If `f` is given, only operations
-/// with that function are included.
+/// with that function name are included.
 pub fn latencies(
     title: &str,
     history: &History,
@@ -50,9 +50,10 @@ pub fn latencies(
         samples: Vec::new(),
     });
     for (invocation, completion) in history.pairs() {
-        let success = completion.filter(|op| op.kind == Kind::Ok && f.is_none_or(|f| op.f == f));
-        if let Some(success) = success {
-            let (from, to) = (invocation.time, success.time);
+        let ok_completion =
+            completion.filter(|op| op.kind == Kind::Ok && f.is_none_or(|f| op.f == f));
+        if let Some(ok_completion) = ok_completion {
+            let (from, to) = (invocation.time, ok_completion.time);
             let overlaps_fault = faults.iter().any(|fault| fault.is_between(from, to));
             let latency_ms = to.saturating_sub(from).as_secs_f64() * 1000.0;
             groups[usize::from(overlaps_fault)].samples.push(latency_ms);

@@ -5,7 +5,7 @@
 //! [1204,57,"n1","starting an election"]
 //! ```
 //!
-//! After the version, each line has the fields of a [`LogLine`] in their order.
+//! After the version header, each line is an array of the fields of a [`LogLine`], in declaration order.
 
 use std::io::BufRead;
 
@@ -15,7 +15,7 @@ use serde_json::json;
 use super::versioned;
 use crate::limits::Quota;
 
-/// The version of the format that this file writes.
+/// The current version of the file format.
 const VERSION: u64 = 1;
 
 /// A line that a node wrote to stderr. `state` lines are recorded as a [`NodeState`](super::NodeState) instead.
@@ -23,11 +23,12 @@ const VERSION: u64 = 1;
 pub struct LogLine {
     /// The time, in microseconds since the history began. It is negative while nodes start.
     pub at_us: i64,
-    /// The ID of the next message that was sent, which orders the line among messages with the same time.
+    /// The ID of the first message sent after this line. It orders the line relative to messages with the same
+    /// timestamp.
     pub next_message: u64,
     /// The name of the node.
     pub node: String,
-    /// The line without its line break, shortened if it is very long.
+    /// The line without its line break, truncated if it is very long.
     pub text: String,
 }
 
@@ -46,7 +47,7 @@ impl LogLine {
 /// The log lines of all nodes of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Log {
-    /// The lines in order of time.
+    /// The lines in chronological order.
     pub lines: Vec<LogLine>,
     /// Whether the file reached its size limit, so that later lines are only in `node-logs/`.
     pub is_truncated: bool,
@@ -83,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn written_lines_are_read_up_to_an_incomplete_one() {
+    fn round_trip_ignores_incomplete_last_line() {
         let line = LogLine {
             at_us: -5,
             next_message: 3,

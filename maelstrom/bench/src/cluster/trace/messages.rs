@@ -1,4 +1,5 @@
-//! The messages of a run as a table: a row for each message, with its fate and its operation.
+//! The messages of a run as a table. Each row holds a message, its fate (such as received or lost), and the client
+//! operation that caused it.
 //!
 //! A table is built from a run's message log, either all at once or line by line during the run, or from an in-memory
 //! journal. The log records the operation of each client request, and a reply inherits the operation of its request.
@@ -21,65 +22,65 @@ use crate::net::{EventKind, Fate, Journal};
 use crate::service;
 use crate::text::floor_char_boundary;
 
-/// The maximum number of bytes of a body that a table keeps.
+/// Message bodies are truncated to this many bytes.
 const MAX_BODY_BYTES: usize = 16 * 1024;
 
-/// The fields of a body that never hold a client's value.
-const HEAD_FIELDS: [&str; 4] = ["type", "msg_id", "in_reply_to", "code"];
+/// The body fields that the protocol defines. They never hold client data.
+const PROTOCOL_FIELDS: [&str; 4] = ["type", "msg_id", "in_reply_to", "code"];
 
 /// A message.
 #[derive(Clone, Debug)]
 pub struct MessageRow {
     /// The message's ID.
     pub id: u64,
-    /// The time at which it was sent, in microseconds since the history began.
+    /// The send time, in microseconds since the history began.
     pub sent_us: i64,
-    /// The time at which it was received for the first time.
+    /// The time at which the first copy of the message was received.
     pub received_us: Option<i64>,
-    /// The time at which it was received or dropped; `None` if it was still in flight at the end.
+    /// The time at which the message was received or dropped, or `None` if it was still in flight at the end.
     pub ended_us: Option<i64>,
-    /// The sender, as an index into the endpoints of the table.
+    /// The sender, as an index into the table's `endpoints`.
     pub src: usize,
-    /// The receiver.
+    /// The receiver, as an index into the table's `endpoints`.
     pub dest: usize,
-    /// Its fate; `None` if it was still in flight at the end of the run.
+    /// The message's fate, or `None` if it was still in flight at the end of the run.
     pub fate: Option<Fate>,
-    /// Whether the network made a second copy of it.
+    /// Whether the network duplicated the message.
     pub is_duplicated: bool,
-    /// The type, as an index into the types of the table.
+    /// The message type, as an index into the table's `kinds`.
     pub kind: usize,
-    /// The index in the history of the operation that caused it, if that is known.
+    /// The history index of the operation that caused the message, if known.
     pub operation: Option<usize>,
     /// The row of the first reply, if the message is a request that was answered.
     pub answer: Option<usize>,
     body: Range<usize>,
 }
 
-/// The row of the last request with this sender, receiver and `msg_id`.
-type Requests = foldhash::HashMap<(usize, usize, u64), usize>;
+/// Maps a sender, a receiver and a `msg_id` to the row of the latest matching request.
+type RequestIndex = foldhash::HashMap<(usize, usize, u64), usize>;
 
 /// The messages of a run.
 #[derive(Debug, Default)]
 pub struct MessageTable {
     /// The names of the endpoints.
     pub endpoints: Vec<String>,
-    /// The types of messages.
+    /// The names of the message types.
     pub kinds: Vec<String>,
-    /// The messages in the order in which they were sent.
+    /// The messages, in send order.
     pub rows: Vec<MessageRow>,
     bodies: String,
-    names: foldhash::HashMap<String, usize>,
-    kind_names: foldhash::HashMap<String, usize>,
-    requests: Requests,
+    endpoint_indices: foldhash::HashMap<String, usize>,
+    kind_indices: foldhash::HashMap<String, usize>,
+    requests: RequestIndex,
     /// The ID of the first message. IDs are consecutive, so a message's row is its offset from this ID.
     first_id: u64,
     origin_us: i64,
     is_truncated: bool,
 }
 
-/// The fields of a body that a table needs.
+/// The body fields that are needed to build a row.
 #[derive(Default, Deserialize)]
-struct Head<'a> {
+struct BodyHeader<'a> {
     #[serde(borrow, rename = "type")]
     kind: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -98,24 +99,24 @@ impl MessageTable {
     pub fn read(mut log: impl BufRead) -> Result<MessageTable> {
         let mut table = MessageTable::default();
         let mut line = String::new();
-        let mut number = 0;
+        let mut line_number = 0;
         let mut quota = Quota::MESSAGES;
         while read_record_line(&mut log, &mut line).context("reading the messages")? {
-            number += 1;
+            line_number += 1;
             match MessageEvent::parse(&line) {
                 Ok(Some(MessageEvent::Sent { body, .. })) if !quota.admit(body.len()) => break,
                 Ok(event) => table.add_event(event),
                 Err(_) if !line.ends_with('\n') => table.is_truncated = true,
-                Err(error) => return Err(error).with_context(|| format!("line {number}")),
+                Err(error) => return Err(error).with_context(|| format!("line {line_number}")),
             }
         }
         table.is_truncated |= quota.is_used_up();
         // Free the index of requests, because no more replies can follow.
-        table.requests = Requests::default();
+        table.requests = RequestIndex::default();
         Ok(table)
     }
 
-    /// Builds the table of a journal that kept its events.
+    /// Builds a table from the events that are stored in a journal.
     pub fn of_journal(journal: &Journal) -> MessageTable {
         let mut table = MessageTable {
             origin_us: micros(journal.origin()),
@@ -125,8 +126,8 @@ impl MessageTable {
             let (at, message) = (micros(event.time), &event.message);
             match event.kind {
                 EventKind::Send => {
-                    let ends = [message.src, message.dest].map(|id| journal.name(id));
-                    table.add_sent(at, message.id, ends, None, &message.body);
+                    let endpoint_names = [message.src, message.dest].map(|id| journal.name(id));
+                    table.add_sent(at, message.id, endpoint_names, None, &message.body);
                 }
                 EventKind::Receive => table.add_fate(at, message.id, Fate::Received),
             }
@@ -170,27 +171,29 @@ impl MessageTable {
         &mut self,
         at: i64,
         id: u64,
-        ends: [&str; 2],
+        endpoint_names: [&str; 2],
         operation: Option<usize>,
         body: &str,
     ) {
         let at = at - self.origin_us;
-        let head: Head<'_> = serde_json::from_str(body).unwrap_or_default();
-        let [src, dest] = ends.map(|name| intern(name, &mut self.endpoints, &mut self.names));
-        let kind: Option<Cow<'_, str>> = head
+        let header: BodyHeader<'_> = serde_json::from_str(body).unwrap_or_default();
+        let [src, dest] = endpoint_names
+            .map(|name| intern(name, &mut self.endpoints, &mut self.endpoint_indices));
+        let kind: Option<Cow<'_, str>> = header
             .kind
             .and_then(|kind| serde_json::from_str(kind.get()).ok());
         let kind = kind.unwrap_or_default();
-        let number = |field: Option<&RawValue>| field.and_then(|value| value.get().parse().ok());
+        let parse_number =
+            |field: Option<&RawValue>| field.and_then(|value| value.get().parse().ok());
         let row = self.rows.len();
-        let request = number(head.in_reply_to);
+        let request = parse_number(header.in_reply_to);
         let request = request.and_then(|id| self.requests.get(&(dest, src, id)).copied());
-        let inherited = request.and_then(|request| {
+        let inherited_operation = request.and_then(|request| {
             let request = &mut self.rows[request];
             request.answer.get_or_insert(row);
             request.operation
         });
-        if let Some(id) = number(head.msg_id) {
+        if let Some(id) = parse_number(header.msg_id) {
             self.requests.insert((src, dest, id), row);
         }
         if row == 0 {
@@ -211,8 +214,8 @@ impl MessageTable {
             dest,
             fate: None,
             is_duplicated: false,
-            kind: intern(&kind, &mut self.kinds, &mut self.kind_names),
-            operation: operation.or(inherited),
+            kind: intern(&kind, &mut self.kinds, &mut self.kind_indices),
+            operation: operation.or(inherited_operation),
             answer: None,
             body: start..self.bodies.len(),
         });
@@ -248,19 +251,19 @@ impl MessageTable {
         }
     }
 
-    /// Returns the text of a message's body, shortened if it is very long.
+    /// Returns the text of a message's body, truncated if it is very long.
     pub fn body(&self, row: &MessageRow) -> &str {
         &self.bodies[row.body.clone()]
     }
 
-    /// Returns the fields of a message's body, except for those that the protocol defines.
+    /// Returns the fields of a message's body, without the protocol fields such as `type` and `msg_id`.
     pub fn data(&self, row: &MessageRow) -> Map<String, Json> {
         let mut body: Map<String, Json> = self.body(row).parse().unwrap_or_default();
-        body.retain(|name, _| !HEAD_FIELDS.contains(&name.as_str()));
+        body.retain(|name, _| !PROTOCOL_FIELDS.contains(&name.as_str()));
         body
     }
 
-    /// Returns whether the text of a message's body was shortened.
+    /// Returns whether a message's body was truncated.
     pub fn is_cut_off(&self, row: &MessageRow) -> bool {
         self.body(row).ends_with('…')
     }
@@ -270,7 +273,7 @@ impl MessageTable {
         [row.src, row.dest].map(|end| self.endpoints[end].as_str())
     }
 
-    /// Returns a clause that explains why a message did not arrive.
+    /// Returns a phrase, for use in a sentence, that explains why a message did not arrive.
     pub fn fate(&self, row: &MessageRow) -> String {
         match row.fate {
             Some(Fate::Partitioned) => "a partition dropped the message".to_owned(),
@@ -286,7 +289,8 @@ impl MessageTable {
         row.src != row.dest && roles.all(|role| role != EndpointRole::Client)
     }
 
-    /// Returns two maps: from each process to its client, and from each process to the node that it last contacted.
+    /// Returns two maps: from each history process to the name of its client, and from each process to the last node
+    /// that it contacted.
     pub fn ends_of_processes(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
         let roles: Vec<EndpointRole> = self.endpoints.iter().map(|name| role(name)).collect();
         let (mut requests, rows) = (BTreeMap::new(), self.rows.iter());
@@ -296,7 +300,12 @@ impl MessageTable {
                 requests.insert(process, self.ends(row));
             }
         }
-        [0, 1].map(|end| requests.iter().map(|(at, ends)| (*at, ends[end])).collect())
+        [0, 1].map(|end| {
+            requests
+                .iter()
+                .map(|(process, ends)| (*process, ends[end]))
+                .collect()
+        })
     }
 
     /// Returns the display order of the endpoints: nodes, then services, then clients. Each group is sorted by the
@@ -384,11 +393,11 @@ mod tests {
 [1700,"#;
 
     #[test]
-    fn log_becomes_a_table_with_fates_and_operations() {
+    fn table_rows_have_fates_and_operations() {
         let table = MessageTable::read(LOG.as_bytes()).unwrap();
         assert!(table.is_truncated(), "the last line is incomplete");
         assert_eq!(table.endpoints, ["c0", "n1", "c3", "lin-kv", "n10"]);
-        let found: Vec<_> = table
+        let rows: Vec<_> = table
             .rows
             .iter()
             .map(|row| {
@@ -405,7 +414,7 @@ mod tests {
             .collect();
         let received = Some(Fate::Received);
         assert_eq!(
-            found,
+            rows,
             [
                 (0, -100, [Some(-50); 2], "init", received, None),
                 (1, 204, [Some(311); 2], "read", received, Some(12)),

@@ -9,9 +9,9 @@ use crate::nemesis::Adversary;
 /// A move or an observation of the adversary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AdversaryMove<'a> {
-    /// When it happened.
+    /// The time of the move, since the history began.
     pub at: Duration,
-    /// What happened, in one or two sentences.
+    /// A description of the move, in one or two sentences.
     pub text: &'a str,
 }
 
@@ -21,7 +21,7 @@ impl fmt::Display for AdversaryMove<'_> {
     }
 }
 
-/// Returns the moves of the adversary in a history, in order of time.
+/// Returns the adversary's moves in a history, in chronological order.
 pub fn adversary_moves(history: &History) -> Vec<AdversaryMove<'_>> {
     history
         .iter()

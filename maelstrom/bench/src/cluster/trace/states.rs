@@ -1,4 +1,4 @@
-//! The states that nodes reported during a run, as `states.jsonl` stores them.
+//! The states that nodes reported during a run, as stored in `states.jsonl`.
 //!
 //! ```text
 //! {"version":2}
@@ -6,8 +6,9 @@
 //! [1311,"n1","+=",{"has":[3]}]
 //! ```
 //!
-//! After the version, each line has a time in microseconds since the history began, a node, and either its whole state
-//! or `"+="` and a [change](glomers::state_change) to its previous state. Version 1 has only whole states.
+//! After the version header, each line starts with a time (in microseconds since the history began) and a node name.
+//! The rest is either the node's full state, or `"+="` followed by a [change](glomers::state_change) to the previous
+//! state. Version 1 has only full states.
 
 use std::collections::BTreeMap;
 use std::io::BufRead;
@@ -22,16 +23,16 @@ use serde_json::value::RawValue;
 use super::versioned;
 use crate::limits::Quota;
 
-/// The version of the format that this file writes.
+/// The current version of the file format.
 const VERSION: u64 = 2;
 
 /// The marker that precedes a change, on stderr and in the file.
-const CHANGE_MARK: &str = "+=";
+const CHANGE_MARKER: &str = "+=";
 
 /// The role names that denote a leader; see `docs/live.md`.
 pub(crate) const LEADING: [&str; 3] = ["leader", "primary", "coordinator"];
 
-/// The whole state of a node, which holds until its next report.
+/// The full state of a node, valid until the node's next report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeState {
     /// The time, in microseconds since the history began.
@@ -43,18 +44,18 @@ pub struct NodeState {
 }
 
 impl NodeState {
-    /// Returns the JSON object of a line `state {…}` of a node's stderr, or `None` for any other line.
+    /// Returns the JSON object in a stderr line of the form `state {…}`, or `None` for any other line.
     /// [`StateUpdate::in_log_line`] also recognizes changes.
     pub fn in_log_line(line: &str) -> Option<&str> {
         json_object(line.strip_prefix("state ")?)
     }
 
-    /// Returns the first line of `states.jsonl` in version 1 of the format, in which every state is whole.
+    /// Returns the header line of `states.jsonl` in format version 1, which has only full states.
     pub fn header() -> String {
         versioned::header(1)
     }
 
-    /// Appends the line of this state, without the line break.
+    /// Appends this state to `line` in the file's format, without a line break.
     pub fn write_line(&self, line: &mut String) {
         StateReport::from(self.clone()).write_line(line);
     }
@@ -76,33 +77,33 @@ fn json_object(text: &str) -> Option<&str> {
     is_object.then_some(text)
 }
 
-/// The content of a report. Both forms are JSON objects.
+/// The content of a state report. Both variants hold a JSON object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StateUpdate {
-    /// The whole state.
+    /// The node's full state.
     Whole(String),
     /// A change to the node's previous state.
     Change(String),
 }
 
 impl StateUpdate {
-    /// Parses a line `state {…}` or `state += {…}` of a node's stderr. Returns `None` for any other line.
+    /// Parses a stderr line of the form `state {…}` or `state += {…}`. Returns `None` for any other line.
     pub fn in_log_line(line: &str) -> Option<StateUpdate> {
         let rest = line.strip_prefix("state ")?;
-        match rest.trim_start().strip_prefix(CHANGE_MARK) {
+        match rest.trim_start().strip_prefix(CHANGE_MARKER) {
             Some(change) => Some(StateUpdate::Change(json_object(change)?.to_owned())),
             None => Some(StateUpdate::Whole(NodeState::in_log_line(line)?.to_owned())),
         }
     }
 
-    /// Returns the JSON object of either form.
+    /// Returns the JSON object of either variant.
     pub fn json(&self) -> &str {
         let (StateUpdate::Whole(json) | StateUpdate::Change(json)) = self;
         json
     }
 
-    /// Applies the update to a node's state, and returns the form in which to store it. Regardless of the form that the
-    /// node used, its first state is stored in full, and a large state that only grew is stored as a change.
+    /// Applies the update to `latest`, and returns the update to store. Regardless of which variant the node reported,
+    /// its first state is stored in full, and a large state that only grew is stored as a change.
     pub(crate) fn compact(self, latest: &mut LatestState) -> StateUpdate {
         let is_first = latest.as_str().is_empty();
         let change = match self {
@@ -133,7 +134,7 @@ pub struct StateReport {
     pub at_us: i64,
     /// The name of the node.
     pub node: String,
-    /// Its new state.
+    /// The node's new state, or a change to its previous state.
     pub update: StateUpdate,
 }
 
@@ -151,25 +152,26 @@ impl StateReport {
         versioned::header(VERSION)
     }
 
-    /// Appends the line of this report, without the line break.
+    /// Appends this report to `line` in the file's format, without a line break.
     pub fn write_line(&self, line: &mut String) {
         let (at_us, node) = (self.at_us, Json::from(self.node.as_str()));
         *line += &match &self.update {
             StateUpdate::Whole(state) => format!("[{at_us},{node},{state}]"),
-            StateUpdate::Change(change) => format!("[{at_us},{node},\"{CHANGE_MARK}\",{change}]"),
+            StateUpdate::Change(change) => format!("[{at_us},{node},\"{CHANGE_MARKER}\",{change}]"),
         };
     }
 
     fn parse(line: &str) -> serde_json::Result<StateReport> {
-        let Line(at_us, node, third, fourth) = serde_json::from_str(line)?;
-        let update = match fourth {
-            None => StateUpdate::Whole(third.get().to_owned()),
-            Some(change) if third.get().trim_matches('"') == CHANGE_MARK => {
+        let Line(at_us, node, state_or_marker, change) = serde_json::from_str(line)?;
+        let update = match change {
+            None => StateUpdate::Whole(state_or_marker.get().to_owned()),
+            Some(change) if state_or_marker.get().trim_matches('"') == CHANGE_MARKER => {
                 StateUpdate::Change(change.get().to_owned())
             }
             Some(_) => {
-                let problem = format!("expected \"{CHANGE_MARK}\" before a change, not {third}");
-                return Err(serde_json::Error::custom(problem));
+                let message =
+                    format!("expected \"{CHANGE_MARKER}\" before a change, not {state_or_marker}");
+                return Err(serde_json::Error::custom(message));
             }
         };
         Ok(StateReport {
@@ -193,12 +195,12 @@ impl From<NodeState> for StateReport {
 /// The state reports of all nodes of a run.
 #[derive(Clone, Debug, Default)]
 pub struct StateLog {
-    /// The reports in order of time.
+    /// The reports in chronological order.
     pub reports: Vec<StateReport>,
 }
 
 impl StateLog {
-    /// Builds a log from whole states. A large state that only grew is stored as a change.
+    /// Builds a log from full states. A large state that only grew is stored as a change.
     pub fn of(states: &[NodeState]) -> StateLog {
         let mut latest: BTreeMap<&str, LatestState> = BTreeMap::new();
         let reports = states
@@ -230,7 +232,7 @@ impl StateLog {
         Ok(StateLog { reports })
     }
 
-    /// Returns the whole state after each report.
+    /// Returns the reporting node's full state after each report.
     pub fn states(&self) -> impl Iterator<Item = NodeState> {
         let mut latest: BTreeMap<&str, LatestState> = BTreeMap::new();
         self.reports.iter().map(move |report| {
@@ -244,15 +246,15 @@ impl StateLog {
         })
     }
 
-    /// Returns the state of a node at a time, or `None` if the node had not reported one yet.
+    /// Returns a node's state at time `at_us`, or `None` if the node had not reported one yet.
     pub fn state_at(&self, node: &str, at_us: i64) -> Option<Json> {
         let end = self.reports.partition_point(|report| report.at_us <= at_us);
-        let earlier = &self.reports[..end];
-        let last_whole = earlier.iter().rposition(|report| {
+        let earlier_reports = &self.reports[..end];
+        let last_full_index = earlier_reports.iter().rposition(|report| {
             report.node == node && matches!(report.update, StateUpdate::Whole(_))
         })?;
         let mut state = LatestState::default();
-        for report in earlier[last_whole..]
+        for report in earlier_reports[last_full_index..]
             .iter()
             .filter(|entry| entry.node == node)
         {
@@ -261,7 +263,7 @@ impl StateLog {
         state.as_str().parse().ok()
     }
 
-    /// Returns the lines of `states.jsonl` in version 1 of the format, in which every state is whole.
+    /// Returns the lines of `states.jsonl` in format version 1, which has only full states.
     pub fn version_1_lines(&self) -> impl Iterator<Item = String> {
         let lines = self.states().map(|state| {
             let mut line = String::new();
@@ -279,11 +281,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_line_with_an_object_reports_a_state() {
-        let whole = |json: &str| Some(StateUpdate::Whole(json.to_owned()));
+    fn state_line_requires_a_json_object() {
+        let full_state = |json: &str| Some(StateUpdate::Whole(json.to_owned()));
         let change = |json: &str| Some(StateUpdate::Change(json.to_owned()));
         for (line, update) in [
-            (r#"state {"term": 2}"#, whole(r#"{"term": 2}"#)),
+            (r#"state {"term": 2}"#, full_state(r#"{"term": 2}"#)),
             (r#"state += {"has":[2]}"#, change(r#"{"has":[2]}"#)),
             ("state += 1", None),
             ("state of the art", None),
@@ -296,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn growing_sets_are_stored_in_linear_space_and_read_back_whole() {
+    fn growing_sets_round_trip_in_linear_space() {
         let states: Vec<NodeState> = (0..2000)
             .map(|step| NodeState {
                 at_us: step - 5,
@@ -327,13 +329,13 @@ mod tests {
     }
 
     #[test]
-    fn later_version_and_unknown_operator_are_errors() {
-        for (text, problem) in [
+    fn newer_version_and_unknown_operator_are_rejected() {
+        for (text, expected_error) in [
             ("{\"version\":3}\n", "version is 3"),
             ("{\"version\":2}\n[1,\"n0\",\"-=\",{}]\n", "not \"-=\""),
         ] {
             let error = format!("{:#}", StateLog::read(text.as_bytes()).unwrap_err());
-            assert!(error.contains(problem), "{error}");
+            assert!(error.contains(expected_error), "{error}");
         }
     }
 }

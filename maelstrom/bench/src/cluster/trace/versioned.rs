@@ -12,36 +12,38 @@ struct Header {
     version: u64,
 }
 
-/// Returns the first line of a file.
+/// Returns the header line for a format version.
 pub(super) fn header(version: u64) -> String {
     format!("{{\"version\":{version}}}")
 }
 
-/// Passes each line after the header to `parse_entry`, which returns the size of its entry. Returns the remaining
-/// quota. Ignores an incomplete last line and lines beyond the quota. `entry_name` names the entries in errors.
+/// Passes each line after the header to `parse_entry`, which returns the entry's size in bytes. Returns the remaining
+/// quota. Ignores an incomplete last line and lines beyond the quota. `entry_name` is the word for the entries in error
+/// messages, such as "states".
 ///
 /// # Errors
 ///
-/// Returns an error if the file cannot be read, has a malformed line, or has a version above `latest`.
+/// Returns an error if the file cannot be read, has a malformed line, or has a version above `latest_version`.
 pub(super) fn read(
     mut file: impl BufRead,
     entry_name: &str,
-    latest: u64,
+    latest_version: u64,
     mut quota: Quota,
     mut parse_entry: impl FnMut(&str) -> serde_json::Result<usize>,
 ) -> Result<Quota> {
     let mut line = String::new();
-    let mut number = 0;
+    let mut line_number = 0;
     while !quota.is_used_up()
         && read_record_line(&mut file, &mut line)
             .with_context(|| format!("reading the {entry_name}"))?
     {
-        number += 1;
-        let read = if number == 1 {
+        line_number += 1;
+        let result = if line_number == 1 {
             match serde_json::from_str(&line) {
-                Ok(Header { version }) if version > latest => {
+                Ok(Header { version }) if version > latest_version => {
                     bail!(
-                        "this Eddy reads {entry_name} up to version {latest}, but the file's version is {version}"
+                        "this Eddy reads {entry_name} up to version {latest_version}, but the file's version is \
+                         {version}"
                     )
                 }
                 header => header.map(drop),
@@ -51,10 +53,10 @@ pub(super) fn read(
                 quota.admit(bytes);
             })
         };
-        if read.is_err() && !line.ends_with('\n') {
+        if result.is_err() && !line.ends_with('\n') {
             break;
         }
-        read.with_context(|| format!("line {number}"))?;
+        result.with_context(|| format!("line {line_number}"))?;
     }
     Ok(quota)
 }

@@ -2,14 +2,14 @@
 
 use memchr::memchr2;
 
-/// The capacity that the buffer keeps after a long line, in bytes.
-const KEPT_CAPACITY: usize = 1 << 17;
+/// After a long line, the buffer is shrunk to this capacity, in bytes.
+const MAX_RETAINED_CAPACITY: usize = 1 << 17;
 
 /// Assembles lines from chunks of bytes.
 ///
 /// As in Java's `readLine`, which Maelstrom uses, a line ends with a line feed, a carriage return, or both.
 #[derive(Default)]
-pub(super) struct Lines {
+pub(super) struct LineBuffer {
     /// The bytes after the last line break.
     buffer: Vec<u8>,
     /// The number of bytes at the start of the buffer that are known to contain no line break.
@@ -18,11 +18,11 @@ pub(super) struct Lines {
     follows_carriage_return: bool,
 }
 
-impl Lines {
+impl LineBuffer {
     /// Adds bytes, and returns the lines that they complete.
     pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<String> {
         self.buffer.extend_from_slice(bytes);
-        self.split()
+        self.drain_complete_lines()
     }
 
     /// Returns the bytes after the last line break.
@@ -30,7 +30,7 @@ impl Lines {
         &self.buffer
     }
 
-    /// Ends the unfinished line and returns it, if there is one.
+    /// Removes and returns the unfinished line, if there is one.
     pub(super) fn take_unfinished(&mut self) -> Option<String> {
         self.searched_bytes = 0;
         let line = std::mem::take(&mut self.buffer);
@@ -38,7 +38,7 @@ impl Lines {
     }
 
     /// Takes all complete lines out of the buffer.
-    fn split(&mut self) -> Vec<String> {
+    fn drain_complete_lines(&mut self) -> Vec<String> {
         let mut lines = Vec::new();
         let mut start = 0;
         while let Some(length) = memchr2(b'\n', b'\r', &self.buffer[self.searched_bytes..]) {
@@ -57,7 +57,7 @@ impl Lines {
         }
         if start > 0 {
             self.buffer.drain(..start);
-            self.buffer.shrink_to(KEPT_CAPACITY);
+            self.buffer.shrink_to(MAX_RETAINED_CAPACITY);
         }
         self.searched_bytes = self.buffer.len();
         lines
@@ -75,33 +75,33 @@ mod tests {
     use super::*;
 
     /// Returns all lines of a stream that arrives in these chunks.
-    fn lines(pieces: &[&str]) -> Vec<String> {
-        let mut reader = Lines::default();
-        let mut all = Vec::new();
-        for piece in pieces {
-            all.extend(reader.push(piece.as_bytes()));
+    fn split_lines(chunks: &[&str]) -> Vec<String> {
+        let mut buffer = LineBuffer::default();
+        let mut lines = Vec::new();
+        for chunk in chunks {
+            lines.extend(buffer.push(chunk.as_bytes()));
         }
-        all.extend(reader.take_unfinished());
-        all
+        lines.extend(buffer.take_unfinished());
+        lines
     }
 
     #[test]
-    fn line_ends_with_a_line_feed_a_carriage_return_or_both() {
+    fn lf_cr_and_crlf_all_end_a_line() {
         let expected = ["a", "b", "c", "", "d"];
-        assert_eq!(lines(&["a\nb\rc\r\n\nd"]), expected);
-        assert_eq!(lines(&["a\nb\rc\r", "\n\nd\r"]), expected);
+        assert_eq!(split_lines(&["a\nb\rc\r\n\nd"]), expected);
+        assert_eq!(split_lines(&["a\nb\rc\r", "\n\nd\r"]), expected);
         assert_eq!(
-            lines(&["a", "\n", "b", "\r", "c\r\n", "\n", "d\r\n"]),
+            split_lines(&["a", "\n", "b", "\r", "c\r\n", "\n", "d\r\n"]),
             expected
         );
     }
 
     #[test]
     fn unfinished_line_is_kept_until_it_ends() {
-        let mut reader = Lines::default();
-        assert_eq!(reader.push(b"a\nbc"), ["a"]);
-        assert_eq!(reader.unfinished(), b"bc");
-        assert_eq!(reader.take_unfinished().as_deref(), Some("bc"));
-        assert_eq!(reader.take_unfinished(), None);
+        let mut buffer = LineBuffer::default();
+        assert_eq!(buffer.push(b"a\nbc"), ["a"]);
+        assert_eq!(buffer.unfinished(), b"bc");
+        assert_eq!(buffer.take_unfinished().as_deref(), Some("bc"));
+        assert_eq!(buffer.take_unfinished(), None);
     }
 }

@@ -1,4 +1,4 @@
-//! The log of a node: its standard error.
+//! The log file that captures a node's stderr.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -7,28 +7,29 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-use super::traces::Traces;
+use super::traces::TraceDetector;
 use crate::limits::NODE_LOG_BYTES;
 use crate::text::{cut_off, repeats_message};
 use crate::trace::StateUpdate;
 
 /// The number of characters kept from each recent line.
-const LAST_LINE_CHARS: usize = 500;
+const MAX_RECENT_LINE_CHARS: usize = 500;
 
 /// The number of recent lines of a stream that are shown when a node fails.
-const LAST_LINES: usize = 32;
+const MAX_RECENT_LINES: usize = 32;
 
-/// The log of one node, over all its incarnations.
+/// The log of one node, across restarts.
 pub(super) struct NodeLog {
     /// The log file and its path, or `None` if only the last lines are kept.
     file: Option<(PathBuf, File)>,
-    logged: u64,
+    logged_bytes: u64,
     /// The number of bytes that were left out because the log was full.
-    pub(super) dropped: u64,
-    /// The last lines of this incarnation, oldest first, excluding state reports and logged messages.
-    pub(super) last: VecDeque<String>,
-    /// The stack traces in all lines, including lines that did not fit.
-    pub(super) traces: Traces,
+    pub(super) omitted_bytes: u64,
+    /// The last lines from the node's current process, oldest first. State reports and lines that merely echo a
+    /// protocol message are excluded.
+    pub(super) recent_lines: VecDeque<String>,
+    /// Detects stack traces in all lines, including lines that did not fit into the log.
+    pub(super) traces: TraceDetector,
 }
 
 impl NodeLog {
@@ -38,16 +39,16 @@ impl NodeLog {
     ///
     /// Returns an error if the file cannot be created.
     pub(super) fn create(path: Option<PathBuf>) -> Result<NodeLog> {
-        let create = |path: PathBuf| {
+        let create_file = |path: PathBuf| {
             let file = File::create(&path).with_context(|| path.display().to_string());
             file.map(|file| (path, file))
         };
         Ok(NodeLog {
-            file: path.map(create).transpose()?,
-            logged: 0,
-            dropped: 0,
-            last: VecDeque::new(),
-            traces: Traces::default(),
+            file: path.map(create_file).transpose()?,
+            logged_bytes: 0,
+            omitted_bytes: 0,
+            recent_lines: VecDeque::new(),
+            traces: TraceDetector::default(),
         })
     }
 
@@ -58,36 +59,36 @@ impl NodeLog {
 
     /// Returns whether the node has never written to stderr.
     pub(super) fn is_empty(&self) -> bool {
-        self.logged + self.dropped == 0
+        self.logged_bytes + self.omitted_bytes == 0
     }
 
-    /// Forgets the last lines of the node's previous process.
-    pub(super) fn begin(&mut self) {
-        self.last.clear();
-        self.traces.forget_latest();
+    /// Clears the recent lines and the latest stack trace. Called when the node restarts.
+    pub(super) fn reset_recent(&mut self) {
+        self.recent_lines.clear();
+        self.traces.reset_latest();
     }
 
     /// Appends lines until the log is full, and counts the bytes that do not fit.
     pub(super) fn append(&mut self, lines: &[String]) {
         let is_log_text =
             |line: &&String| StateUpdate::in_log_line(line).is_none() && !repeats_message(line);
-        keep_last_lines(&mut self.last, lines.iter().filter(is_log_text));
-        lines.iter().for_each(|line| self.traces.note(line));
-        let mut fitting_lines = 0;
+        append_recent_lines(&mut self.recent_lines, lines.iter().filter(is_log_text));
+        lines.iter().for_each(|line| self.traces.scan_line(line));
+        let mut accepted_count = 0;
         for line in lines {
             let length = line.len() as u64 + 1;
-            if self.dropped == 0 && self.logged + length <= NODE_LOG_BYTES.get() {
-                self.logged += length;
-                fitting_lines += 1;
+            if self.omitted_bytes == 0 && self.logged_bytes + length <= NODE_LOG_BYTES.get() {
+                self.logged_bytes += length;
+                accepted_count += 1;
             } else {
-                self.dropped += length;
+                self.omitted_bytes += length;
             }
         }
         if let Some((_, file)) = &mut self.file
-            && fitting_lines > 0
+            && accepted_count > 0
         {
             // Ignore write errors, such as a full disk, because the run can continue without the log.
-            let _ = file.write_all((lines[..fitting_lines].join("\n") + "\n").as_bytes());
+            let _ = file.write_all((lines[..accepted_count].join("\n") + "\n").as_bytes());
         }
     }
 }
@@ -95,29 +96,34 @@ impl NodeLog {
 impl Drop for NodeLog {
     fn drop(&mut self) {
         if let Some((_, file)) = &mut self.file
-            && self.dropped > 0
+            && self.omitted_bytes > 0
         {
             let note = format!(
                 "[eddy: {} bytes left out here; the last lines were:]",
-                self.dropped
+                self.omitted_bytes
             );
             let _ = writeln!(file, "{note}");
-            for line in &self.last {
+            for line in &self.recent_lines {
                 let _ = writeln!(file, "{line}");
             }
         }
     }
 }
 
-/// Appends `lines` to `last`, truncating each line and keeping only the last [`LAST_LINES`].
-pub(super) fn keep_last_lines<'a>(
-    last: &mut VecDeque<String>,
+/// Appends `lines` to `recent_lines`, truncating each line and keeping only the last [`MAX_RECENT_LINES`].
+pub(super) fn append_recent_lines<'a>(
+    recent_lines: &mut VecDeque<String>,
     lines: impl IntoIterator<Item = &'a String, IntoIter: DoubleEndedIterator>,
 ) {
-    let new: Vec<&String> = lines.into_iter().rev().take(LAST_LINES).collect();
-    let excess = (last.len() + new.len()).saturating_sub(LAST_LINES);
-    last.drain(..excess);
-    last.extend(new.iter().rev().map(|line| cut_off(line, LAST_LINE_CHARS)));
+    let new_lines: Vec<&String> = lines.into_iter().rev().take(MAX_RECENT_LINES).collect();
+    let excess = (recent_lines.len() + new_lines.len()).saturating_sub(MAX_RECENT_LINES);
+    recent_lines.drain(..excess);
+    recent_lines.extend(
+        new_lines
+            .iter()
+            .rev()
+            .map(|line| cut_off(line, MAX_RECENT_LINE_CHARS)),
+    );
 }
 
 #[cfg(test)]
@@ -125,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn copies_of_messages_and_states_do_not_push_out_the_last_lines() {
+    fn echoed_messages_and_states_do_not_evict_recent_lines() {
         let log_lines = [
             "stored 7",
             r#"2026/01/02 15:04:05 No handler for {"src":"c1","dest":"n0","body":{}}"#,
@@ -139,14 +145,14 @@ mod tests {
         ];
         let mut log = NodeLog::create(None).unwrap();
         log.append(&log_lines.map(str::to_owned));
-        for _ in 0..LAST_LINES {
+        for _ in 0..MAX_RECENT_LINES {
             log.append(&noise.map(str::to_owned));
         }
-        assert_eq!(log.last, log_lines);
+        assert_eq!(log.recent_lines, log_lines);
     }
 
     #[test]
-    fn log_is_capped_and_states_how_much_was_left_out() {
+    fn full_log_reports_the_number_of_omitted_bytes() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("n0.log");
         let mut log = NodeLog::create(Some(path.clone())).unwrap();
@@ -155,8 +161,8 @@ mod tests {
             log.append(std::slice::from_ref(&line));
         }
         log.append(&["the end".to_owned()]);
-        assert_eq!(log.dropped, (1 << 20) + 8);
-        assert_eq!(log.last.back().unwrap(), "the end");
+        assert_eq!(log.omitted_bytes, (1 << 20) + 8);
+        assert_eq!(log.recent_lines.back().unwrap(), "the end");
         drop(log);
         let text = std::fs::read_to_string(&path).unwrap();
         assert!(text.contains("[eddy: 1048584 bytes left out here"));

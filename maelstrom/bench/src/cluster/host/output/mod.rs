@@ -1,6 +1,6 @@
 //! The output of node programs: messages on stdout, and logs and state reports on stderr.
 //!
-//! A host that runs programs passes their bytes to [`Outputs`], which splits them into lines, writes the logs and
+//! A host that runs programs passes the raw output to [`Outputs`], which splits it into lines, writes the logs and
 //! enforces the [limits](crate::limits).
 
 mod lines;
@@ -21,16 +21,16 @@ use super::{RecentOutput, StderrLine, file_names};
 use crate::limits::{BACKLOG_BYTES, LINE_BYTES, Quota, STDERR_LINE_BYTES};
 use crate::stderr::eprint_line;
 use crate::text::cut_off;
-use lines::Lines;
-use log::{NodeLog, keep_last_lines};
+use lines::LineBuffer;
+use log::{NodeLog, append_recent_lines};
 pub(crate) use report::cause_in_log;
 
 /// The number of characters of an overlong line that are quoted in the error message.
 const EXCERPT_CHARS: usize = 60;
 
-/// The output of all nodes of a run, over all their restarts.
+/// The output of all nodes of a run, across restarts.
 pub(super) struct Outputs {
-    nodes: Vec<Output>,
+    nodes: Vec<NodeOutput>,
     /// Whether the nodes' stderr is copied to this process's stderr.
     pub(super) echoes_stderr: bool,
     /// The total size of all unterminated lines.
@@ -42,16 +42,16 @@ pub(super) struct Outputs {
 }
 
 /// The output of one node.
-struct Output {
+struct NodeOutput {
     name: String,
-    stdout: Lines,
-    stderr: Lines,
+    stdout: LineBuffer,
+    stderr: LineBuffer,
     /// The last lines of stdout since the node was started, oldest first.
-    last_stdout: VecDeque<String>,
+    recent_stdout: VecDeque<String>,
     log: NodeLog,
 }
 
-impl Output {
+impl NodeOutput {
     fn unfinished_bytes(&self) -> usize {
         self.stdout.unfinished().len() + self.stderr.unfinished().len()
     }
@@ -68,16 +68,16 @@ impl Outputs {
         if let Some(log_dir) = log_dir {
             std::fs::create_dir_all(log_dir).with_context(|| log_dir.display().to_string())?;
         }
-        let output = |(name, file_name): (&String, String)| {
-            Ok(Output {
+        let new_output = |(name, file_name): (&String, String)| {
+            Ok(NodeOutput {
                 name: name.clone(),
-                stdout: Lines::default(),
-                stderr: Lines::default(),
-                last_stdout: VecDeque::new(),
+                stdout: LineBuffer::default(),
+                stderr: LineBuffer::default(),
+                recent_stdout: VecDeque::new(),
                 log: NodeLog::create(log_dir.map(|dir| dir.join(file_name + ".log")))?,
             })
         };
-        let nodes = names.iter().zip(file_names(names)).map(output);
+        let nodes = names.iter().zip(file_names(names)).map(new_output);
         Ok(Outputs {
             nodes: nodes.collect::<Result<_>>()?,
             echoes_stderr: false,
@@ -88,12 +88,12 @@ impl Outputs {
     }
 
     /// Discards the buffered output of a node's previous process. Call this whenever a node starts.
-    pub(super) fn begin(&mut self, node: usize) {
-        self.change(node, |output| {
-            output.stdout = Lines::default();
-            output.stderr = Lines::default();
-            output.last_stdout.clear();
-            output.log.begin();
+    pub(super) fn reset_node(&mut self, node: usize) {
+        self.update_output(node, |output| {
+            output.stdout = LineBuffer::default();
+            output.stderr = LineBuffer::default();
+            output.recent_stdout.clear();
+            output.log.reset_recent();
         });
     }
 
@@ -103,30 +103,30 @@ impl Outputs {
     ///
     /// Returns a fatal error if a line is longer than [`LINE_BYTES`], or if the unfinished lines of all nodes exceed
     /// [`BACKLOG_BYTES`].
-    pub(super) fn stdout(&mut self, node: usize, bytes: &[u8]) -> Result<Vec<String>> {
-        let lines = self.change(node, |output| output.stdout.push(bytes));
+    pub(super) fn push_stdout(&mut self, node: usize, bytes: &[u8]) -> Result<Vec<String>> {
+        let lines = self.update_output(node, |output| output.stdout.push(bytes));
         let output = &mut self.nodes[node];
-        let too_long = (lines.iter().map(String::as_bytes))
+        let overlong_line = (lines.iter().map(String::as_bytes))
             .chain([output.stdout.unfinished()])
             .find(|line| LINE_BYTES.is_exceeded_by(line.len()));
-        if let Some(line) = too_long {
-            let start = String::from_utf8_lossy(&line[..4 * EXCERPT_CHARS]);
+        if let Some(line) = overlong_line {
+            let excerpt = String::from_utf8_lossy(&line[..4 * EXCERPT_CHARS]);
             bail!(
                 "Node {} wrote a line longer than the limit of {LINE_BYTES} to stdout: each message must end \
                  with a line break. The line begins with:\n  {}",
                 output.name,
-                cut_off(&start, EXCERPT_CHARS)
+                cut_off(&excerpt, EXCERPT_CHARS)
             );
         }
-        keep_last_lines(&mut output.last_stdout, &lines);
+        append_recent_lines(&mut output.recent_stdout, &lines);
         self.check_backlog()?;
         Ok(lines)
     }
 
     /// Handles the end of a node's stdout. Returns the last line if it has no line break.
     pub(super) fn end_stdout(&mut self, node: usize) -> Option<String> {
-        let line = self.change(node, |output| output.stdout.take_unfinished());
-        keep_last_lines(&mut self.nodes[node].last_stdout, line.as_slice());
+        let line = self.update_output(node, |output| output.stdout.take_unfinished());
+        append_recent_lines(&mut self.nodes[node].recent_stdout, line.as_slice());
         line
     }
 
@@ -135,25 +135,25 @@ impl Outputs {
     /// # Errors
     ///
     /// Returns a fatal error if the unfinished lines of all nodes exceed [`BACKLOG_BYTES`].
-    pub(super) fn stderr(&mut self, node: usize, bytes: &[u8], at: Duration) -> Result<()> {
-        let lines = self.change(node, |output| {
+    pub(super) fn push_stderr(&mut self, node: usize, bytes: &[u8], at: Duration) -> Result<()> {
+        let lines = self.update_output(node, |output| {
             let mut lines = output.stderr.push(bytes);
             if STDERR_LINE_BYTES.is_exceeded_by(output.stderr.unfinished().len()) {
                 lines.extend(output.stderr.take_unfinished());
             }
             lines
         });
-        self.log(node, &lines, at);
+        self.log_lines(node, &lines, at);
         self.check_backlog()
     }
 
     /// Handles the end of a node's stderr. Logs the last line if it has no line break.
     pub(super) fn end_stderr(&mut self, node: usize, at: Duration) {
-        let line = self.change(node, |output| output.stderr.take_unfinished());
-        self.log(node, line.as_slice(), at);
+        let line = self.update_output(node, |output| output.stderr.take_unfinished());
+        self.log_lines(node, line.as_slice(), at);
     }
 
-    /// Returns whether there are lines to [take](Outputs::take_stderr).
+    /// Returns whether [`take_stderr`](Outputs::take_stderr) would return any lines.
     pub(super) fn has_stderr(&self) -> bool {
         !self.pending_stderr.is_empty()
     }
@@ -165,23 +165,23 @@ impl Outputs {
     }
 
     /// Implements [`Host::recent_output`](super::Host::recent_output).
-    pub(super) fn recent(&self, node: usize) -> RecentOutput {
+    pub(super) fn recent_output(&self, node: usize) -> RecentOutput {
         let output = &self.nodes[node];
         RecentOutput {
-            stdout: output.last_stdout.iter().cloned().collect(),
+            stdout: output.recent_stdout.iter().cloned().collect(),
             unfinished: String::from_utf8_lossy(output.stdout.unfinished()).into_owned(),
-            stderr: output.log.last.iter().cloned().collect(),
+            stderr: output.log.recent_lines.iter().cloned().collect(),
         }
     }
 
     /// Implements [`Host::stack_traces`](super::Host::stack_traces).
     pub(super) fn stack_traces(&self, node: usize) -> Option<(u64, String)> {
-        self.nodes[node].log.traces.found.clone()
+        self.nodes[node].log.traces.count_and_first_summary.clone()
     }
 
     /// Implements [`Host::unlogged_bytes`](super::Host::unlogged_bytes).
     pub(super) fn unlogged_bytes(&self, node: usize) -> u64 {
-        self.nodes[node].log.dropped
+        self.nodes[node].log.omitted_bytes
     }
 
     /// Describes a node's exit: the likely reason, the host's `hint`, and the last lines of both streams. Call
@@ -195,11 +195,11 @@ impl Outputs {
         report::exit_report(&self.nodes[node], status, hint)
     }
 
-    /// Changes a node's output, and keeps `unfinished_bytes` up to date.
-    fn change<T>(&mut self, node: usize, change: impl FnOnce(&mut Output) -> T) -> T {
+    /// Applies `update` to a node's output, and keeps `unfinished_bytes` up to date.
+    fn update_output<T>(&mut self, node: usize, update: impl FnOnce(&mut NodeOutput) -> T) -> T {
         let output = &mut self.nodes[node];
         self.unfinished_bytes -= output.unfinished_bytes();
-        let result = change(output);
+        let result = update(output);
         self.unfinished_bytes += output.unfinished_bytes();
         result
     }
@@ -218,8 +218,8 @@ impl Outputs {
         Ok(())
     }
 
-    fn log(&mut self, node: usize, lines: &[String], at: Duration) {
-        let Output { name, log, .. } = &mut self.nodes[node];
+    fn log_lines(&mut self, node: usize, lines: &[String], at: Duration) {
+        let NodeOutput { name, log, .. } = &mut self.nodes[node];
         log.append(lines);
         for line in lines {
             if self.echoes_stderr {

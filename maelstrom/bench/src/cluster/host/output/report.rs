@@ -1,26 +1,26 @@
-//! The report about a node that exited on its own.
+//! Formats the report for a node that exited unexpectedly.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
 use signal_hook::low_level::signal_name;
 
-use super::Output;
-use super::traces::Traces;
+use super::NodeOutput;
+use super::traces::TraceDetector;
 
 /// The number of recent stdout lines that are shown. Showing more lines would push the stack trace off the screen.
-const STDOUT_LINES: usize = 3;
+const MAX_STDOUT_LINES: usize = 3;
 
 /// Describes a node's exit. The first line gives the likely reason, because lists of runs show only that line.
-pub(super) fn exit_report(output: &Output, status: ExitStatus, hint: Option<&str>) -> String {
-    let Output { name, log, .. } = output;
+pub(super) fn exit_report(output: &NodeOutput, status: ExitStatus, hint: Option<&str>) -> String {
+    let NodeOutput { name, log, .. } = output;
     let mut report = format!(
         "Node {name} {} before the test was over.",
         describe_status(status)
     );
-    report.extend(cause(&log.traces).map(|cause| format!(" {cause}")));
+    report.extend(likely_cause(&log.traces).map(|cause| format!(" {cause}")));
     report.extend(hint.map(|hint| format!("\n{hint}")));
-    if log.last.is_empty() {
+    if log.recent_lines.is_empty() {
         report += if log.is_empty() {
             "\nIt wrote nothing to stderr."
         } else {
@@ -28,15 +28,15 @@ pub(super) fn exit_report(output: &Output, status: ExitStatus, hint: Option<&str
         };
     } else {
         report += "\nIts last lines on stderr:";
-        report.extend(log.last.iter().map(|line| format!("\n  {line}")));
+        report.extend(log.recent_lines.iter().map(|line| format!("\n  {line}")));
     }
-    let stdout = &output.last_stdout;
+    let stdout = &output.recent_stdout;
     if stdout.is_empty() {
         report += "\nIt wrote nothing to stdout.";
     } else {
         report += "\nIts last lines on stdout:";
-        let last = stdout.range(stdout.len().saturating_sub(STDOUT_LINES)..);
-        report.extend(last.map(|line| format!("\n  {line}")));
+        let recent_lines = stdout.range(stdout.len().saturating_sub(MAX_STDOUT_LINES)..);
+        report.extend(recent_lines.map(|line| format!("\n  {line}")));
     }
     if let Some(path) = log.path() {
         report += &format!("\nIts log is {}.", path.display());
@@ -44,15 +44,15 @@ pub(super) fn exit_report(output: &Output, status: ExitStatus, hint: Option<&str
     report
 }
 
-/// Returns a sentence with the likely cause of a crash, from what the node wrote to stderr.
+/// Infers the likely cause of a crash from a node's stderr, and returns it as a sentence.
 pub(crate) fn cause_in_log(log: &str) -> Option<String> {
-    let mut traces = Traces::default();
-    log.lines().for_each(|line| traces.note(line));
-    cause(&traces)
+    let mut traces = TraceDetector::default();
+    log.lines().for_each(|line| traces.scan_line(line));
+    likely_cause(&traces)
 }
 
-fn cause(traces: &Traces) -> Option<String> {
-    match traces.latest() {
+fn likely_cause(traces: &TraceDetector) -> Option<String> {
+    match traces.latest_summary() {
         Some(trace) => Some(format!("Its last error: {trace}")),
         None => Some(format!("It last logged: {}", traces.last_unindented()?)),
     }

@@ -3,7 +3,7 @@
 use crate::text::{first_chars, repeats_message};
 
 /// The maximum number of characters kept from a line.
-const CHARS_MAX: usize = 200;
+const MAX_LINE_CHARS: usize = 200;
 
 /// The prefixes that start a stack trace, by language.
 const TRACE_PREFIXES: [&str; 9] = [
@@ -18,24 +18,24 @@ const TRACE_PREFIXES: [&str; 9] = [
     "Uncaught ",                         // JavaScript
 ];
 
-/// The stack traces found in a log.
+/// Counts and summarizes the stack traces in a log.
 #[derive(Debug, Default)]
-pub(super) struct Traces {
+pub(super) struct TraceDetector {
     /// The number of traces and a one-line summary of the first trace, or `None` if there are none.
-    pub(super) found: Option<(u64, String)>,
-    /// The first line of the latest trace with its message.
-    latest: Option<String>,
+    pub(super) count_and_first_summary: Option<(u64, String)>,
+    /// The first line of the latest trace, followed by the error message.
+    latest_summary: Option<String>,
     /// Whether the latest trace's error message is still expected on a later line.
     awaits_message: bool,
     /// The last unindented, nonempty line that is not a state report. If a stack frame follows, this line is the error
     /// message.
-    last: String,
+    last_unindented_line: String,
     is_in_stack: bool,
 }
 
-impl Traces {
+impl TraceDetector {
     /// Processes the next line.
-    pub(super) fn note(&mut self, line: &str) {
+    pub(super) fn scan_line(&mut self, line: &str) {
         let is_indented = line.starts_with([' ', '\t']);
         // JVM languages, C# and JavaScript print a stack frame as "   at function (file:line)".
         let is_stack_frame =
@@ -45,71 +45,76 @@ impl Traces {
             is_rust_panic || TRACE_PREFIXES.iter().any(|prefix| line.starts_with(prefix));
         if self.awaits_message && !is_indented && !line.trim().is_empty() {
             self.awaits_message = false;
-            let first = self.found.as_mut().filter(|(count, _)| *count == 1);
-            let first = first.map(|(_, first)| first);
-            for trace in first.into_iter().chain(&mut self.latest) {
+            let first_summary = self
+                .count_and_first_summary
+                .as_mut()
+                .filter(|(count, _)| *count == 1);
+            let first_summary = first_summary.map(|(_, first_summary)| first_summary);
+            for trace in first_summary.into_iter().chain(&mut self.latest_summary) {
                 *trace += " ";
-                *trace += &shortened(line);
+                *trace += &truncate_line(line);
             }
         } else if starts_trace {
-            self.begin(line);
+            self.begin_trace(line);
             self.awaits_message = is_rust_panic || line.starts_with("Traceback");
             // The frames that follow belong to this trace.
             self.is_in_stack = true;
         } else if is_stack_frame && !self.is_in_stack {
-            let message = std::mem::take(&mut self.last);
-            self.begin(&message);
+            let message = std::mem::take(&mut self.last_unindented_line);
+            self.begin_trace(&message);
             self.is_in_stack = true;
         } else if !is_indented {
             self.is_in_stack = false;
         }
         let is_state = line.starts_with("state {") || line.starts_with("state += {");
         if !is_indented && !line.is_empty() && !is_state && !repeats_message(line) {
-            self.last = shortened(line);
+            self.last_unindented_line = truncate_line(line);
         }
     }
 
     /// Returns a one-line summary of the latest trace.
-    pub(super) fn latest(&self) -> Option<&str> {
-        self.latest.as_deref()
+    pub(super) fn latest_summary(&self) -> Option<&str> {
+        self.latest_summary.as_deref()
     }
 
     /// Returns the last unindented, nonempty line that is not a state report.
     pub(super) fn last_unindented(&self) -> Option<&str> {
-        Some(self.last.as_str()).filter(|line| !line.is_empty())
+        Some(self.last_unindented_line.as_str()).filter(|line| !line.is_empty())
     }
 
     /// Resets everything but the count and the first trace. Called when the node restarts.
-    pub(super) fn forget_latest(&mut self) {
-        *self = Traces {
-            found: self.found.take(),
-            ..Traces::default()
+    pub(super) fn reset_latest(&mut self) {
+        *self = TraceDetector {
+            count_and_first_summary: self.count_and_first_summary.take(),
+            ..TraceDetector::default()
         };
     }
 
-    fn begin(&mut self, line: &str) {
-        let (count, _) = self.found.get_or_insert_with(|| (0, shortened(line)));
+    fn begin_trace(&mut self, line: &str) {
+        let (count, _) = self
+            .count_and_first_summary
+            .get_or_insert_with(|| (0, truncate_line(line)));
         *count += 1;
-        self.latest = Some(shortened(line));
+        self.latest_summary = Some(truncate_line(line));
     }
 }
 
-fn shortened(line: &str) -> String {
-    first_chars(line.trim_end(), CHARS_MAX).to_owned()
+fn truncate_line(line: &str) -> String {
+    first_chars(line.trim_end(), MAX_LINE_CHARS).to_owned()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn summary(log: &str) -> Option<(u64, String)> {
-        let mut traces = Traces::default();
-        log.lines().for_each(|line| traces.note(line));
-        traces.found
+    fn detect_traces(log: &str) -> Option<(u64, String)> {
+        let mut traces = TraceDetector::default();
+        log.lines().for_each(|line| traces.scan_line(line));
+        traces.count_and_first_summary
     }
 
     #[test]
-    fn trace_of_any_language_is_counted_once_and_shown_with_its_message() {
+    fn traces_are_counted_and_summarized_in_each_language() {
         let python = "Exception in thread Thread-1:\nTraceback (most recent call last):\n  File \"n.py\", line 3, in f\n    x[1]\n\
                       KeyError: 'message'\n";
         let rust =
@@ -120,7 +125,7 @@ mod tests {
             "TypeError: x is undefined\n    at read (/n.js:1:2)\n    at main (/n.js:9:2)\n";
         let go =
             "panic: runtime error: index out of range\n\ngoroutine 1 [running]:\nmain.main()\n";
-        for (log, first) in [
+        for (log, first_summary) in [
             (
                 python,
                 "Traceback (most recent call last): KeyError: 'message'",
@@ -133,14 +138,17 @@ mod tests {
             (javascript, "TypeError: x is undefined"),
             (go, "panic: runtime error: index out of range"),
         ] {
-            assert_eq!(summary(log), Some((1, first.to_owned())));
-            assert_eq!(summary(&log.repeat(3)), Some((3, first.to_owned())));
+            assert_eq!(detect_traces(log), Some((1, first_summary.to_owned())));
+            assert_eq!(
+                detect_traces(&log.repeat(3)),
+                Some((3, first_summary.to_owned()))
+            );
         }
     }
 
     #[test]
     fn ordinary_log_has_no_traces() {
         let log = "ready\nat 3 s: read\n  at peace\nreceived {\"type\":\"read\"}\n";
-        assert_eq!(summary(log), None);
+        assert_eq!(detect_traces(log), None);
     }
 }

@@ -12,9 +12,9 @@ use rustix::event::{PollFd, PollFlags};
 use rustix::process::{Pid, Signal};
 
 use super::command::{Command, SHELL, SHELL_HINT, node_command};
-use super::guard::{Guard, MARKER};
+use super::guard::{RUN_ID_VAR, Reaper};
 
-/// A pipe of a process.
+/// One of a process's three standard streams.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pipe {
     Stdin,
@@ -29,16 +29,16 @@ pub(super) struct Process {
     /// `None` once the process has closed the pipe, for example by exiting.
     pub(super) stdout: Option<ChildStdout>,
     stderr: Option<ChildStderr>,
-    /// The node's buffered input. The first `written` bytes have already been written to the pipe.
-    outgoing: Vec<u8>,
-    written: usize,
+    /// The node's buffered input. The first `written_bytes` bytes have already been written to the pipe.
+    input_buffer: Vec<u8>,
+    written_bytes: usize,
     /// Whether the program runs in a shell because it has no `#!` line.
-    in_shell: bool,
+    runs_in_shell: bool,
 }
 
 impl Process {
-    /// Starts a process with non-blocking pipes and the data directory `data`. If `is_watched` is set, the node is
-    /// asked to report its state. The process inherits the working directory, so that its arguments can be relative
+    /// Starts a process with non-blocking pipes and the data directory `data_dir`. If `reports_state` is set, the node
+    /// is asked to report its state. The process inherits the working directory, so that its arguments can be relative
     /// paths.
     ///
     /// # Errors
@@ -46,13 +46,13 @@ impl Process {
     /// Returns an error if the program cannot be run.
     pub(super) fn spawn(
         command: &Command,
-        data: &Path,
-        is_watched: bool,
-        guard: Option<&Guard>,
+        data_dir: &Path,
+        reports_state: bool,
+        reaper: Option<&Reaper>,
     ) -> Result<Process> {
-        let start = |program: &Path, script: Option<&Path>| {
-            node_command(program, data, is_watched)
-                .envs(guard.map(|guard| (MARKER, guard.run_id())))
+        let spawn_program = |program: &Path, script: Option<&Path>| {
+            node_command(program, data_dir, reports_state)
+                .envs(reaper.map(|reaper| (RUN_ID_VAR, reaper.run_id())))
                 .args(script)
                 .args(&command.arguments)
                 .stdin(Stdio::piped())
@@ -64,16 +64,16 @@ impl Process {
                 .spawn()
         };
         let program = command.program.as_path();
-        let (child, in_shell) = match start(program, None) {
+        let (child, runs_in_shell) = match spawn_program(program, None) {
             Err(error)
                 if error.raw_os_error() == Some(rustix::io::Errno::NOEXEC.raw_os_error())
                     && command.lacks_shebang() =>
             {
-                (start(Path::new(SHELL), Some(program)), true)
+                (spawn_program(Path::new(SHELL), Some(program)), true)
             }
-            started => (started, false),
+            result => (result, false),
         };
-        let mut child = child.map_err(|error| command.explain(error))?;
+        let mut child = child.map_err(|error| command.explain_spawn_error(error))?;
         let pipes = (child.stdin.take(), child.stdout.take(), child.stderr.take());
         let (Some(stdin), Some(stdout), Some(stderr)) = pipes else {
             unreachable!("all three streams of the process are pipes")
@@ -86,27 +86,28 @@ impl Process {
             stdin,
             stdout: Some(stdout),
             stderr: Some(stderr),
-            outgoing: Vec::new(),
-            written: 0,
-            in_shell,
+            input_buffer: Vec::new(),
+            written_bytes: 0,
+            runs_in_shell,
         })
     }
 
-    /// Adds the pipes to poll: stdin if input is buffered, and the outputs that are still open.
-    pub(super) fn watch<'a>(&'a self, mut add: impl FnMut(Pipe, PollFd<'a>)) {
-        if self.written < self.outgoing.len() {
-            add(Pipe::Stdin, PollFd::new(&self.stdin, PollFlags::OUT));
+    /// Calls `visit` for each pipe that should be polled: stdin if input is buffered, and stdout and stderr if they are
+    /// still open.
+    pub(super) fn for_each_poll_fd<'a>(&'a self, mut visit: impl FnMut(Pipe, PollFd<'a>)) {
+        if self.written_bytes < self.input_buffer.len() {
+            visit(Pipe::Stdin, PollFd::new(&self.stdin, PollFlags::OUT));
         }
         if let Some(stdout) = &self.stdout {
-            add(Pipe::Stdout, PollFd::new(stdout, PollFlags::IN));
+            visit(Pipe::Stdout, PollFd::new(stdout, PollFlags::IN));
         }
         if let Some(stderr) = &self.stderr {
-            add(Pipe::Stderr, PollFd::new(stderr, PollFlags::IN));
+            visit(Pipe::Stderr, PollFd::new(stderr, PollFlags::IN));
         }
     }
 
     /// Returns the process group ID, which equals the process ID.
-    pub(super) fn group(&self) -> Pid {
+    pub(super) fn process_group(&self) -> Pid {
         Pid::from_child(&self.child)
     }
 
@@ -114,11 +115,11 @@ impl Process {
     pub(super) fn kill(&mut self) {
         // Look for descendants only while the process is running: once it is reaped, its ID may be reused.
         let descendants = match self.child.try_wait() {
-            Ok(None) => descendants(self.group()),
+            Ok(None) => descendants(self.process_group()),
             _ => Vec::new(),
         };
         // Kill the whole group: a node may be a script that started the real program.
-        let _ = rustix::process::kill_process_group(self.group(), Signal::KILL);
+        let _ = rustix::process::kill_process_group(self.process_group(), Signal::KILL);
         let _ = self.child.kill();
         for descendant in descendants {
             let _ = rustix::process::kill_process(descendant, Signal::KILL);
@@ -127,55 +128,55 @@ impl Process {
 
     /// Appends a line to the node's input.
     pub(super) fn write_line(&mut self, line: &[u8]) {
-        self.outgoing.extend_from_slice(line);
-        self.outgoing.push(b'\n');
+        self.input_buffer.extend_from_slice(line);
+        self.input_buffer.push(b'\n');
     }
 
-    /// Returns the number of bytes of the node's input that did not fit into its pipe yet.
+    /// Returns the number of buffered input bytes that have not been written to the pipe yet.
     pub(super) fn unread_bytes(&self) -> usize {
-        self.outgoing.len() - self.written
+        self.input_buffer.len() - self.written_bytes
     }
 
     /// Writes as much of the node's input as its pipe has room for.
     pub(super) fn flush(&mut self) {
-        while self.written < self.outgoing.len() {
-            match self.stdin.write(&self.outgoing[self.written..]) {
-                Ok(count) => self.written += count,
+        while self.written_bytes < self.input_buffer.len() {
+            match self.stdin.write(&self.input_buffer[self.written_bytes..]) {
+                Ok(count) => self.written_bytes += count,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => break,
                 // Discard the input, because the process has stopped reading. Its exit is detected elsewhere.
-                Err(_) => self.written = self.outgoing.len(),
+                Err(_) => self.written_bytes = self.input_buffer.len(),
             }
         }
-        if self.written == self.outgoing.len() {
-            self.outgoing.clear();
-            self.written = 0;
-        } else if self.written > self.unread_bytes().max(1 << 20) {
+        if self.written_bytes == self.input_buffer.len() {
+            self.input_buffer.clear();
+            self.written_bytes = 0;
+        } else if self.written_bytes > self.unread_bytes().max(1 << 20) {
             // Compact only when most of the buffer has been written, to avoid moving a long backlog repeatedly.
-            self.outgoing.drain(..self.written);
-            self.written = 0;
+            self.input_buffer.drain(..self.written_bytes);
+            self.written_bytes = 0;
         }
     }
 
-    /// Reads one chunk of an output without blocking.
+    /// Reads one chunk from stdout or stderr without blocking.
     pub(super) fn read<'a>(&mut self, pipe: Pipe, buffer: &'a mut [u8]) -> Chunk<'a> {
         match pipe {
-            Pipe::Stdin => Chunk::Nothing,
+            Pipe::Stdin => Chunk::Empty,
             Pipe::Stdout => read_chunk(&mut self.stdout, buffer),
             Pipe::Stderr => read_chunk(&mut self.stderr, buffer),
         }
     }
 
-    /// Returns advice for the report about this process's exit, if there is any.
+    /// Returns a hint for this process's exit report, if there is one.
     pub(super) fn exit_hint(&self) -> Option<&'static str> {
-        self.in_shell.then_some(SHELL_HINT)
+        self.runs_in_shell.then_some(SHELL_HINT)
     }
 }
 
-/// Returns the descendants of a process, including those that left its group. This works only on Linux. Elsewhere, the
-/// [`Guard`] finds them when the run ends.
+/// Returns the descendants of a process, even if they have left its process group. This works only on Linux. On other
+/// systems, the [`Reaper`] kills the descendants when the run ends.
 fn descendants(root: Pid) -> Vec<Pid> {
-    let mut found = Vec::new();
+    let mut pids = Vec::new();
     let mut unvisited = vec![root];
     while let Some(parent) = unvisited.pop() {
         let threads = fs::read_dir(format!("/proc/{}/task", parent.as_raw_nonzero()));
@@ -184,11 +185,11 @@ fn descendants(root: Pid) -> Vec<Pid> {
             let children = list
                 .split_whitespace()
                 .filter_map(|child| Pid::from_raw(child.parse().ok()?));
-            found.extend(children.clone());
+            pids.extend(children.clone());
             unvisited.extend(children);
         }
     }
-    found
+    pids
 }
 
 /// The result of one read from a pipe.
@@ -196,23 +197,23 @@ pub(super) enum Chunk<'a> {
     /// These bytes were read, and there may be more.
     Bytes(&'a [u8]),
     /// Nothing can be read now.
-    Nothing,
+    Empty,
     /// The process has just closed the pipe.
-    End,
+    Eof,
 }
 
 /// Reads from a pipe, and drops the pipe at end of file.
 fn read_chunk<'a>(pipe: &mut Option<impl Read>, buffer: &'a mut [u8]) -> Chunk<'a> {
     let Some(reader) = pipe else {
-        return Chunk::Nothing;
+        return Chunk::Empty;
     };
     match reader.read(buffer) {
         Ok(count @ 1..) => Chunk::Bytes(&buffer[..count]),
-        Err(error) if error.kind() == ErrorKind::WouldBlock => Chunk::Nothing,
+        Err(error) if error.kind() == ErrorKind::WouldBlock => Chunk::Empty,
         Err(error) if error.kind() == ErrorKind::Interrupted => Chunk::Bytes(&[]),
         Ok(0) | Err(_) => {
             *pipe = None;
-            Chunk::End
+            Chunk::Eof
         }
     }
 }

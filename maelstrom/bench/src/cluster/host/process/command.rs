@@ -1,4 +1,4 @@
-//! The program that runs as a node, and explanations of why it cannot run.
+//! The command that starts a node, and error messages for programs that cannot be started.
 
 use std::io::{BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -6,35 +6,36 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 
 /// The maximum number of bytes read from a script's first line. The kernel's own limit for a `#!` line is lower.
-const MAX_FIRST_LINE: u64 = 4096;
+const MAX_FIRST_LINE_BYTES: u64 = 4096;
 
-/// The file extensions of compiled languages. For such a file, the error suggests a build instead of `chmod`.
-const COMPILED_LANGUAGES: [&str; 9] = ["go", "rs", "java", "kt", "c", "cc", "cpp", "cs", "zig"];
+/// The file extensions of compiled languages. If the user passes such a source file, the error suggests building it
+/// instead of running `chmod`.
+const SOURCE_EXTENSIONS: [&str; 9] = ["go", "rs", "java", "kt", "c", "cc", "cpp", "cs", "zig"];
 
 /// The shell that runs scripts without a `#!` line, as `execvp` does.
 pub(super) const SHELL: &str = "/bin/sh";
 
-/// The hint in a node's exit report if [`SHELL`] ran its program.
+/// The hint that is added to a node's exit report if the node's program was run by [`SHELL`].
 pub(in crate::cluster::host) const SHELL_HINT: &str = "Its program has no #! line, so /bin/sh ran it: if it is written in another \
      language, begin it with a line such as #!/usr/bin/env python3.";
 
 /// The environment variable with the path of a node's data directory. The directory is empty when the run starts, and
 /// its files survive restarts. (Maelstrom has no data directories and does not kill nodes.)
-const DATA_DIR: &str = "EDDY_DATA_DIR";
+const DATA_DIR_VAR: &str = "EDDY_DATA_DIR";
 
 /// The environment variable that asks a node to report its state; see [`NodeState`](crate::trace::NodeState).
-const STATE: &str = "EDDY_STATE";
+const STATE_VAR: &str = "EDDY_STATE";
 
-/// The environment variable that allows a node to report changes instead of whole states. It is always set, because
-/// users may set [`STATE`] themselves.
-const STATE_CHANGES: &str = "EDDY_STATE_CHANGES";
+/// The environment variable that allows a node to report changes instead of full states. It is always set, because
+/// users may set [`STATE_VAR`] themselves.
+const STATE_CHANGES_VAR: &str = "EDDY_STATE_CHANGES";
 
 /// The program that runs as a node, with its arguments.
 #[derive(Clone, Debug)]
 pub struct Command {
     /// The program.
     pub program: PathBuf,
-    /// Its arguments.
+    /// The program's arguments.
     pub arguments: Vec<String>,
 }
 
@@ -55,10 +56,11 @@ impl Command {
                         "cannot run {display_path} (--bin); build it first, or correct the path"
                     );
                 }
-                // A bare name such as `echo` rarely means the program on the PATH, so suggest that program instead of
-                // running it.
-                let found = on_path(program).map(|path| format!(", such as {}", path.display()));
-                let example = found.unwrap_or_default();
+                // A bare name such as `echo` is rarely meant to refer to a program on the `PATH`. If there is such a
+                // program, suggest it but do not run it.
+                let suggestion =
+                    on_path(program).map(|path| format!(", such as {}", path.display()));
+                let example = suggestion.unwrap_or_default();
                 format!(
                     "cannot run {display_path}: expected the path of a program (--bin){example}"
                 )
@@ -68,9 +70,9 @@ impl Command {
         }
         if rustix::fs::access(&program, rustix::fs::Access::EXEC_OK).is_err() {
             let extension = program.extension().unwrap_or_default();
-            if COMPILED_LANGUAGES
+            if SOURCE_EXTENSIONS
                 .iter()
-                .any(|language| extension == *language)
+                .any(|source_extension| extension == *source_extension)
             {
                 bail!(
                     "cannot run {display_path}: it is source code. Build it, and give the program to --bin"
@@ -78,16 +80,19 @@ impl Command {
             }
             bail!("cannot run {display_path}: it is not executable (try: chmod +x {display_path})");
         }
-        if let Some(problem) = super::executable::foreign_system(&program) {
+        if let Some(problem) = super::executable::platform_mismatch(&program) {
             bail!("cannot run {display_path}: {problem}");
         }
         Ok(Command { program, arguments })
     }
 
     /// Explains why an existing program could not be started.
-    pub(in crate::cluster::host) fn explain(&self, error: std::io::Error) -> anyhow::Error {
+    pub(in crate::cluster::host) fn explain_spawn_error(
+        &self,
+        error: std::io::Error,
+    ) -> anyhow::Error {
         let display_path = self.program.display();
-        let interpreter = interpreter(&self.program);
+        let interpreter = shebang_interpreter(&self.program);
         match interpreter {
             // The program itself exists, so `NotFound` must refer to its interpreter.
             Some(interpreter) if error.kind() == ErrorKind::NotFound => {
@@ -111,29 +116,29 @@ impl Command {
         let Ok(mut file) = std::fs::File::open(&self.program) else {
             return false;
         };
-        let mut start = [0; 256];
-        let count = file.read(&mut start).unwrap_or(0);
-        let start = &start[..count];
-        !start.starts_with(b"#!") && !start.contains(&0)
+        let mut prefix = [0; 256];
+        let count = file.read(&mut prefix).unwrap_or(0);
+        let prefix = &prefix[..count];
+        !prefix.starts_with(b"#!") && !prefix.contains(&0)
     }
 }
 
-/// Returns a command with the environment of a node whose data directory is `data`. If `is_watched` is set, the node is
-/// asked to report its state.
+/// Returns a command with the environment of a node whose data directory is `data_dir`. If `reports_state` is set, the
+/// node is asked to report its state.
 pub(in crate::cluster::host) fn node_command(
     program: &Path,
-    data: &Path,
-    is_watched: bool,
+    data_dir: &Path,
+    reports_state: bool,
 ) -> std::process::Command {
     let mut command = std::process::Command::new(program);
     command
-        .env(DATA_DIR, data)
-        .env(STATE_CHANGES, "1")
-        .envs(is_watched.then_some((STATE, "1")));
+        .env(DATA_DIR_VAR, data_dir)
+        .env(STATE_CHANGES_VAR, "1")
+        .envs(reports_state.then_some((STATE_VAR, "1")));
     command
 }
 
-/// Returns the first program of this name in the directories of the `PATH`.
+/// Searches the `PATH` for a program with this name, and returns the first match.
 pub fn on_path(name: &Path) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     let mut files = std::env::split_paths(&path).map(|directory| directory.join(name));
@@ -143,10 +148,10 @@ pub fn on_path(name: &Path) -> Option<PathBuf> {
 }
 
 /// Returns the interpreter in a script's `#!` line, without its arguments.
-fn interpreter(program: &Path) -> Option<String> {
+fn shebang_interpreter(program: &Path) -> Option<String> {
     let file = std::fs::File::open(program).ok()?;
     let mut line = Vec::new();
-    BufReader::new(file.take(MAX_FIRST_LINE))
+    BufReader::new(file.take(MAX_FIRST_LINE_BYTES))
         .read_until(b'\n', &mut line)
         .ok()?;
     let line = String::from_utf8_lossy(line.strip_prefix(b"#!")?).into_owned();
@@ -160,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn name_of_a_program_on_the_path_is_refused_with_its_path() {
+    fn bare_program_name_error_suggests_the_full_path() {
         let error = Command::new(Path::new("sh"), Vec::new())
             .unwrap_err()
             .to_string();
@@ -171,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_program_and_source_file_must_be_built_first() {
+    fn missing_program_or_source_file_error_suggests_building() {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("node.go"), "package main").unwrap();
         for (name, advice) in [("node", "build it first"), ("node.go", "Build it")] {
@@ -192,7 +197,7 @@ mod tests {
             ("", None),
         ] {
             std::fs::write(&path, text).unwrap();
-            assert_eq!(interpreter(&path).as_deref(), expected, "{text:?}");
+            assert_eq!(shebang_interpreter(&path).as_deref(), expected, "{text:?}");
         }
     }
 }

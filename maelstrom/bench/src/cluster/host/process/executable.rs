@@ -15,15 +15,16 @@ struct Target {
     arch: Option<&'static str>,
 }
 
-/// Describes a foreign program's target platform and how to rebuild it. Returns `None` if the program may run here.
-pub(super) fn foreign_system(program: &Path) -> Option<String> {
+/// If a program was built for another platform, returns a message that names the platform and explains how to rebuild
+/// the program. Returns `None` if the program might run on this machine.
+pub(super) fn platform_mismatch(program: &Path) -> Option<String> {
     let mut header = Vec::new();
     let file = File::open(program).ok()?;
     file.take(64).read_to_end(&mut header).ok()?;
-    let Target { os, arch } = target(&header)?;
+    let Target { os, arch } = parse_target(&header)?;
     // Other Unix systems use ELF too.
-    let is_our_format = os == OS || (os == "linux" && OS != "macos");
-    if is_our_format && arch.is_none_or(|arch| arch == ARCH) || is_emulated(program) {
+    let is_native_format = os == OS || (os == "linux" && OS != "macos");
+    if is_native_format && arch.is_none_or(|arch| arch == ARCH) || is_emulated(program) {
         return None;
     }
     let processor = arch.map(|arch| format!(" on {arch}")).unwrap_or_default();
@@ -37,8 +38,8 @@ pub(super) fn foreign_system(program: &Path) -> Option<String> {
     ))
 }
 
-/// Returns the name that Go and Docker use for this machine's architecture. Under emulation, that is not the
-/// architecture Eddy was built for.
+/// Returns the name that Go and Docker use for this machine's architecture. If Eddy itself runs under emulation, this
+/// differs from the architecture that Eddy was built for.
 pub(in crate::cluster::host) fn go_arch() -> &'static str {
     match native_arch().unwrap_or(ARCH) {
         "x86_64" => "amd64",
@@ -74,7 +75,7 @@ fn os_name(os: &str) -> &str {
 }
 
 /// Returns the target platform of an ELF, Mach-O or PE file with this header.
-fn target(header: &[u8]) -> Option<Target> {
+fn parse_target(header: &[u8]) -> Option<Target> {
     let (os, arch) = match header {
         [0x7f, b'E', b'L', b'F', ..] => {
             let arch = match header.get(18..20)? {
@@ -87,8 +88,8 @@ fn target(header: &[u8]) -> Option<Target> {
             };
             ("linux", Some(arch))
         }
-        // Universal binaries and Java classes share a magic number. It is followed by a small architecture count in a
-        // binary, and by a version of at least 45 in a class.
+        // Universal binaries and Java class files share a magic number. The next field tells them apart: it is a small
+        // architecture count in a binary, and a version of at least 45 in a class file.
         [0xce | 0xcf, 0xfa, 0xed, 0xfe, ..] | [0xca, 0xfe, 0xba, 0xbe, 0, 0, 0, ..45, ..] => {
             ("macos", None)
         }
@@ -104,12 +105,12 @@ fn is_emulated(program: &Path) -> bool {
     if OS != "linux" {
         return false;
     }
-    let started = Command::new(program)
+    let spawn_result = Command::new(program)
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn();
-    let Ok(mut child) = started else {
+    let Ok(mut child) = spawn_result else {
         return false;
     };
     // Ignore errors, because the child may have exited already.

@@ -4,8 +4,8 @@
 //! reach the nodes. A small shell script reads the list of groups from a pipe. The pipe closes when this process exits,
 //! and the script then kills the remaining groups.
 //!
-//! A child that calls `setsid` leaves its node's group, and a daemon also leaves the node's process tree. Both keep the
-//! environment, so the script also kills every process that has inherited the run's [`MARKER`].
+//! A child that calls `setsid` leaves its node's group, and a daemon also leaves the node's process tree. Both keep
+//! their environment variables, so the script also kills every process that has inherited the run's [`RUN_ID_VAR`].
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -16,12 +16,12 @@ use rustix::process::Pid;
 use crate::seed::Seed;
 
 /// The environment variable whose value identifies the processes of one run.
-pub(super) const MARKER: &str = "EDDY_RUN_ID";
+pub(super) const RUN_ID_VAR: &str = "EDDY_RUN_ID";
 
-/// The guard script. It reads the lines `+ GROUP` and `- GROUP`, which add and remove a process group. At the end of
+/// The cleanup script. It reads the lines `+ GROUP` and `- GROUP`, which add and remove a process group. At the end of
 /// its input, it kills the groups that were not removed, and the processes whose variable `$1` has the value `$2`. On
-/// Linux, only processes that are younger than the script are examined. A marked process may fork while it is being
-/// killed, so the search is repeated.
+/// Linux, only processes that started after the script are examined. A process may fork while the script is killing it,
+/// so the search is repeated.
 const SCRIPT: &str = r#"
 trap '' INT TERM HUP
 name=$1 value=$2 groups=' '
@@ -49,21 +49,21 @@ for attempt in 1 2 3 4 5; do
 done
 "#;
 
-/// The running script.
-pub(super) struct Guard {
+/// A handle to the running cleanup script. Dropping the handle kills all remaining node processes.
+pub(super) struct Reaper {
     child: Child,
-    /// The pipe to the script; `None` once it is closed.
-    changes: Option<ChildStdin>,
+    /// The pipe to the script, or `None` once it is closed.
+    script_stdin: Option<ChildStdin>,
     run_id: String,
 }
 
-impl Guard {
-    /// Starts the script. Returns `None` if there is no shell, which leaves the nodes unguarded.
-    pub(super) fn start() -> Option<Guard> {
+impl Reaper {
+    /// Starts the script. Returns `None` if there is no shell, in which case leftover processes are not cleaned up.
+    pub(super) fn start() -> Option<Reaper> {
         let [high, low] = [Seed::from_entropy().0, Seed::from_entropy().0];
         let run_id = format!("{}-{high:08x}{low:08x}", std::process::id());
         let mut child = Command::new(super::command::SHELL)
-            .args(["-c", SCRIPT, "eddy-guard", MARKER, &run_id])
+            .args(["-c", SCRIPT, "eddy-guard", RUN_ID_VAR, &run_id])
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
@@ -71,15 +71,15 @@ impl Guard {
             .process_group(0)
             .spawn()
             .ok()?;
-        let changes = child.stdin.take();
-        Some(Guard {
+        let script_stdin = child.stdin.take();
+        Some(Reaper {
             child,
-            changes,
+            script_stdin,
             run_id,
         })
     }
 
-    /// Returns the value that [`MARKER`] must have in the environment of each node.
+    /// Returns the value that [`RUN_ID_VAR`] must have in the environment of each node.
     pub(super) fn run_id(&self) -> &str {
         &self.run_id
     }
@@ -95,16 +95,17 @@ impl Guard {
     }
 
     fn write_change(&mut self, change: char, group: Pid) {
-        if let Some(changes) = &mut self.changes {
-            // Ignore write errors: if the script has died, the nodes are unguarded, but the run still works.
-            let _ = writeln!(changes, "{change} {}", group.as_raw_nonzero());
+        if let Some(script_stdin) = &mut self.script_stdin {
+            // Ignore write errors: if the script has died, leftover processes are not cleaned up, but the run still
+            // works.
+            let _ = writeln!(script_stdin, "{change} {}", group.as_raw_nonzero());
         }
     }
 }
 
-impl Drop for Guard {
+impl Drop for Reaper {
     fn drop(&mut self) {
-        self.changes = None;
+        self.script_stdin = None;
         let _ = self.child.wait();
     }
 }

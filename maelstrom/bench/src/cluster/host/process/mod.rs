@@ -1,8 +1,8 @@
-//! Nodes as real processes.
+//! Runs nodes as real processes in real time.
 //!
 //! One thread serves all nodes. The pipes are non-blocking, and `poll` waits with sub-millisecond resolution until a
-//! pipe is ready or the next event is due. A node that is paused or does not read its input therefore cannot delay
-//! other nodes.
+//! pipe is ready or the next event is due. As a result, a node cannot delay other nodes, even if it is paused or stops
+//! reading its input.
 
 mod child;
 mod command;
@@ -27,7 +27,7 @@ use super::{Event, Host, Interrupted, RecentOutput, StderrLine, file_names};
 use crate::clock::Clock;
 use crate::limits::BACKLOG_BYTES;
 use child::{Chunk, Pipe, Process};
-use guard::Guard;
+use guard::Reaper;
 use waker::WakeReceiver;
 
 pub use command::{Command, on_path};
@@ -52,11 +52,12 @@ const MAX_FINAL_CHUNKS: usize = 64;
 /// How long to wait for killed processes when the host is dropped.
 const REAP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The number of file descriptors per node: three pipes, its log, and spares for starting it.
-const FILES_PER_NODE: u64 = 6;
+/// The number of file descriptors per node: three pipes, a log file, and two more that are needed while the node is
+/// spawned.
+const FDS_PER_NODE: u64 = 6;
 
 /// The number of file descriptors that this process needs for everything else.
-const OTHER_FILES: u64 = 128;
+const RESERVED_FDS: u64 = 128;
 
 /// Runs one process for each node.
 pub struct ProcessHost {
@@ -67,7 +68,7 @@ pub struct ProcessHost {
     clock: Clock,
     nodes: Vec<Node>,
     /// Killed processes that have not exited yet. A process can remain in the kernel for a while.
-    dying: Vec<Process>,
+    killed_processes: Vec<Process>,
     events: VecDeque<Event>,
     events_since_flush: usize,
     next_exit_check: Instant,
@@ -75,12 +76,13 @@ pub struct ProcessHost {
     outputs: Outputs,
     /// The number of input bytes that were unread at the last flush or have been added since.
     unread_bytes: usize,
-    /// Whether a line was not delivered because of [`BACKLOG_BYTES`]. The next wait ends the run.
+    /// Whether a line was discarded because the unread input exceeded [`BACKLOG_BYTES`]. If so, the next call to `wait`
+    /// aborts the run.
     is_overloaded: bool,
     interrupts: Interrupts,
-    /// The receiving end of the wake-up pipe, or `None` if no other thread can wake the host.
+    /// The receiving end of the wakeup pipe, or `None` if no other thread can wake the host.
     wake_receiver: Option<WakeReceiver>,
-    guard: Option<Guard>,
+    reaper: Option<Reaper>,
     /// Whether nodes are asked to report their state.
     watches_states: bool,
     /// When this flag is set, the run ends as if it were interrupted.
@@ -89,14 +91,13 @@ pub struct ProcessHost {
 
 struct Node {
     name: String,
-    data: PathBuf,
+    data_dir: PathBuf,
     process: Option<Process>,
 }
 
 impl ProcessHost {
-    /// Creates a host for the nodes called `names`. Standard error of a node goes to
-    /// `<log_dir>/<node>.log`, and its data directory is `<log_dir>/../node-data/<node>`; see
-    /// [`file_names`].
+    /// Creates a host for the nodes with the given names. A node's stderr goes to `<log_dir>/<node>.log`, and its data
+    /// directory is `<log_dir>/../node-data/<node>`; see [`file_names`].
     ///
     /// # Errors
     ///
@@ -106,13 +107,13 @@ impl ProcessHost {
         let display_path = |path: &Path| path.display().to_string();
         raise_file_limit(names.len());
         let outputs = Outputs::create(names, Some(log_dir))?;
-        let data_dir = std::path::absolute(log_dir.with_file_name("node-data"))?;
-        let node = |(name, file_name): (&String, String)| -> Result<Node> {
-            let data = data_dir.join(&file_name);
-            std::fs::create_dir_all(&data).with_context(|| display_path(&data))?;
+        let data_root = std::path::absolute(log_dir.with_file_name("node-data"))?;
+        let new_node = |(name, file_name): (&String, String)| -> Result<Node> {
+            let data_dir = data_root.join(&file_name);
+            std::fs::create_dir_all(&data_dir).with_context(|| display_path(&data_dir))?;
             Ok(Node {
                 name: name.clone(),
-                data,
+                data_dir,
                 process: None,
             })
         };
@@ -121,8 +122,8 @@ impl ProcessHost {
             command,
             origin: Instant::now(),
             clock: Clock::default(),
-            nodes: nodes.map(node).collect::<Result<_>>()?,
-            dying: Vec::new(),
+            nodes: nodes.map(new_node).collect::<Result<_>>()?,
+            killed_processes: Vec::new(),
             events: VecDeque::new(),
             events_since_flush: 0,
             next_exit_check: Instant::now(),
@@ -132,7 +133,7 @@ impl ProcessHost {
             is_overloaded: false,
             interrupts: Interrupts::watch()?,
             wake_receiver: None,
-            guard: Guard::start(),
+            reaper: Reaper::start(),
             watches_states: false,
             is_canceled: Arc::default(),
         })
@@ -167,12 +168,12 @@ impl ProcessHost {
         Ok(waker)
     }
 
-    fn signal(&mut self, node: usize, signal: Signal) -> Result<()> {
+    fn send_signal(&mut self, node: usize, signal: Signal) -> Result<()> {
         let Node { name, process, .. } = &self.nodes[node];
         let process = process
             .as_ref()
             .with_context(|| format!("{name} is not running"))?;
-        rustix::process::kill_process_group(process.group(), signal)
+        rustix::process::kill_process_group(process.process_group(), signal)
             .with_context(|| format!("signalling {name}"))
     }
 
@@ -190,11 +191,11 @@ impl ProcessHost {
         }
     }
 
-    /// Fails if the nodes have left more input unread than the limit allows.
+    /// Returns an error if the nodes have left more input unread than the limit allows.
     fn check_backlog(&self) -> Result<()> {
-        let unread = |node: &&Node| node.process.as_ref().map(Process::unread_bytes);
+        let unread_bytes_of = |node: &&Node| node.process.as_ref().map(Process::unread_bytes);
         if self.is_overloaded
-            && let Some(slowest_reader) = self.nodes.iter().max_by_key(unread)
+            && let Some(slowest_reader) = self.nodes.iter().max_by_key(unread_bytes_of)
         {
             bail!(
                 "The nodes left more than the limit of {BACKLOG_BYTES} of messages unread, {} the most: does \
@@ -205,13 +206,13 @@ impl ProcessHost {
         Ok(())
     }
 
-    /// Waits for pipes until `until`, and reads those that are ready.
+    /// Waits until a pipe is ready or the deadline `until` passes, and then reads from the ready pipes.
     fn poll(&mut self, until: Option<Duration>) -> Result<()> {
         // Wake up often enough to notice a process that exited but left its pipes open.
-        let exit_check = EXIT_CHECK_INTERVAL * 10;
-        let timeout = until.map_or(exit_check, |until| {
+        let max_wait = EXIT_CHECK_INTERVAL * 10;
+        let timeout = until.map_or(max_wait, |until| {
             let until = self.clock.time_of(until);
-            until.saturating_sub(self.origin.elapsed()).min(exit_check)
+            until.saturating_sub(self.origin.elapsed()).min(max_wait)
         });
         let timeout = Timespec {
             tv_sec: timeout.as_secs() as i64,
@@ -219,16 +220,16 @@ impl ProcessHost {
         };
         let mut pipes = Vec::with_capacity(self.nodes.len() * 2);
         let mut fds: Vec<PollFd<'_>> = Vec::with_capacity(self.nodes.len() * 2);
-        for (number, node) in self.nodes.iter().enumerate() {
+        for (index, node) in self.nodes.iter().enumerate() {
             if let Some(process) = &node.process {
-                process.watch(|pipe, fd| {
-                    pipes.push((number, pipe));
+                process.for_each_poll_fd(|pipe, fd| {
+                    pipes.push((index, pipe));
                     fds.push(fd);
                 });
             }
         }
-        // Add the waker last, so that the indices of `fds` match those of `pipes`.
-        fds.extend(self.wake_receiver.as_ref().map(WakeReceiver::watch));
+        // Add the waker last, so that `fds` and `pipes` have matching indices.
+        fds.extend(self.wake_receiver.as_ref().map(WakeReceiver::poll_fd));
         match rustix::event::poll(&mut fds, Some(&timeout)) {
             Ok(_) | Err(rustix::io::Errno::INTR) => {}
             Err(error) => return Err(error).context("waiting for the nodes' pipes"),
@@ -243,14 +244,14 @@ impl ProcessHost {
                 self.read(node, pipe)?;
             }
         }
-        if let (true, Some(wake_receiver)) = (is_woken, &self.wake_receiver) {
+        if is_woken && let Some(wake_receiver) = &self.wake_receiver {
             wake_receiver.clear();
             self.events.push_back(Event::Woken);
         }
         Ok(())
     }
 
-    /// Reads one chunk from a pipe. Returns whether there may be more.
+    /// Reads one chunk from a pipe. Returns whether more data may be available.
     fn read(&mut self, node: usize, pipe: Pipe) -> Result<bool> {
         let now = self.now();
         let Some(process) = &mut self.nodes[node].process else {
@@ -260,16 +261,16 @@ impl ProcessHost {
         let event = |line| Event::Line { node, line };
         match (pipe, &chunk) {
             // Stdin needs no action here, because every wait flushes the node's input.
-            (Pipe::Stdin, _) | (_, Chunk::Nothing) => {}
+            (Pipe::Stdin, _) | (_, Chunk::Empty) => {}
             (Pipe::Stdout, Chunk::Bytes(bytes)) => {
-                let lines = self.outputs.stdout(node, bytes)?;
+                let lines = self.outputs.push_stdout(node, bytes)?;
                 self.events.extend(lines.into_iter().map(event));
             }
-            (Pipe::Stdout, Chunk::End) => {
+            (Pipe::Stdout, Chunk::Eof) => {
                 self.events.extend(self.outputs.end_stdout(node).map(event))
             }
-            (Pipe::Stderr, Chunk::Bytes(bytes)) => self.outputs.stderr(node, bytes, now)?,
-            (Pipe::Stderr, Chunk::End) => self.outputs.end_stderr(node, now),
+            (Pipe::Stderr, Chunk::Bytes(bytes)) => self.outputs.push_stderr(node, bytes, now)?,
+            (Pipe::Stderr, Chunk::Eof) => self.outputs.end_stderr(node, now),
         }
         if pipe == Pipe::Stderr && self.outputs.has_stderr() {
             self.events.push_back(Event::Woken);
@@ -298,50 +299,48 @@ impl ProcessHost {
         if now < self.next_exit_check && !self.nodes.iter().any(has_closed_stdout) {
             return Ok(());
         }
-        memory::check()?;
+        memory::check_usage()?;
         self.next_exit_check = now + EXIT_CHECK_INTERVAL;
-        self.reap();
-        for number in 0..self.nodes.len() {
-            let Some(process) = &mut self.nodes[number].process else {
+        self.reap_killed_processes();
+        for index in 0..self.nodes.len() {
+            let Some(process) = &mut self.nodes[index].process else {
                 continue;
             };
             if let Ok(Some(status)) = process.child.try_wait() {
                 // Read the node's last output, which is still in the pipes.
-                self.drain(number, Pipe::Stdout)?;
-                self.drain(number, Pipe::Stderr)?;
-                self.report_exit(number, status);
+                self.drain(index, Pipe::Stdout)?;
+                self.drain(index, Pipe::Stderr)?;
+                self.report_exit(index, status);
             }
         }
         Ok(())
     }
 
-    fn report_exit(&mut self, number: usize, status: std::process::ExitStatus) {
-        let node = &mut self.nodes[number];
+    fn report_exit(&mut self, index: usize, status: std::process::ExitStatus) {
+        let node = &mut self.nodes[index];
         let Some(process) = node.process.take() else {
             return;
         };
-        self.outputs.end_stderr(number, self.now());
-        let report = self
-            .outputs
-            .exit_report(number, status, process.exit_hint());
-        if let Some(guard) = &mut self.guard {
-            guard.remove(process.group());
+        self.outputs.end_stderr(index, self.now());
+        let report = self.outputs.exit_report(index, status, process.exit_hint());
+        if let Some(reaper) = &mut self.reaper {
+            reaper.remove(process.process_group());
         }
         self.events.push_back(Event::Exited {
-            node: number,
+            node: index,
             report,
         });
     }
 
     /// Removes killed processes that have exited.
-    fn reap(&mut self) {
-        let guard = &mut self.guard;
-        self.dying.retain_mut(|process| {
-            let is_dying = matches!(process.child.try_wait(), Ok(None));
-            if !is_dying && let Some(guard) = guard {
-                guard.remove(process.group());
+    fn reap_killed_processes(&mut self) {
+        let reaper = &mut self.reaper;
+        self.killed_processes.retain_mut(|process| {
+            let is_alive = matches!(process.child.try_wait(), Ok(None));
+            if !is_alive && let Some(reaper) = reaper {
+                reaper.remove(process.process_group());
             }
-            is_dying
+            is_alive
         });
     }
 }
@@ -360,22 +359,22 @@ impl Host for ProcessHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        // Check for an interrupt here, because thousands of nodes take a while to start. Skip the check for a live
-        // cluster, which handles interrupts only while it waits.
+        // Check for an interrupt here, because thousands of nodes take a while to start. Skip the check for an
+        // interactive cluster, which handles interrupts only while it waits.
         if self.interrupts.arrived() && self.wake_receiver.is_none() {
             return Err(Interrupted.into());
         }
-        self.outputs.begin(node);
+        self.outputs.reset_node(node);
         let node = &mut self.nodes[node];
         assert!(node.process.is_none(), "{} runs already", node.name);
         let process = Process::spawn(
             &self.command,
-            &node.data,
+            &node.data_dir,
             self.watches_states,
-            self.guard.as_ref(),
+            self.reaper.as_ref(),
         )?;
-        if let Some(guard) = &mut self.guard {
-            guard.add(process.group());
+        if let Some(reaper) = &mut self.reaper {
+            reaper.add(process.process_group());
         }
         node.process = Some(process);
         Ok(())
@@ -395,8 +394,8 @@ impl Host for ProcessHost {
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
         self.check_backlog()?;
         loop {
-            // Check for an interrupt before each event. One poll can queue tens of thousands of lines from each node,
-            // which take seconds to handle.
+            // Check for an interrupt before each event, because one poll can queue tens of thousands of lines from each
+            // node, and handling them takes seconds.
             if self.interrupts.arrived() || self.is_canceled.load(Ordering::Relaxed) {
                 return Err(Interrupted.into());
             }
@@ -419,26 +418,27 @@ impl Host for ProcessHost {
         }
     }
 
-    fn kill(&mut self, number: usize) -> Result<()> {
-        let node = &mut self.nodes[number];
+    fn kill(&mut self, index: usize) -> Result<()> {
+        let node = &mut self.nodes[index];
         let process = node.process.as_mut();
         process
             .with_context(|| format!("{} is not running", node.name))?
             .kill();
-        // Read its log to the end. Standard output that was not read is lost, like messages in the
-        // buffers of a machine that loses power.
-        let drained = self.drain(number, Pipe::Stderr);
-        self.outputs.end_stderr(number, self.now());
-        self.dying.extend(self.nodes[number].process.take());
-        drained
+        // Read the node's stderr to the end. Unread stdout is discarded, like messages in the buffers of a machine that
+        // loses power.
+        let drain_result = self.drain(index, Pipe::Stderr);
+        self.outputs.end_stderr(index, self.now());
+        self.killed_processes
+            .extend(self.nodes[index].process.take());
+        drain_result
     }
 
     fn pause(&mut self, node: usize) -> Result<()> {
-        self.signal(node, Signal::STOP)
+        self.send_signal(node, Signal::STOP)
     }
 
     fn resume(&mut self, node: usize) -> Result<()> {
-        self.signal(node, Signal::CONT)
+        self.send_signal(node, Signal::CONT)
     }
 
     fn continue_after_interrupt(&mut self) {
@@ -446,7 +446,7 @@ impl Host for ProcessHost {
     }
 
     fn recent_output(&self, node: usize) -> RecentOutput {
-        self.outputs.recent(node)
+        self.outputs.recent_output(node)
     }
 
     fn take_stderr(&mut self) -> Vec<StderrLine> {
@@ -470,20 +470,24 @@ impl Drop for ProcessHost {
             let _ = self.kill(node);
         }
         let deadline = Instant::now() + REAP_TIMEOUT;
-        self.reap();
-        while !self.dying.is_empty() && Instant::now() < deadline {
+        self.reap_killed_processes();
+        while !self.killed_processes.is_empty() && Instant::now() < deadline {
             std::thread::sleep(Duration::from_millis(1));
-            self.reap();
+            self.reap_killed_processes();
         }
     }
 }
 
-/// Raises the limit on open files to the number that `nodes` nodes need, as far as the system allows.
-pub fn raise_file_limit(nodes: usize) {
-    let needed = nodes as u64 * FILES_PER_NODE + OTHER_FILES;
+/// Raises the open file limit so that `node_count` nodes can run, as far as the system allows.
+pub fn raise_file_limit(node_count: usize) {
+    let required_fds = node_count as u64 * FDS_PER_NODE + RESERVED_FDS;
     let mut limit = rustix::process::getrlimit(Resource::Nofile);
-    if limit.current.is_some_and(|current| current < needed) {
-        limit.current = Some(limit.maximum.map_or(needed, |maximum| maximum.min(needed)));
+    if limit.current.is_some_and(|current| current < required_fds) {
+        limit.current = Some(
+            limit
+                .maximum
+                .map_or(required_fds, |maximum| maximum.min(required_fds)),
+        );
         // If this fails, the error surfaces when a node cannot start for lack of file descriptors.
         let _ = rustix::process::setrlimit(Resource::Nofile, limit);
     }

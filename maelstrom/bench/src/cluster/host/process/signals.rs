@@ -1,9 +1,10 @@
-//! Ctrl-C and SIGTERM.
+//! Handles Ctrl-C (SIGINT) and SIGTERM.
 //!
-//! While an [`Interrupts`] exists, a signal requests a graceful shutdown: the run stops, and its history is checked and
-//! saved. `timeout` signals a program and then its whole group, and people press Ctrl-C several times, so signals
-//! within [`DEBOUNCE_WINDOW`] of the first count as one request. A later signal terminates this process, because the
-//! user does not want to wait for the analysis. Without an [`Interrupts`], every signal terminates the process.
+//! While an [`Interrupts`] guard exists, a signal requests a graceful shutdown: the run stops, and its history is
+//! checked and saved. Signals within [`DEBOUNCE_WINDOW`] of the first signal are treated as one request, because the
+//! `timeout` command signals both a program and its process group, and users often press Ctrl-C repeatedly. A later
+//! signal terminates this process, because the user does not want to wait for the analysis. If no guard exists, every
+//! signal terminates the process.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -23,21 +24,21 @@ const DEBOUNCE_WINDOW: Duration = Duration::from_secs(1);
 struct Handlers {
     /// Whether a signal arrived. The signal handler sets this flag directly, so that the flag is already set when an
     /// interrupted system call returns.
-    arrived: Arc<AtomicBool>,
+    was_signaled: Arc<AtomicBool>,
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
-    /// The number of live [`Interrupts`].
-    watchers: usize,
+    /// The number of live [`Interrupts`] guards.
+    guard_count: usize,
     requested_at: Option<Instant>,
-    /// Whether the last request was handled, so that the next signal counts as a first request again.
+    /// Whether the last shutdown request was handled, so that the next signal counts as a first request again.
     is_handled: bool,
     exit_hook: Option<ExitHook>,
 }
 
-/// A callback that runs before a second request terminates the process.
+/// A callback that runs before a second shutdown request terminates the process.
 type ExitHook = Box<dyn FnOnce() + Send>;
 
 static HANDLERS: OnceLock<Handlers> = OnceLock::new();
@@ -56,13 +57,13 @@ impl Interrupts {
             Some(handlers) => handlers,
             None => Handlers::install().context("setting signal handlers")?,
         };
-        handlers.state().watchers += 1;
+        handlers.state().guard_count += 1;
         Ok(Interrupts(handlers))
     }
 
-    /// Returns whether a signal arrived since this process first watched for them.
+    /// Returns whether a shutdown request is pending.
     pub fn arrived(&self) -> bool {
-        if !self.0.arrived.load(Ordering::SeqCst) {
+        if !self.0.was_signaled.load(Ordering::SeqCst) {
             return false;
         }
         let state = self.0.state();
@@ -70,12 +71,12 @@ impl Interrupts {
         requested_at.is_none_or(|requested_at| requested_at.elapsed() >= DEBOUNCE_WINDOW)
     }
 
-    /// Sets a callback that runs just before a second request terminates this process.
+    /// Sets a callback that runs just before a second shutdown request terminates this process.
     pub fn set_exit_hook(&self, hook: impl FnOnce() + Send + 'static) {
         self.0.state().exit_hook = Some(Box::new(hook));
     }
 
-    /// Runs `work` without letting a second request interrupt it. Removes the callback that was set with
+    /// Runs `work` without letting a second shutdown request interrupt it. Removes the callback that was set with
     /// [`set_exit_hook`](Interrupts::set_exit_hook).
     pub fn run_uninterrupted<T>(&self, work: impl FnOnce() -> T) -> T {
         let mut state = self.0.state();
@@ -83,30 +84,30 @@ impl Interrupts {
         work()
     }
 
-    /// Marks the pending request as handled, so that the process continues. The next signal counts as a first request
-    /// again.
+    /// Marks the pending shutdown request as handled, so that the process continues. The next signal counts as a first
+    /// request again.
     pub fn mark_handled(&self) {
         let mut state = self.0.state();
         state.is_handled = true;
-        self.0.arrived.store(false, Ordering::SeqCst);
+        self.0.was_signaled.store(false, Ordering::SeqCst);
     }
 }
 
 impl Drop for Interrupts {
     fn drop(&mut self) {
-        self.0.state().watchers -= 1;
+        self.0.state().guard_count -= 1;
     }
 }
 
 impl Handlers {
     fn install() -> std::io::Result<&'static Handlers> {
-        let arrived = Arc::new(AtomicBool::new(false));
+        let was_signaled = Arc::new(AtomicBool::new(false));
         for signal in [SIGINT, SIGTERM] {
-            flag::register(signal, arrived.clone())?;
+            flag::register(signal, was_signaled.clone())?;
         }
         let mut signals = Signals::new([SIGINT, SIGTERM])?;
         let handlers = HANDLERS.get_or_init(|| Handlers {
-            arrived,
+            was_signaled,
             state: Mutex::default(),
         });
         thread::spawn(move || signals.forever().for_each(|signal| handlers.handle(signal)));
@@ -117,7 +118,7 @@ impl Handlers {
     fn handle(&self, signal: i32) {
         let mut state = self.state();
         let now = Instant::now();
-        if state.watchers > 0 {
+        if state.guard_count > 0 {
             let requested_at = *state.requested_at.get_or_insert(now);
             if now - requested_at < DEBOUNCE_WINDOW {
                 return;
@@ -132,7 +133,8 @@ impl Handlers {
         if let Some(hook) = exit_hook {
             hook();
         }
-        // Exit explicitly as PID 1, the first process of a container, because signals do not terminate that process.
+        // In a container, this process may be PID 1. The default signal action does not terminate PID 1, so exit
+        // explicitly.
         if std::process::id() == 1 {
             std::process::exit(128 + signal);
         }

@@ -18,11 +18,11 @@ impl Waker {
     }
 }
 
-/// The host's end of the wake-up pipe.
+/// The host's end of the wakeup pipe.
 pub(super) struct WakeReceiver(PipeReader);
 
 impl WakeReceiver {
-    /// Creates both ends.
+    /// Creates the wakeup pipe and returns both of its ends.
     ///
     /// # Errors
     ///
@@ -34,11 +34,11 @@ impl WakeReceiver {
         Ok((Waker(Arc::new(writer)), WakeReceiver(reader)))
     }
 
-    pub(super) fn watch(&self) -> PollFd<'_> {
+    pub(super) fn poll_fd(&self) -> PollFd<'_> {
         PollFd::new(&self.0, PollFlags::IN)
     }
 
-    /// Discards all pending wake-ups.
+    /// Discards all pending wakeups.
     pub(super) fn clear(&self) {
         let mut bytes = [0; 64];
         while (&self.0)

@@ -11,9 +11,9 @@ use crate::panics;
 
 /// The maximum number of polls of a node at one instant of virtual time. A node that needs more is spinning. Even a
 /// node that receives messages from hundreds of peers at once stays below this limit.
-pub(super) const MAX_POLLS: u64 = 100_000;
+pub(super) const MAX_POLLS_PER_INSTANT: u64 = 100_000;
 
-/// Whether a node may run.
+/// Controls whether a node may run.
 #[derive(Default)]
 pub(super) struct Gate {
     is_closed: Cell<bool>,
@@ -33,43 +33,43 @@ impl Gate {
     }
 }
 
-/// Tracks the current instant of virtual time, and which node is spinning in it, if any.
+/// Detects a node that spins, that is, keeps waking up without letting virtual time advance.
 #[derive(Default)]
-pub(super) struct Instants {
+pub(super) struct SpinDetector {
     /// The number of times that the clock has advanced.
-    current: Cell<u64>,
-    spinning: Cell<Option<usize>>,
+    current_instant: Cell<u64>,
+    spinning_node: Cell<Option<usize>>,
 }
 
-impl Instants {
+impl SpinDetector {
     /// Begins a new instant.
-    pub(super) fn advance(&self) {
-        self.current.set(self.current.get() + 1);
-        self.spinning.set(None);
+    pub(super) fn advance_instant(&self) {
+        self.current_instant.set(self.current_instant.get() + 1);
+        self.spinning_node.set(None);
     }
 
-    /// Returns the node that was polled more than [`MAX_POLLS`] times at this instant, if any.
-    pub(super) fn spinning(&self) -> Option<usize> {
-        self.spinning.get()
+    /// Returns the node that was polled more than [`MAX_POLLS_PER_INSTANT`] times at this instant, if any.
+    pub(super) fn spinning_node(&self) -> Option<usize> {
+        self.spinning_node.get()
     }
 }
 
-/// A node's future. It is not polled while its gate is closed, or after it has been found to spin.
-pub(super) struct Gated<F> {
+/// A node's future. It is not polled while its gate is closed, or once the node is detected to be spinning.
+pub(super) struct GatedFuture<F> {
     pub(super) node: usize,
     pub(super) gate: Rc<Gate>,
-    pub(super) instants: Rc<Instants>,
+    pub(super) spin_detector: Rc<SpinDetector>,
     pub(super) heartbeat: Arc<Heartbeat>,
     /// The first panic of any node, with the node's index.
     pub(super) panic: Rc<OnceCell<(usize, String)>>,
     /// The instant of the last poll.
     pub(super) instant: u64,
     /// The number of polls at that instant.
-    pub(super) polls: u64,
+    pub(super) poll_count: u64,
     pub(super) inner: Pin<Box<F>>,
 }
 
-impl<F: Future> Future for Gated<F> {
+impl<F: Future> Future for GatedFuture<F> {
     type Output = F::Output;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut std::task::Context<'_>) -> Poll<F::Output> {
@@ -77,14 +77,14 @@ impl<F: Future> Future for Gated<F> {
             self.gate.waker.replace(Some(cx.waker().clone()));
             return Poll::Pending;
         }
-        let instant = self.instants.current.get();
+        let instant = self.spin_detector.current_instant.get();
         if self.instant != instant {
-            (self.instant, self.polls) = (instant, 0);
+            (self.instant, self.poll_count) = (instant, 0);
         }
-        self.polls += 1;
-        if self.polls > MAX_POLLS {
-            // Stop polling the node, so that the host regains control and can report it.
-            self.instants.spinning.set(Some(self.node));
+        self.poll_count += 1;
+        if self.poll_count > MAX_POLLS_PER_INSTANT {
+            // Stop polling the node, so that the host regains control and can report the node.
+            self.spin_detector.spinning_node.set(Some(self.node));
             return Poll::Pending;
         }
         self.heartbeat.begin_poll(self.node);

@@ -1,11 +1,11 @@
 //! Detects a simulated node that never yields.
 //!
-//! A node in an endless loop without `.await` blocks its thread, and nothing can interrupt it. A watcher thread
-//! therefore monitors all simulated hosts in the process. When a single poll of a node takes too long, the watcher
-//! reports the node. Once no other simulation is running, it exits the process, which would otherwise hang.
+//! A node in an endless loop without `.await` blocks its thread, and nothing can interrupt it. A watchdog thread
+//! therefore monitors all simulated hosts in the process. When a single poll of a node takes too long, the watchdog
+//! reports the node. Once no other simulation is running, the watchdog exits the process, which would otherwise hang.
 //!
-//! The watcher counts its checks instead of reading a clock, so that it does not mistake a suspended process for a hung
-//! process.
+//! The watchdog counts its checks instead of reading a clock, so that it does not mistake a suspended process for a
+//! hung process.
 
 use std::io::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use crate::seed::Seed;
 
-/// The interval between the watcher's checks.
+/// The interval between the watchdog's checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The number of checks (30 s) after which a poll is considered endless. Polls normally take microseconds.
@@ -23,25 +23,25 @@ const MAX_POLL_CHECKS: u32 = 15;
 /// The number of checks (10 s) for which all remaining hosts must be stuck before the process exits.
 const GRACE_CHECKS: u32 = 5;
 
-/// The exit status when the watcher ends the process. It matches the status of a test that panicked.
+/// The exit status when the watchdog ends the process. It matches the status of a test that panicked.
 const EXIT_STATUS: i32 = 101;
 
-/// The progress of one host's nodes, shared with the watcher.
+/// The progress of one host's nodes, shared with the watchdog.
 #[derive(Debug)]
 pub(super) struct Heartbeat {
     seed: Seed,
     names: Vec<String>,
-    /// Twice the number of polls so far, plus one during a poll.
-    beats: AtomicU64,
+    /// Incremented at the start and at the end of each poll, so the value is odd during a poll.
+    poll_counter: AtomicU64,
     /// The node that is being polled, or was polled last.
     node: AtomicU64,
 }
 
-/// The watcher's record of a host.
+/// The watchdog's record of a host.
 struct WatchedHost {
     heartbeat: Weak<Heartbeat>,
-    beats: u64,
-    /// The number of checks since `beats` was first seen with this value.
+    poll_counter: u64,
+    /// The number of checks since `poll_counter` last changed.
     checks_without_progress: u32,
     is_stuck: bool,
 }
@@ -49,16 +49,17 @@ struct WatchedHost {
 static HOSTS: Mutex<Vec<WatchedHost>> = Mutex::new(Vec::new());
 
 impl Heartbeat {
-    /// Creates the heartbeat of a host, and starts to watch it.
+    /// Creates a host's heartbeat and registers it with the watchdog.
     pub(super) fn watch(seed: Seed, names: &[String]) -> Arc<Heartbeat> {
-        static WATCHER: Once = Once::new();
-        WATCHER.call_once(|| {
-            let watcher = std::thread::Builder::new().name("eddy watcher".to_owned());
-            // Ignore a failure to spawn the watcher. An endless loop then hangs the process, but everything else works.
-            let _ = watcher.spawn(watch_all);
+        static START_WATCHDOG: Once = Once::new();
+        START_WATCHDOG.call_once(|| {
+            let builder = std::thread::Builder::new().name("eddy watcher".to_owned());
+            // Ignore a failure to spawn the watchdog. An endless loop then hangs the process, but everything else
+            // works.
+            let _ = builder.spawn(run_watchdog);
         });
-        let (heartbeat, watched) = Heartbeat::new(seed, names);
-        hosts().push(watched);
+        let (heartbeat, watched_host) = Heartbeat::new(seed, names);
+        hosts().push(watched_host);
         heartbeat
     }
 
@@ -66,28 +67,28 @@ impl Heartbeat {
         let heartbeat = Arc::new(Heartbeat {
             seed,
             names: names.to_vec(),
-            beats: AtomicU64::new(0),
+            poll_counter: AtomicU64::new(0),
             node: AtomicU64::new(0),
         });
-        let watched = WatchedHost {
+        let watched_host = WatchedHost {
             heartbeat: Arc::downgrade(&heartbeat),
-            beats: 0,
+            poll_counter: 0,
             checks_without_progress: 0,
             is_stuck: false,
         };
-        (heartbeat, watched)
+        (heartbeat, watched_host)
     }
 
     pub(super) fn begin_poll(&self, node: usize) {
         self.node.store(node as u64, Ordering::Relaxed);
-        self.beats.fetch_add(1, Ordering::Relaxed);
+        self.poll_counter.fetch_add(1, Ordering::Relaxed);
     }
 
     pub(super) fn end_poll(&self) {
-        self.beats.fetch_add(1, Ordering::Relaxed);
+        self.poll_counter.fetch_add(1, Ordering::Relaxed);
     }
 
-    fn report(&self) {
+    fn report_stuck_node(&self) {
         let node = self.node.load(Ordering::Relaxed) as usize;
         let (seed, node) = (self.seed, &self.names[node]);
         let text = format!(
@@ -105,7 +106,7 @@ fn hosts() -> MutexGuard<'static, Vec<WatchedHost>> {
     HOSTS.lock().expect("watching hosts does not panic")
 }
 
-fn watch_all() {
+fn run_watchdog() {
     let mut all_stuck_checks = 0;
     loop {
         std::thread::sleep(CHECK_INTERVAL);
@@ -125,20 +126,25 @@ fn watch_all() {
 }
 
 impl WatchedHost {
-    /// Checks whether the host makes progress. Returns whether it still exists.
+    /// Checks whether the host is making progress, and reports it if it is stuck. Returns false if the host has been
+    /// dropped.
     fn check(&mut self) -> bool {
         let Some(heartbeat) = self.heartbeat.upgrade() else {
             return false;
         };
-        let beats = heartbeat.beats.load(Ordering::Relaxed);
+        let poll_counter = heartbeat.poll_counter.load(Ordering::Relaxed);
         self.checks_without_progress += 1;
-        if beats != self.beats {
-            (self.beats, self.checks_without_progress, self.is_stuck) = (beats, 0, false);
+        if poll_counter != self.poll_counter {
+            (
+                self.poll_counter,
+                self.checks_without_progress,
+                self.is_stuck,
+            ) = (poll_counter, 0, false);
         }
-        let in_poll = beats % 2 == 1;
-        if in_poll && !self.is_stuck && self.checks_without_progress > MAX_POLL_CHECKS {
+        let is_in_poll = poll_counter % 2 == 1;
+        if is_in_poll && !self.is_stuck && self.checks_without_progress > MAX_POLL_CHECKS {
             self.is_stuck = true;
-            heartbeat.report();
+            heartbeat.report_stuck_node();
         }
         true
     }

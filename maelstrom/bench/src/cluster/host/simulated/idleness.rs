@@ -5,35 +5,35 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Waker;
 
 /// Detects when all tasks are idle. Tokio calls a hook just before it parks its thread and advances the paused clock.
-/// Waking a task from that hook keeps the clock from advancing. This order is undocumented, so a test of the simulated
-/// host checks it.
+/// Waking a task from that hook keeps the clock from advancing. Tokio does not document that the hook runs first, so a
+/// test of the simulated host checks this.
 #[derive(Default)]
-pub(super) struct Idleness {
+pub(super) struct IdleDetector {
     was_idle: AtomicBool,
-    watcher: Mutex<Option<Waker>>,
+    waker: Mutex<Option<Waker>>,
 }
 
-impl Idleness {
-    /// Wakes `watcher` the next time that all tasks are idle.
-    pub(super) fn watch(&self, watcher: Option<Waker>) {
+impl IdleDetector {
+    /// Resets the detector and registers `waker`, which is woken the next time that all tasks are idle.
+    pub(super) fn arm(&self, waker: Option<Waker>) {
         self.was_idle.store(false, Ordering::Relaxed);
-        *self.watcher() = watcher;
+        *self.waker() = waker;
     }
 
     /// Records that all tasks are idle.
     pub(super) fn record_idle(&self) {
-        if let Some(watcher) = self.watcher().take() {
+        if let Some(waker) = self.waker().take() {
             self.was_idle.store(true, Ordering::Relaxed);
-            watcher.wake();
+            waker.wake();
         }
     }
 
-    /// Returns whether all tasks were idle since the last [`watch`](Idleness::watch).
+    /// Returns whether all tasks were idle at some point since the last call to [`arm`](IdleDetector::arm).
     pub(super) fn was_idle(&self) -> bool {
         self.was_idle.load(Ordering::Relaxed)
     }
 
-    fn watcher(&self) -> std::sync::MutexGuard<'_, Option<Waker>> {
-        self.watcher.lock().expect("storing a waker does not panic")
+    fn waker(&self) -> std::sync::MutexGuard<'_, Option<Waker>> {
+        self.waker.lock().expect("storing a waker does not panic")
     }
 }

@@ -32,16 +32,16 @@ use tokio::time::Instant;
 
 use super::{Event, Host, StderrLine};
 use crate::seed::Seed;
-use gate::{Gate, Gated, Instants, MAX_POLLS};
+use gate::{Gate, GatedFuture, MAX_POLLS_PER_INSTANT, SpinDetector};
 use heartbeat::Heartbeat;
-use idleness::Idleness;
-use output::{Lines, Output};
+use idleness::IdleDetector;
+use output::{Output, StdoutWriter};
 
 /// The time that the nodes' wall clocks show when a run begins: 1 January 2024.
 const EPOCH: Duration = Duration::from_secs(1_704_067_200);
 
 /// The maximum number of lines that one node may write at one instant of virtual time.
-const MAX_LINES: u64 = 100_000;
+const MAX_LINES_PER_INSTANT: u64 = 100_000;
 
 /// The maximum number of bytes to queue for the nodes before letting them run. In a large cluster, the setup requests
 /// of all nodes are due at the same instant, and would take more memory than the rest of the run.
@@ -57,7 +57,7 @@ type Task = Pin<Box<dyn Future<Output = Result<()>>>>;
 pub struct NodeFactory(Rc<dyn Fn(Link, Seams) -> Task>);
 
 impl NodeFactory {
-    /// Creates a factory of the nodes that `make` returns.
+    /// Creates a factory that calls `make` to construct each node.
     pub fn new<M: IntoNode + 'static>(
         make: impl Fn(&Context) -> M + Clone + 'static,
     ) -> NodeFactory {
@@ -70,12 +70,12 @@ impl NodeFactory {
 
 /// Runs nodes inside this process, in virtual time.
 pub struct SimulatedHost {
-    /// The nodes' tasks. This is not a `LocalRuntime`, because the tasks that a node spawns would then not belong to
-    /// the node's own task set, and would neither pause nor end with the node.
+    /// The nodes' tasks. A `LocalRuntime` would not work here: tasks spawned by a node would not belong to the node's
+    /// own task set, so they would neither pause nor end with the node.
     tasks: LocalSet,
     runtime: Runtime,
-    idleness: Arc<Idleness>,
-    instants: Rc<Instants>,
+    idle_detector: Arc<IdleDetector>,
+    spin_detector: Rc<SpinDetector>,
     heartbeat: Arc<Heartbeat>,
     /// The first panic of any node, with the node's index.
     panic: Rc<OnceCell<(usize, String)>>,
@@ -84,11 +84,11 @@ pub struct SimulatedHost {
     names: Vec<String>,
     nodes: Vec<Option<Node>>,
     clock_offsets_ms: Vec<Rc<Cell<i64>>>,
-    /// How often each node has been started. Each incarnation has its own number and seed.
-    starts: Vec<u64>,
-    outputs: mpsc::UnboundedReceiver<Output>,
-    output: mpsc::UnboundedSender<Output>,
-    /// Tokio's time at which the run began.
+    /// The number of times that each node has been started. Each start, or incarnation, has its own number and seed.
+    start_counts: Vec<u64>,
+    output_receiver: mpsc::UnboundedReceiver<Output>,
+    output_sender: mpsc::UnboundedSender<Output>,
+    /// The start of the run, on tokio's clock.
     origin: Instant,
     now: Duration,
     /// The number of lines that each node has written since the clock last advanced.
@@ -98,36 +98,36 @@ pub struct SimulatedHost {
     /// Whether to print the nodes' log lines.
     verbose: bool,
     /// The lines logged since the clock last advanced, stamped with tokio's time.
-    unstamped_lines: Rc<RefCell<Vec<StderrLine>>>,
+    pending_log_lines: Rc<RefCell<Vec<StderrLine>>>,
     /// Earlier log lines, stamped with the exact time.
-    stamped_lines: Vec<StderrLine>,
+    log_lines: Vec<StderrLine>,
 }
 
 /// A running node.
 struct Node {
     incarnation: u64,
-    to_node: mpsc::UnboundedSender<Vec<u8>>,
+    input_sender: mpsc::UnboundedSender<Vec<u8>>,
     gate: Rc<Gate>,
 }
 
 impl SimulatedHost {
-    /// Creates a host for these nodes.
+    /// Creates a host for the nodes with the given names.
     pub fn new(factory: NodeFactory, names: &[String], seed: Seed) -> Result<SimulatedHost> {
-        let idleness = Arc::new(Idleness::default());
-        let on_park = idleness.clone();
+        let idle_detector = Arc::new(IdleDetector::default());
+        let park_detector = idle_detector.clone();
         let runtime = Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
-            .on_thread_park(move || on_park.record_idle())
+            .on_thread_park(move || park_detector.record_idle())
             .build()
             .context("building the simulation's runtime")?;
         let origin = runtime.block_on(async { Instant::now() });
-        let (output, outputs) = mpsc::unbounded_channel();
+        let (output_sender, output_receiver) = mpsc::unbounded_channel();
         Ok(SimulatedHost {
             tasks: LocalSet::new(),
             runtime,
-            idleness,
-            instants: Rc::default(),
+            idle_detector,
+            spin_detector: Rc::default(),
             heartbeat: Heartbeat::watch(seed, names),
             panic: Rc::default(),
             factory,
@@ -135,16 +135,16 @@ impl SimulatedHost {
             names: names.to_vec(),
             nodes: names.iter().map(|_| None).collect(),
             clock_offsets_ms: names.iter().map(|_| Rc::default()).collect(),
-            starts: vec![0; names.len()],
-            outputs,
-            output,
+            start_counts: vec![0; names.len()],
+            output_receiver,
+            output_sender,
             origin,
             now: Duration::ZERO,
             lines_this_instant: vec![0; names.len()],
             unread_bytes: 0,
             verbose: false,
-            unstamped_lines: Rc::default(),
-            stamped_lines: Vec::new(),
+            pending_log_lines: Rc::default(),
+            log_lines: Vec::new(),
         })
     }
 
@@ -154,18 +154,18 @@ impl SimulatedHost {
         self
     }
 
-    /// Sets whether nodes that start on this thread from now on report their state.
+    /// Sets whether nodes report their state. The setting applies to all nodes that later start on this thread.
     pub fn watch_states(self, watches_states: bool) -> SimulatedHost {
         glomers::watch_states(watches_states);
         self
     }
 
-    /// Stamps the latest log lines with the exact time, which can be slightly before tokio's time.
-    fn stamp_log_lines(&mut self) {
+    /// Corrects the timestamps of the pending log lines to the exact time, which can be slightly behind tokio's clock.
+    fn finalize_log_timestamps(&mut self) {
         let now = self.now;
-        let mut unstamped_lines = self.unstamped_lines.borrow_mut();
-        self.stamped_lines
-            .extend(unstamped_lines.drain(..).map(|line| StderrLine {
+        let mut pending_log_lines = self.pending_log_lines.borrow_mut();
+        self.log_lines
+            .extend(pending_log_lines.drain(..).map(|line| StderrLine {
                 at: line.at.min(now),
                 ..line
             }));
@@ -176,24 +176,24 @@ impl SimulatedHost {
         self.tasks.spawn_local(script);
     }
 
-    /// Runs the tasks until all are idle or, if `until_output` is set, until a node produces output.
-    fn run_tasks(&mut self, until_output: bool) -> Result<Option<Output>> {
+    /// Runs the tasks until all are idle or, if `stop_at_output` is set, until a node produces output.
+    fn run_tasks(&mut self, stop_at_output: bool) -> Result<Option<Output>> {
         self.unread_bytes = 0;
-        self.idleness.watch(None);
+        self.idle_detector.arm(None);
         self.runtime.block_on(self.tasks.run_until(poll_fn(|cx| {
-            if until_output && let Poll::Ready(output) = self.outputs.poll_recv(cx) {
+            if stop_at_output && let Poll::Ready(output) = self.output_receiver.poll_recv(cx) {
                 return Poll::Ready(Ok(output));
             }
-            if let Some(node) = self.instants.spinning() {
+            if let Some(node) = self.spin_detector.spinning_node() {
                 return Poll::Ready(Err(anyhow::anyhow!(
-                    "node {} spins: it was scheduled {MAX_POLLS} times without letting time pass",
+                    "node {} spins: it was scheduled {MAX_POLLS_PER_INSTANT} times without letting time pass",
                     self.names[node]
                 )));
             }
-            if self.idleness.was_idle() {
+            if self.idle_detector.was_idle() {
                 return Poll::Ready(Ok(None));
             }
-            self.idleness.watch(Some(cx.waker().clone()));
+            self.idle_detector.arm(Some(cx.waker().clone()));
             Poll::Pending
         })))
     }
@@ -204,7 +204,7 @@ impl SimulatedHost {
         self.runtime.block_on(self.tasks.run_until(async {
             tokio::select! {
                 biased;
-                output = self.outputs.recv() => output,
+                output = self.output_receiver.recv() => output,
                 () = tokio::time::sleep_until(deadline) => None,
             }
         }))
@@ -225,8 +225,8 @@ impl SimulatedHost {
                     return Ok(Event::TimeReached);
                 }
                 None => {
-                    self.stamp_log_lines();
-                    self.instants.advance();
+                    self.finalize_log_timestamps();
+                    self.spin_detector.advance_instant();
                     let output = self.advance_time(until);
                     let now = self.tokio_now();
                     self.now = self.now.max(until.map_or(now, |until| now.min(until)));
@@ -240,38 +240,39 @@ impl SimulatedHost {
                     }
                 }
             };
-            if let Some(event) = self.event(output)? {
+            if let Some(event) = self.output_to_event(output)? {
                 return Ok(event);
             }
         }
     }
 
     /// Converts an output to an event. Returns `None` if the node has since been killed.
-    fn event(&mut self, output: Output) -> Result<Option<Event>> {
+    fn output_to_event(&mut self, output: Output) -> Result<Option<Event>> {
         let (node, incarnation) = match &output {
-            Output::Line(node, incarnation, _) | Output::Ended(node, incarnation, _) => {
+            Output::Line(node, incarnation, _) | Output::Exited(node, incarnation, _) => {
                 (*node, *incarnation)
             }
         };
         if self.nodes[node]
             .as_ref()
-            .is_none_or(|running| running.incarnation != incarnation)
+            .is_none_or(|running_node| running_node.incarnation != incarnation)
         {
             return Ok(None);
         }
         match output {
             Output::Line(node, _, line) => {
                 self.lines_this_instant[node] += 1;
-                if self.lines_this_instant[node] > MAX_LINES {
+                if self.lines_this_instant[node] > MAX_LINES_PER_INSTANT {
                     bail!(
-                        "node {} wrote {MAX_LINES} lines without letting time pass",
+                        "node {} wrote {MAX_LINES_PER_INSTANT} lines without letting time pass",
                         self.names[node]
                     );
                 }
                 Ok(Some(Event::Line { node, line }))
             }
-            Output::Ended(node, _, problem) => {
-                let cause = problem.map_or_else(String::new, |problem| format!(": {problem}"));
+            Output::Exited(node, _, error_message) => {
+                let cause = error_message
+                    .map_or_else(String::new, |error_message| format!(": {error_message}"));
                 let report = format!(
                     "Node {} ended before the test was over{cause}",
                     self.names[node]
@@ -286,7 +287,7 @@ impl SimulatedHost {
 /// Breaks a reference cycle: the runtime owns the idleness detector, which may hold a waker of the runtime.
 impl Drop for SimulatedHost {
     fn drop(&mut self) {
-        self.idleness.watch(None);
+        self.idle_detector.arm(None);
     }
 }
 
@@ -298,13 +299,13 @@ impl Host for SimulatedHost {
     #[expect(clippy::print_stderr, reason = "the test harness captures it")]
     fn start(&mut self, node: usize) -> Result<()> {
         // Compute the incarnation number per node, so that it does not depend on the order in which nodes restart.
-        let incarnation = node as u64 + self.starts[node] * self.names.len() as u64;
-        self.starts[node] += 1;
-        let (to_node, inbound) = mpsc::unbounded_channel();
-        let outbound = Lines {
+        let incarnation = node as u64 + self.start_counts[node] * self.names.len() as u64;
+        self.start_counts[node] += 1;
+        let (input_sender, inbound) = mpsc::unbounded_channel();
+        let outbound = StdoutWriter {
             node,
             incarnation,
-            output: self.output.clone(),
+            sender: self.output_sender.clone(),
         };
         let link = Link {
             inbound,
@@ -312,7 +313,7 @@ impl Host for SimulatedHost {
         };
         let (origin, offset) = (self.origin, self.clock_offsets_ms[node].clone());
         let (name, verbose) = (self.names[node].clone(), self.verbose);
-        let unstamped_lines = self.unstamped_lines.clone();
+        let pending_log_lines = self.pending_log_lines.clone();
         let seams = Seams {
             wall_clock: Rc::new(move || {
                 let (true_time, offset_ms) = (EPOCH + origin.elapsed(), offset.get());
@@ -325,7 +326,7 @@ impl Host for SimulatedHost {
             }),
             seed: self.seed.derive(&incarnation.to_string()).0,
             log: Rc::new(move |line| {
-                unstamped_lines
+                pending_log_lines
                     .borrow_mut()
                     .extend(line.lines().map(|text| StderrLine {
                         node,
@@ -341,37 +342,37 @@ impl Host for SimulatedHost {
         // Each node has its own set of tasks, so that the tasks it spawns pause and end with it.
         let node_future = async move { LocalSet::new().run_until(node_future).await };
         let gate = Rc::new(Gate::default());
-        let gated = Gated {
+        let gated_future = GatedFuture {
             node,
             gate: gate.clone(),
-            instants: self.instants.clone(),
+            spin_detector: self.spin_detector.clone(),
             heartbeat: self.heartbeat.clone(),
             panic: self.panic.clone(),
             instant: 0,
-            polls: 0,
+            poll_count: 0,
             inner: Box::pin(node_future),
         };
-        let output = self.output.clone();
+        let output_sender = self.output_sender.clone();
         self.tasks.spawn_local(async move {
-            let problem = gated.await.err().map(|error| format!("{error:#}"));
+            let error_message = gated_future.await.err().map(|error| format!("{error:#}"));
             // Ignore the error, which means that the run is over and the receiver was dropped.
-            let _ = output.send(Output::Ended(node, incarnation, problem));
+            let _ = output_sender.send(Output::Exited(node, incarnation, error_message));
         });
         self.nodes[node] = Some(Node {
             incarnation,
-            to_node,
+            input_sender,
             gate,
         });
         Ok(())
     }
 
     fn deliver(&mut self, node: usize, line: Vec<u8>) {
-        let Some(running) = &self.nodes[node] else {
+        let Some(running_node) = &self.nodes[node] else {
             return;
         };
         self.unread_bytes += line.len();
         // Ignore the error, which means that the node has just exited.
-        let _ = running.to_node.send(line);
+        let _ = running_node.input_sender.send(line);
         if self.unread_bytes > MAX_UNREAD_BYTES {
             // Ignore the error, because a spinning node is detected again before time advances.
             let _ = self.run_tasks(false);
@@ -389,24 +390,25 @@ impl Host for SimulatedHost {
     }
 
     fn kill(&mut self, node: usize) -> Result<()> {
-        let running = self.nodes[node].take();
-        let running = running.with_context(|| format!("{} is not running", self.names[node]))?;
-        // A killed process runs no destructors, which could otherwise save the node's in-memory state. The task is
-        // therefore only frozen, and is dropped after the run.
-        running.gate.close();
+        let running_node = self.nodes[node].take();
+        let running_node =
+            running_node.with_context(|| format!("{} is not running", self.names[node]))?;
+        // Freeze the task now and drop it only after the run. Dropping it would run destructors, which could save the
+        // node's in-memory state. A killed process gets no such chance.
+        running_node.gate.close();
         Ok(())
     }
 
     fn pause(&mut self, node: usize) -> Result<()> {
-        if let Some(running) = &self.nodes[node] {
-            running.gate.close();
+        if let Some(running_node) = &self.nodes[node] {
+            running_node.gate.close();
         }
         Ok(())
     }
 
     fn resume(&mut self, node: usize) -> Result<()> {
-        if let Some(running) = &self.nodes[node] {
-            running.gate.open();
+        if let Some(running_node) = &self.nodes[node] {
+            running_node.gate.open();
         }
         Ok(())
     }
@@ -416,7 +418,7 @@ impl Host for SimulatedHost {
     }
 
     fn take_stderr(&mut self) -> Vec<StderrLine> {
-        self.stamp_log_lines();
-        std::mem::take(&mut self.stamped_lines)
+        self.finalize_log_timestamps();
+        std::mem::take(&mut self.log_lines)
     }
 }

@@ -1,26 +1,26 @@
 use super::*;
 
-/// Simulations are exact only if tokio calls its park hook before it advances the paused clock. Another version of
+/// Simulated time is correct only if tokio calls its park hook before it advances the paused clock. Another version of
 /// tokio could change that order.
 #[test]
 fn time_stands_still_while_tasks_wait_for_timers() {
     let factory = NodeFactory::new(|_: &Context| IdleNode);
     let mut host = SimulatedHost::new(factory, &["n0".to_owned()], Seed(1)).unwrap();
-    let woken = Rc::new(Cell::new(false));
-    let flag = woken.clone();
+    let is_woken = Rc::new(Cell::new(false));
+    let flag = is_woken.clone();
     host.spawn(async move {
         tokio::time::sleep(Duration::from_secs(5)).await;
         flag.set(true);
     });
-    for now in [0, 4999] {
-        let until = Duration::from_millis(now);
+    for until_ms in [0, 4999] {
+        let until = Duration::from_millis(until_ms);
         assert!(matches!(host.wait(Some(until)), Ok(Event::TimeReached)));
         assert_eq!((host.now(), host.tokio_now()), (until, until));
-        assert!(!woken.get());
+        assert!(!is_woken.get());
     }
     let until = Duration::from_millis(5001);
     assert!(matches!(host.wait(Some(until)), Ok(Event::TimeReached)));
-    assert!(woken.get());
+    assert!(is_woken.get());
 }
 
 struct IdleNode;

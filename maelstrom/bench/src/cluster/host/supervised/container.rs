@@ -1,4 +1,4 @@
-//! The commands that run Eddy in a container, for machines that cannot simulate.
+//! Instructions for running Eddy in a container, shown on machines that do not support simulation.
 
 use std::path::Path;
 
@@ -6,20 +6,20 @@ use crate::cluster::host::process::go_arch;
 
 /// Returns the instructions for running a simulation in a container on this machine.
 pub(super) fn instructions() -> String {
-    let clone = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2);
-    let clone = clone.filter(|clone| clone.join("Containerfile").is_file());
-    instructions_for(go_arch(), env!("CARGO_PKG_REPOSITORY"), clone)
+    let repo_dir = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2);
+    let repo_dir = repo_dir.filter(|repo_dir| repo_dir.join("Containerfile").is_file());
+    instructions_for(go_arch(), env!("CARGO_PKG_REPOSITORY"), repo_dir)
 }
 
 /// Returns the instructions for an architecture. `arch` must be the machine's native architecture, because an emulated
 /// container has no ptrace.
-fn instructions_for(arch: &str, repository: &str, clone: Option<&Path>) -> String {
-    let (location_hint, source) = match clone {
-        Some(clone) => {
-            let clone = clone.display().to_string().replace('\'', r"'\''");
-            ("", format!("-f '{clone}/Containerfile' '{clone}'"))
+fn instructions_for(arch: &str, repository: &str, repo_dir: Option<&Path>) -> String {
+    let (location_hint, build_args) = match repo_dir {
+        Some(repo_dir) => {
+            let repo_dir = repo_dir.display().to_string().replace('\'', r"'\''");
+            ("", format!("-f '{repo_dir}/Containerfile' '{repo_dir}'"))
         }
-        // The domain `invalid` marks a placeholder (RFC 2606).
+        // A repository URL in the reserved domain `.invalid` (RFC 2606) is a placeholder and cannot be fetched.
         None if repository.contains(".invalid/") => {
             (", in a clone of Glomers", "-f Containerfile .".to_owned())
         }
@@ -36,7 +36,7 @@ fn instructions_for(arch: &str, repository: &str, clone: Option<&Path>) -> Strin
     // the container too.
     format!(
         "Simulation needs Linux with ptrace, which a container provides. Build Eddy's image once{location_hint}:\n  \
-         docker build --platform linux/{arch} -t eddy {source}\n\
+         docker build --platform linux/{arch} -t eddy {build_args}\n\
          This alias then runs eddy in the container, on the current directory:\n  \
          alias eddy='docker run --rm -it --platform linux/{arch} --security-opt seccomp=unconfined \
          --user \"$(id -u):$(id -g)\" -v \"$PWD:$PWD\" -w \"$PWD\" eddy'\n\
@@ -51,9 +51,9 @@ mod tests {
 
     use super::*;
 
-    const PLACEHOLDER: &str = "https://repository.invalid/glomers";
+    const PLACEHOLDER_URL: &str = "https://repository.invalid/glomers";
 
-    /// Pastes the commands into a shell whose `docker` prints its arguments, each in brackets.
+    /// Runs the commands in a shell, with a fake `docker` that prints each of its arguments in brackets.
     fn run_in_shell(instructions: &str) -> String {
         let commands: Vec<&str> = instructions
             .lines()
@@ -69,9 +69,9 @@ mod tests {
     }
 
     #[test]
-    fn pasted_commands_build_and_run_our_image_for_the_given_processor() {
-        let clone = Path::new("/Ann's code/glomers");
-        let calls = run_in_shell(&instructions_for("arm64", PLACEHOLDER, Some(clone)));
+    fn commands_build_and_run_the_image_for_the_given_architecture() {
+        let repo_dir = Path::new("/Ann's code/glomers");
+        let calls = run_in_shell(&instructions_for("arm64", PLACEHOLDER_URL, Some(repo_dir)));
         for arguments in [
             "[build][--platform][linux/arm64][-t][eddy][-f][/Ann's code/glomers/Containerfile][/Ann's code/glomers]",
             "[run][--rm][-it][--platform][linux/arm64][--security-opt][seccomp=unconfined]",
@@ -82,19 +82,19 @@ mod tests {
     }
 
     #[test]
-    fn image_without_a_clone_is_built_from_the_tag_of_this_release() {
+    fn image_is_built_from_the_release_tag_if_there_is_no_checkout() {
         let text = instructions_for("amd64", "https://example.com/glomers", None);
         let version = env!("CARGO_PKG_VERSION");
-        let source = format!("[https://example.com/glomers.git#v{version}]");
-        assert!(run_in_shell(&text).contains(&source), "{text}");
+        let git_url = format!("[https://example.com/glomers.git#v{version}]");
+        assert!(run_in_shell(&text).contains(&git_url), "{text}");
 
-        let text = instructions_for("amd64", PLACEHOLDER, None);
+        let text = instructions_for("amd64", PLACEHOLDER_URL, None);
         assert!(text.contains("in a clone") && !text.contains("invalid"));
     }
 
     #[test]
-    fn manual_has_the_same_alias() {
-        let text = instructions_for("arm64", PLACEHOLDER, None);
+    fn alias_matches_the_documentation() {
+        let text = instructions_for("arm64", PLACEHOLDER_URL, None);
         let alias = text.lines().find(|line| line.contains("alias eddy="));
         let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/simulation.md");
         let manual = std::fs::read_to_string(manual).unwrap();

@@ -1,7 +1,8 @@
-//! Nodes as real processes, in virtual time.
+//! Runs nodes as real processes in virtual time.
 //!
-//! `eddy-supervisor` runs one thread of one process at a time, and reports when each process is next due. This host
-//! advances the clock to the earliest such time and runs that process. The seed therefore determines the whole run.
+//! `eddy-supervisor` runs one thread of one process at a time, and reports each process's next wakeup time. This host
+//! advances the clock to the earliest wakeup and runs the corresponding process. The seed therefore determines the
+//! whole run.
 
 mod container;
 mod environment;
@@ -23,17 +24,18 @@ use crate::limits::BACKLOG_BYTES;
 use crate::net::parse_line;
 use crate::seed::Seed;
 use crate::text::cut_off;
-use environment::{Machine, replayable_command};
+use environment::{Sandbox, replayable_command};
 use process::{Process, start_time};
 use warm_up::warm_up;
 
 pub use refusal::{CannotSimulate, TooManyMessages};
 
-/// The most lines that a node may write to stdout in one virtual second. Computation takes no virtual time, so nothing
-/// else slows down a node that floods the network. Every official test stays below a twentieth of this limit.
-const LINES_PER_SECOND_MAX: u64 = 100_000;
+/// The maximum number of lines that a node may write to stdout in one virtual second. Computation takes no virtual
+/// time, so nothing else slows down a node that floods the network. Every official test stays below a twentieth of this
+/// limit.
+const MAX_LINES_PER_SECOND: u64 = 100_000;
 
-/// Runs one process for each node, in virtual time. It confines its thread to one core until it is dropped.
+/// Runs one process for each node, in virtual time. The calling thread is pinned to one core until the host is dropped.
 pub struct SupervisedHost {
     command: Command,
     seed: Seed,
@@ -41,27 +43,28 @@ pub struct SupervisedHost {
     nodes: Vec<Node>,
     events: VecDeque<Event>,
     /// The node whose input pushed the unread messages over [`BACKLOG_BYTES`]. The next wait aborts the run.
-    overloaded: Option<usize>,
-    /// The number of lines that all nodes have written to stdout, and the number at which the run aborts.
-    messages: u64,
+    overloaded_node: Option<usize>,
+    /// The total number of lines that the nodes have written to stdout.
+    message_count: u64,
+    /// The run aborts when `message_count` exceeds this limit.
     message_limit: Option<u64>,
     outputs: Outputs,
     interrupts: Interrupts,
     /// Declared last, so that its temporary files are removed after the processes are killed.
-    machine: Machine,
+    sandbox: Sandbox,
 }
 
 struct Node {
     name: String,
-    /// The name of its data directory.
+    /// The name of the node's data directory.
     file_name: String,
     process: Option<Process>,
-    /// How often the node was started. Each start has its own seed.
-    starts: u64,
+    /// The number of times that the node has been started. Each start has its own seed.
+    start_count: u64,
     /// The skew of the wall clock. It persists across restarts.
     clock_offset_ms: i64,
     /// The virtual second in which the node last wrote to stdout.
-    second: u64,
+    current_second: u64,
     lines_in_second: u64,
 }
 
@@ -70,16 +73,18 @@ impl SupervisedHost {
     ///
     /// # Errors
     ///
-    /// Returns an error that explains the cause and shows a container command if simulation is unavailable.
+    /// Returns an error if simulation is unavailable. The error explains the cause and shows how to use a container
+    /// instead.
     pub fn check_available() -> Result<(), CannotSimulate> {
-        eddy_supervisor::probe().map_err(|error| CannotSimulate::here(&error))
+        eddy_supervisor::probe().map_err(|error| CannotSimulate::for_machine(&error))
     }
 
-    /// Creates a host for the nodes called `names`. Logs and data directories are in the same places as with
+    /// Creates a host for the nodes with the given names. Logs and data directories are in the same places as with
     /// [`ProcessHost::new`](super::ProcessHost::new). Without `log_dir` there are no log files, and the data
     /// directories are temporary.
     ///
-    /// The first host for a command starts the program without sending it a message, to warm up its caches.
+    /// The first time that a host is created for a command, it warms up the program's caches by starting the program
+    /// without sending it any messages.
     ///
     /// # Errors
     ///
@@ -93,17 +98,17 @@ impl SupervisedHost {
     ) -> Result<SupervisedHost> {
         let file_names = file_names(names);
         let interrupts = Interrupts::watch()?;
-        if let Some(first) = file_names.first() {
-            warm_up(&command, first, &interrupts)?;
+        if let Some(first_file_name) = file_names.first() {
+            warm_up(&command, first_file_name, &interrupts)?;
         }
         let data_dir = log_dir.map(|log_dir| log_dir.with_file_name("node-data"));
-        let node = |(name, file_name): (&String, &String)| Node {
+        let new_node = |(name, file_name): (&String, &String)| Node {
             name: name.clone(),
             file_name: file_name.clone(),
             process: None,
-            starts: 0,
+            start_count: 0,
             clock_offset_ms: 0,
-            second: 0,
+            current_second: 0,
             lines_in_second: 0,
         };
         // Allow enough open files for one cluster per core, because runs may execute in parallel.
@@ -113,14 +118,14 @@ impl SupervisedHost {
             command,
             seed: seed.derive("nodes"),
             now: Duration::ZERO,
-            nodes: names.iter().zip(&file_names).map(node).collect(),
+            nodes: names.iter().zip(&file_names).map(new_node).collect(),
             events: VecDeque::new(),
-            overloaded: None,
-            messages: 0,
+            overloaded_node: None,
+            message_count: 0,
             message_limit: None,
             outputs: Outputs::create(names, log_dir)?,
             interrupts,
-            machine: Machine::new(data_dir.as_deref(), &file_names)?,
+            sandbox: Sandbox::new(data_dir.as_deref(), &file_names)?,
         })
     }
 
@@ -139,50 +144,54 @@ impl SupervisedHost {
     /// Sets whether threads and goroutines are preempted at locks and writes, as chosen by the seed, so that handlers
     /// overlap.
     pub fn preempt(self, preempt: bool) -> SupervisedHost {
-        self.machine.supervisor.set_preemption(preempt);
+        self.sandbox.supervisor.set_preemption(preempt);
         self
     }
 
-    /// Returns the earliest time at which a node is due, and that node.
+    /// Returns the earliest wakeup time of any node, with that node's index.
     fn next_due(&self) -> Option<(Duration, usize)> {
-        let due = |(number, node): (usize, &Node)| {
-            Some((node.process.as_ref()?.next_wake()?.max(self.now), number))
+        let wakeup_of = |(index, node): (usize, &Node)| {
+            Some((node.process.as_ref()?.next_wake()?.max(self.now), index))
         };
-        self.nodes.iter().enumerate().filter_map(due).min()
+        self.nodes.iter().enumerate().filter_map(wakeup_of).min()
     }
 
     /// Runs a node until it blocks, and turns its output into events.
-    fn run(&mut self, number: usize) -> Result<()> {
-        let (now, node) = (self.now, &mut self.nodes[number]);
+    fn run_node(&mut self, index: usize) -> Result<()> {
+        let (now, node) = (self.now, &mut self.nodes[index]);
         let process = node.process.as_mut().expect("only a running node is due");
         let run_result = process.run(now);
         let guest = &mut process.guest;
-        self.outputs.stderr(number, &guest.take_stderr(), now)?;
-        let mut lines = self.outputs.stdout(number, &guest.take_stdout())?;
-        run_result.map_err(|error| CannotSimulate::node(&node.name, error))?;
-        let exit = guest.exit_status().map(|status| {
-            lines.extend(self.outputs.end_stdout(number));
-            self.outputs.end_stderr(number, now);
+        self.outputs.push_stderr(index, &guest.take_stderr(), now)?;
+        let mut lines = self.outputs.push_stdout(index, &guest.take_stdout())?;
+        run_result.map_err(|error| CannotSimulate::for_node(&node.name, error))?;
+        let exit_event = guest.exit_status().map(|status| {
+            lines.extend(self.outputs.end_stdout(index));
+            self.outputs.end_stderr(index, now);
             let hint = exit_hint(&self.command, guest);
             Event::Exited {
-                node: number,
-                report: self.outputs.exit_report(number, status, hint.as_deref()),
+                node: index,
+                report: self.outputs.exit_report(index, status, hint.as_deref()),
             }
         });
-        if exit.is_some() {
+        if exit_event.is_some() {
             node.process = None;
         }
         node.count_lines(&lines, now)?;
-        self.messages += lines.len() as u64;
-        if let Some(limit) = self.message_limit.filter(|limit| self.messages > *limit) {
+        self.message_count += lines.len() as u64;
+        if let Some(limit) = self
+            .message_limit
+            .filter(|limit| self.message_count > *limit)
+        {
             return Err(TooManyMessages { limit, at: now }.into());
         }
-        let event = |line| Event::Line { node: number, line };
-        self.events.extend(lines.into_iter().map(event).chain(exit));
+        let line_event = |line| Event::Line { node: index, line };
+        self.events
+            .extend(lines.into_iter().map(line_event).chain(exit_event));
         Ok(())
     }
 
-    fn process(&mut self, node: usize) -> Result<&mut Process> {
+    fn running_process(&mut self, node: usize) -> Result<&mut Process> {
         let Node { name, process, .. } = &mut self.nodes[node];
         process
             .as_mut()
@@ -192,41 +201,41 @@ impl SupervisedHost {
 
 /// Returns a hint about why a node exited, to supplement its own output.
 fn exit_hint(command: &Command, guest: &Guest) -> Option<String> {
-    let refused = guest.refused_calls();
-    if refused.is_empty() {
+    let refused_calls = guest.refused_calls();
+    if refused_calls.is_empty() {
         return command.lacks_shebang().then(|| SHELL_HINT.to_owned());
     }
     Some(format!(
         "The simulator refused these system calls: {}. If the node needs them, run the test in real time.",
-        refused.join(", ")
+        refused_calls.join(", ")
     ))
 }
 
 impl Node {
-    /// Counts lines of stdout, and fails if the node floods the network.
+    /// Counts a node's stdout lines. Returns an error if the node floods the network.
     fn count_lines(&mut self, lines: &[String], now: Duration) -> Result<()> {
-        if now.as_secs() != self.second {
-            (self.second, self.lines_in_second) = (now.as_secs(), 0);
+        if now.as_secs() != self.current_second {
+            (self.current_second, self.lines_in_second) = (now.as_secs(), 0);
         }
         self.lines_in_second += lines.len() as u64;
-        if self.lines_in_second <= LINES_PER_SECOND_MAX {
+        if self.lines_in_second <= MAX_LINES_PER_SECOND {
             return Ok(());
         }
-        // Report a flood of non-message lines as a bug in the node, because it would fail in real time too.
+        // Report a flood of non-message lines as a bug in the node, because the node would fail in real time too.
         if let Some(line) = lines.first()
-            && let Err(problem) = parse_line(line)
+            && let Err(parse_error) = parse_line(line)
         {
             bail!(
-                "Node {} floods stdout with lines that are not messages: {problem}. One of them is:\n  {}",
+                "Node {} floods stdout with lines that are not messages: {parse_error}. One of them is:\n  {}",
                 self.name,
                 cut_off(line, 200)
             );
         }
         let cause = format!(
-            "it wrote more than {LINES_PER_SECOND_MAX} messages in one virtual second. It may send in a loop, or \
+            "it wrote more than {MAX_LINES_PER_SECOND} messages in one virtual second. It may send in a loop, or \
              forward messages that it has already seen"
         );
-        Err(CannotSimulate::node(&self.name, cause).into())
+        Err(CannotSimulate::for_node(&self.name, cause).into())
     }
 }
 
@@ -242,18 +251,18 @@ impl Host for SupervisedHost {
         }
         let seed = self
             .seed
-            .derive(&format!("{node}, start {}", self.nodes[node].starts));
-        self.outputs.begin(node);
+            .derive(&format!("{node}, start {}", self.nodes[node].start_count));
+        self.outputs.reset_node(node);
         let node = &mut self.nodes[node];
         assert!(node.process.is_none(), "{} is already running", node.name);
-        node.starts += 1;
+        node.start_count += 1;
         let command = replayable_command(&self.command, &node.file_name);
         let start_time = start_time(seed, self.now);
-        let started = self.machine.supervisor.start(command, seed.0, start_time);
-        let mut guest = started.map_err(|error| match error {
-            Error::Spawn(error) => self.command.explain(error),
-            Error::Unavailable(_) => CannotSimulate::here(&error).into(),
-            error => CannotSimulate::node(&node.name, error).into(),
+        let spawn_result = self.sandbox.supervisor.start(command, seed.0, start_time);
+        let mut guest = spawn_result.map_err(|error| match error {
+            Error::Spawn(error) => self.command.explain_spawn_error(error),
+            Error::Unavailable(_) => CannotSimulate::for_machine(&error).into(),
+            error => CannotSimulate::for_node(&node.name, error).into(),
         })?;
         guest.set_clock_offset(node.clock_offset_ms);
         node.process = Some(Process::new(guest, seed, start_time));
@@ -270,13 +279,13 @@ impl Host for SupervisedHost {
         if BACKLOG_BYTES.is_exceeded_by(process.unread_bytes() * self.nodes.len()) {
             let processes = self.nodes.iter().filter_map(|node| node.process.as_ref());
             if BACKLOG_BYTES.is_exceeded_by(processes.map(Process::unread_bytes).sum()) {
-                self.overloaded = Some(node);
+                self.overloaded_node = Some(node);
             }
         }
     }
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
-        if let Some(node) = self.overloaded {
+        if let Some(node) = self.overloaded_node {
             bail!(
                 "The nodes left more than the limit of {BACKLOG_BYTES} of messages unread: does {} read its stdin?",
                 self.nodes[node].name
@@ -295,7 +304,7 @@ impl Host for SupervisedHost {
             match (due, until) {
                 (Some((at, node)), _) => {
                     self.now = at;
-                    self.run(node)?;
+                    self.run_node(node)?;
                 }
                 (None, Some(until)) => {
                     self.now = until;
@@ -309,7 +318,7 @@ impl Host for SupervisedHost {
     }
 
     fn kill(&mut self, node: usize) -> Result<()> {
-        self.process(node)?;
+        self.running_process(node)?;
         // Dropping the process kills it.
         self.nodes[node].process = None;
         self.outputs.end_stderr(node, self.now);
@@ -317,12 +326,12 @@ impl Host for SupervisedHost {
     }
 
     fn pause(&mut self, node: usize) -> Result<()> {
-        self.process(node)?.is_paused = true;
+        self.running_process(node)?.is_paused = true;
         Ok(())
     }
 
     fn resume(&mut self, node: usize) -> Result<()> {
-        self.process(node)?.is_paused = false;
+        self.running_process(node)?.is_paused = false;
         Ok(())
     }
 
@@ -335,7 +344,7 @@ impl Host for SupervisedHost {
     }
 
     fn recent_output(&self, node: usize) -> RecentOutput {
-        self.outputs.recent(node)
+        self.outputs.recent_output(node)
     }
 
     fn take_stderr(&mut self) -> Vec<StderrLine> {

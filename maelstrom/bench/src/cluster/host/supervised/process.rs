@@ -1,4 +1,4 @@
-//! One supervised process, and the time at which it runs next.
+//! A supervised node process and its scheduling in virtual time.
 
 use std::time::Duration;
 
@@ -7,23 +7,23 @@ use glomers::stable_hash_with;
 
 use crate::seed::Seed;
 
-/// The longest delay between the arrival of a message and its delivery to the node, in microseconds. It models the pipe
-/// and scheduler delays of a real run, which are of similar length.
+/// The longest delay between the arrival of a message and its delivery to the node, in microseconds. It approximates
+/// the pipe and scheduler delays of a real run.
 ///
 /// Without this delay, an operation at latency 0 would take no time at all. No two operations would ever overlap, and
-/// two nodes that keep answering each other would stop the clock. A much larger delay would show in the stable
-/// latencies.
-const WAKE_DELAY_MAX_US: u64 = 400;
+/// two nodes that keep answering each other would stop the clock. A much larger delay would distort the measured
+/// latencies, such as the stable latency of `broadcast`.
+const MAX_WAKE_DELAY_US: u64 = 400;
 
 /// The longest time that a node takes to start, in nanoseconds. Real processes start milliseconds apart.
 ///
-/// Many programs seed their random numbers with the clock. Without this delay, all nodes would generate the same ids and
-/// election timeouts. A much larger delay would lengthen the outage of a restart.
-const START_DELAY_MAX_NS: u64 = 10_000_000;
+/// Many programs seed their random numbers with the clock. Without this delay, all nodes would generate the same IDs
+/// and election timeouts. A much larger delay would lengthen the downtime of a restarted node.
+const MAX_START_DELAY_NS: u64 = 10_000_000;
 
-/// Returns the time at which a process begins to run if it is started `now`.
+/// Returns the time at which a process that is spawned at `now` begins to run.
 pub(super) fn start_time(seed: Seed, now: Duration) -> Duration {
-    now + Duration::from_nanos(seed.derive("start").0 % START_DELAY_MAX_NS)
+    now + Duration::from_nanos(seed.derive("start").0 % MAX_START_DELAY_NS)
 }
 
 /// A running node. Dropping it kills the process.
@@ -32,8 +32,8 @@ pub(super) struct Process {
     pub(super) is_paused: bool,
     seed: Seed,
     start_time: Duration,
-    /// The lines that have arrived. They are delivered together at `input_due`.
-    input: Vec<u8>,
+    /// The buffered input lines. They are written to stdin together at time `input_due`.
+    pending_input: Vec<u8>,
     input_due: Option<Duration>,
 }
 
@@ -44,42 +44,42 @@ impl Process {
             is_paused: false,
             seed,
             start_time,
-            input: Vec::new(),
+            pending_input: Vec::new(),
             input_due: None,
         }
     }
 
-    /// Queues a line that arrives now.
+    /// Queues an input line that arrived at `now`.
     pub(super) fn write_line(&mut self, line: &[u8], now: Duration) {
-        self.input.extend_from_slice(line);
-        self.input.push(b'\n');
-        // The delay is a function of the time rather than a random stream, so that leaving a message out while
-        // shrinking does not change the delays of later messages.
+        self.pending_input.extend_from_slice(line);
+        self.pending_input.push(b'\n');
+        // Derive the delay from the current time instead of from a random stream. The shrinker can then remove a
+        // message without changing the delays of later messages.
         self.input_due.get_or_insert_with(|| {
             let hash = stable_hash_with(self.seed.0, &now.as_nanos().to_le_bytes());
-            now + Duration::from_micros(1 + hash % WAKE_DELAY_MAX_US)
+            now + Duration::from_micros(1 + hash % MAX_WAKE_DELAY_US)
         });
     }
 
-    /// Returns the size of the lines that have arrived and that the node has not read.
+    /// Returns the number of input bytes that the node has not read yet.
     pub(super) fn unread_bytes(&self) -> usize {
-        self.input.len() + self.guest.unread_stdin()
+        self.pending_input.len() + self.guest.unread_stdin()
     }
 
-    /// Returns when the process is next due. That time may be in the past.
+    /// Returns the time at which the process should run next, which may be in the past.
     pub(super) fn next_wake(&self) -> Option<Duration> {
         if self.is_paused {
             return None;
         }
-        let wakes = self.guest.next_wake().into_iter().chain(self.input_due);
-        wakes.min().map(|wake| wake.max(self.start_time))
+        let wake_times = self.guest.next_wake().into_iter().chain(self.input_due);
+        wake_times.min().map(|wake| wake.max(self.start_time))
     }
 
     /// Runs the process until all its threads are blocked.
     pub(super) fn run(&mut self, now: Duration) -> Result<(), Error> {
         if self.input_due.take_if(|due| *due <= now).is_some() {
-            self.guest.write_stdin(&self.input);
-            self.input.clear();
+            self.guest.write_stdin(&self.pending_input);
+            self.pending_input.clear();
         }
         self.guest.run(now)
     }

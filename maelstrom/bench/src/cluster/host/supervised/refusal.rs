@@ -13,8 +13,8 @@ use crate::support::limits::Limit;
 pub struct CannotSimulate(String);
 
 impl CannotSimulate {
-    /// Explains why no program can be simulated on this machine.
-    pub(super) fn here(error: &Error) -> CannotSimulate {
+    /// Creates the error for a machine that does not support simulation.
+    pub(super) fn for_machine(error: &Error) -> CannotSimulate {
         CannotSimulate(format!(
             "cannot simulate here: {error}.\n\
              Run the test in real time instead, without the option that asks for simulation.\n{}",
@@ -22,7 +22,7 @@ impl CannotSimulate {
         ))
     }
 
-    /// Returns why the machine or the program cannot be simulated, as a clause without the advice.
+    /// Returns only the cause of the error, without the advice that follows it in the full message.
     pub fn cause(&self) -> &str {
         let line = self.0.lines().next().unwrap_or_default();
         line.split_once(": ")
@@ -30,8 +30,8 @@ impl CannotSimulate {
             .trim_end_matches('.')
     }
 
-    /// Explains why a node cannot be simulated.
-    pub(super) fn node(name: &str, cause: impl fmt::Display) -> CannotSimulate {
+    /// Creates the error for a node that cannot be simulated.
+    pub(super) fn for_node(name: &str, cause: impl fmt::Display) -> CannotSimulate {
         CannotSimulate(format!(
             "Node {name} cannot be simulated: {cause}.\nRun the test in real time instead (with --bench eddy, \
              and without --simulate)."
@@ -74,18 +74,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unavailable_simulator_shows_the_cause_and_the_container_command() {
-        let denied = Unavailable::Denied {
+    fn error_includes_the_cause_and_the_container_command() {
+        let ptrace_denied = Unavailable::Denied {
             facility: "ptrace",
             source: std::io::ErrorKind::PermissionDenied.into(),
         };
-        for (cause, word) in [
-            (denied, "ptrace"),
+        for (cause, keyword) in [
+            (ptrace_denied, "ptrace"),
             (Unavailable::OperatingSystem("macos"), "macos"),
         ] {
-            let text = CannotSimulate::here(&Error::Unavailable(cause)).to_string();
+            let text = CannotSimulate::for_machine(&Error::Unavailable(cause)).to_string();
             let (first_line, advice) = text.split_once('\n').unwrap();
-            assert!(first_line.to_lowercase().contains(word), "{text}");
+            assert!(first_line.to_lowercase().contains(keyword), "{text}");
             assert!(advice.contains("docker run"), "{text}");
         }
     }

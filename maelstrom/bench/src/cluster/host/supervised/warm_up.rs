@@ -10,25 +10,28 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::environment::{Machine, caching_command};
+use super::environment::{Sandbox, command_with_caching};
 use crate::host::{Command, Interrupted, Interrupts};
 
-/// The virtual time that a program has to read its input. It equals the timeout for `init`.
+/// How long to wait, in virtual time, for a program to read its input. This equals the timeout for `init`.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The maximum number of warm-up starts. A start that creates a file is followed by another, because `uv run` fills its
-/// cache in two steps. More starts would not help a program that creates a file every time.
+/// The maximum number of warm-up starts. If a start creates a file, the program is started again, because `uv run`
+/// fills its cache in two steps. More starts would not help a program that creates a file every time.
 const MAX_STARTS: usize = 3;
 
-/// The programs that this process has started, with their arguments.
-static STARTED: Mutex<BTreeSet<(PathBuf, Vec<String>)>> = Mutex::new(BTreeSet::new());
+/// The programs that this process has already warmed up, with their arguments.
+static WARMED_UP_PROGRAMS: Mutex<BTreeSet<(PathBuf, Vec<String>)>> = Mutex::new(BTreeSet::new());
 
-/// Starts a program until its caches are full, unless this process has done so before. The program receives no message,
-/// and its output is discarded. If it fails, the run itself will fail too, and report why.
+/// Starts a program repeatedly until its caches are populated. Does nothing if the program has already been warmed up.
+/// The program receives no messages, and its output is discarded. Program failures are ignored here, because the real
+/// run will report them.
 pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupts) -> Result<()> {
-    // Hold the lock throughout, so that runs on other threads wait until the caches are full.
-    let mut started = STARTED.lock().unwrap_or_else(PoisonError::into_inner);
-    if !started.insert((command.program.clone(), command.arguments.clone())) {
+    // Hold the lock throughout, so that runs on other threads wait until the caches are populated.
+    let mut warmed_up_programs = WARMED_UP_PROGRAMS
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner);
+    if !warmed_up_programs.insert((command.program.clone(), command.arguments.clone())) {
         return Ok(());
     }
     for _ in 0..MAX_STARTS {
@@ -39,15 +42,15 @@ pub(super) fn warm_up(command: &Command, file_name: &str, interrupts: &Interrupt
     Ok(())
 }
 
-/// Runs a program until it reads its input. Returns whether it created a file that outlasts the run.
+/// Runs a program until it reads its input. Returns whether the program created a file that persists after the run.
 fn start_creates_files(
     command: &Command,
     file_name: &str,
     interrupts: &Interrupts,
 ) -> Result<bool> {
-    let machine = Machine::new(None, &[file_name.to_owned()])?;
-    let node = caching_command(command, file_name);
-    let Ok(mut guest) = machine.supervisor.start(node, 0, Duration::ZERO) else {
+    let sandbox = Sandbox::new(None, &[file_name.to_owned()])?;
+    let node_command = command_with_caching(command, file_name);
+    let Ok(mut guest) = sandbox.supervisor.start(node_command, 0, Duration::ZERO) else {
         return Ok(false);
     };
     guest.write_stdin(b" ");

@@ -1,4 +1,5 @@
-//! The adversary's state machine, which observes messages and acknowledgements and plays one round after another.
+//! The adversary's state machine, which observes messages and acknowledgements and executes one round after another. A
+//! typical round isolates the apparent leader (the victim) and waits until the other nodes have failed over.
 
 mod clients;
 mod network;
@@ -9,8 +10,8 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use super::round::{Crash, Cut, Ending, Round, Style};
-use super::traffic::{Sign, Traffic};
+use super::round::{Crash, Cut, EndCondition, Probabilities, Round};
+use super::traffic::{Observation, TrafficAnalyzer};
 use super::{Adversary, Move, MoveId, Moves};
 use crate::edn::Value;
 use crate::nemesis::partition::Blocked;
@@ -18,19 +19,19 @@ use crate::nemesis::{FaultContext, FaultRecord, Loss, crash};
 use crate::net::{FaultId, Message};
 use crate::seed::{ChaCha8Rng, Seed};
 
-/// The failover time that is assumed until one has been measured, or if the cluster needs no failover.
-const FAILOVER_ASSUMED: Duration = Duration::from_millis(700);
+/// The failover time to assume until it has been measured, or if the cluster never fails over.
+const DEFAULT_FAILOVER_TIME: Duration = Duration::from_millis(700);
 
 /// The minimum failover time. With a lower value, the rounds of a fast cluster would be filled with requests and leave
 /// time for nothing else.
-const FAILOVER_MIN: Duration = Duration::from_millis(100);
+const MIN_FAILOVER_TIME: Duration = Duration::from_millis(100);
 
-/// How long the first acknowledgement and the first failover may take. Election timeouts of 2 to 4 s are common, and a
-/// split vote doubles them.
-const FIRST_WAIT: Duration = Duration::from_secs(10);
+/// The timeout for the first acknowledgement and for the first failover. Election timeouts of 2 to 4 s are common, and
+/// a split vote doubles them.
+const INITIAL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a later round waits for the event that ends it, as a multiple of the failover time.
-const ROUND_MAX: f64 = 3.0;
+/// How long later rounds wait for their end condition, as a multiple of the failover time.
+const ROUND_TIMEOUT_FACTOR: f64 = 3.0;
 
 /// A request for the runner to send.
 #[derive(Clone, Copy, Debug)]
@@ -48,17 +49,17 @@ pub(crate) struct Request {
 /// A scheduled task of the attack.
 #[derive(Clone, Copy, Debug)]
 enum Task {
-    Open,
+    StartAttack,
     /// Starts the given round's stall, which lasts at most the given multiple of the failover time.
-    Stall(u64, f64),
+    StartStall(u64, f64),
     /// Ends the given round's stall.
     EndStall(u64),
-    /// Times out the given round if the event that ends it has not occurred.
+    /// Times out the given round if its end condition has not been met.
     TimeOut(u64),
     /// Ends the given round.
     EndRound(u64),
-    /// Writes and reads on the connected side, if the given series of polls is still current.
-    Poll(u64),
+    /// Sends a write and up to two reads to a connected node, unless the given probe generation has been canceled.
+    Probe(u64),
     Send(Request),
     CandidacySeen(usize),
     /// Handles a node's takeover, which began with the given message ID.
@@ -67,41 +68,42 @@ enum Task {
     Crash(usize),
 }
 
-/// One attack, from the start of the adversary to its end.
+/// The state of an adversary from the time it starts until it stops.
 pub(crate) struct Attack {
     seed: Seed,
-    /// The seed for targets and times. In a shrunk run, it may differ from the seed of the rounds.
+    /// The seed for choosing targets and delays. In a shrunk run, it may differ from `seed`, which determines the round
+    /// plans.
     choice_seed: Seed,
     rng: ChaCha8Rng,
-    style: Style,
+    probabilities: Probabilities,
     pub moves: Moves,
-    traffic: Traffic,
+    traffic: TrafficAnalyzer,
     tasks: BTreeMap<(Duration, u64), Task>,
     task_count: u64,
     now: Duration,
     /// The failover time, once it is known. All delays scale with it, so that the attack works equally on slow and fast
     /// clusters.
-    failover: Option<Duration>,
+    failover_time: Option<Duration>,
     round: Round,
-    round_began: Duration,
-    /// Whether the round is still waiting for the event that ends it.
-    is_waiting: bool,
-    stall: stall::Progress,
+    round_start: Duration,
+    /// Whether the round is still waiting for its end condition.
+    awaits_end_condition: bool,
+    stall: stall::StallState,
     /// The number of messages that connected nodes have sent in this round.
     sent_count: u64,
     /// The isolated nodes, starting with the victim.
-    isolated: Vec<usize>,
-    /// The connected node that broadcast last in this round.
+    isolated_nodes: Vec<usize>,
+    /// The connected node that made the most recent broadcast in this round.
     last_broadcaster: Option<usize>,
-    /// The connected node that campaigned last in this round.
+    /// The connected node that most recently started an election in this round.
     candidate: Option<usize>,
-    /// The node that took over last in this round.
+    /// The node that most recently took over as leader in this round.
     new_leader: Option<usize>,
     /// The links that the round cuts.
     blocked: Blocked,
     partition: Option<FaultId>,
     loss: Option<Loss>,
-    polls: clients::Polls,
+    probes: clients::ProbeState,
     records: Vec<FaultRecord>,
     requests: Vec<Request>,
 }
@@ -117,65 +119,67 @@ impl Attack {
             seed,
             choice_seed,
             rng: choice_seed.stream("adversary dice"),
-            style: Style::sample(seed, adversary.kills),
+            probabilities: Probabilities::sample(seed, adversary.kills_nodes),
             moves,
-            traffic: Traffic::default(),
+            traffic: TrafficAnalyzer::default(),
             tasks: BTreeMap::new(),
             task_count: 0,
             now,
-            failover: None,
-            round: Round::opening(),
-            round_began: now,
-            is_waiting: true,
-            stall: stall::Progress::Over,
+            failover_time: None,
+            round: Round::setup(),
+            round_start: now,
+            awaits_end_condition: true,
+            stall: stall::StallState::Inactive,
             sent_count: 0,
-            isolated: Vec::new(),
+            isolated_nodes: Vec::new(),
             last_broadcaster: None,
             candidate: None,
             new_leader: None,
             blocked: Blocked::new(),
             partition: None,
             loss: None,
-            polls: clients::Polls::default(),
+            probes: clients::ProbeState::default(),
             records: Vec::new(),
             requests: Vec::new(),
         };
-        attack.after(Duration::ZERO, Task::Open);
+        attack.schedule(Duration::ZERO, Task::StartAttack);
         attack
     }
 
     /// Observes a message between two nodes.
     pub fn sent(&mut self, now: Duration, message: &Message) {
         self.now = now;
-        let (from, sign) = (message.src.index(), self.traffic.sent(now, message));
-        if sign == Sign::Candidacy && self.round.has_late_messages_at_candidacy {
-            self.after(Duration::ZERO, Task::CandidacySeen(from));
+        let (from, observation) = (message.src.index(), self.traffic.observe(now, message));
+        if observation == Observation::Candidacy && self.round.has_late_messages_at_candidacy {
+            self.schedule(Duration::ZERO, Task::CandidacySeen(from));
         }
-        if self.isolated.contains(&from) {
+        if self.isolated_nodes.contains(&from) {
             return;
         }
         self.sent_count += 1;
         if self.round.crash == Some(Crash::Sender(self.sent_count)) && self.try_move(Move::Kill) {
-            self.after(Duration::ZERO, Task::Crash(from));
+            self.schedule(Duration::ZERO, Task::Crash(from));
         }
-        if self.round.ending == Ending::Answer && self.candidate == Some(message.dest.index()) {
+        if self.round.end_condition == EndCondition::VoteReply
+            && self.candidate == Some(message.dest.index())
+        {
             self.end_round();
         }
-        if sign == Sign::Nothing {
+        if observation == Observation::NoBroadcast {
             return;
         }
         if self.last_broadcaster.replace(from).is_none() && self.round.number == 0 {
-            self.start_polling();
+            self.start_probing();
         }
-        match sign {
-            Sign::Candidacy => {
+        match observation {
+            Observation::Candidacy => {
                 self.candidate = Some(from);
                 self.advance_stall();
             }
             // Ignore a repeated takeover by the same node, because a leader's replies to late messages can look like an
             // election.
-            Sign::Takeover(first_id) if self.new_leader.replace(from) != Some(from) => {
-                self.after(Duration::ZERO, Task::TakeoverSeen(from, first_id));
+            Observation::Takeover(first_id) if self.new_leader.replace(from) != Some(from) => {
+                self.schedule(Duration::ZERO, Task::TakeoverSeen(from, first_id));
             }
             _ => {}
         }
@@ -184,10 +188,10 @@ impl Attack {
     /// Records that one of the adversary's writes was acknowledged.
     pub fn acknowledged(&mut self, now: Duration, request: Request) {
         self.now = now;
-        self.after(Duration::ZERO, Task::Acknowledged(request));
+        self.schedule(Duration::ZERO, Task::Acknowledged(request));
     }
 
-    /// Returns the time of the next task, or `None` if all rounds have been played.
+    /// Returns the time of the next task, or `None` if all rounds have finished.
     pub fn next_at(&self) -> Option<Duration> {
         self.tasks.first_key_value().map(|((at, _), _)| *at)
     }
@@ -198,19 +202,25 @@ impl Attack {
         self.now = now;
         let round = self.round.number;
         match self.tasks.pop_first().map(|(_, task)| task) {
-            Some(Task::Open) => self.open(),
-            Some(Task::Stall(number, length)) if number == round => self.stall(length, cx),
+            Some(Task::StartAttack) => self.start_setup_round(),
+            Some(Task::StartStall(number, length)) if number == round => {
+                self.start_stall(length, cx)
+            }
             Some(Task::EndStall(number)) if number == round => self.end_stall(cx),
-            Some(Task::TimeOut(number)) if number == round && self.is_waiting => self.time_out(cx),
-            Some(Task::EndRound(number)) if number == round => self.next_round(cx),
-            Some(Task::Poll(series)) => self.poll(series, cx),
+            Some(Task::TimeOut(number)) if number == round && self.awaits_end_condition => {
+                self.on_timeout(cx)
+            }
+            Some(Task::EndRound(number)) if number == round => self.start_next_round(cx),
+            Some(Task::Probe(generation)) => self.send_probe(generation, cx),
             Some(Task::Send(request)) => self.requests.push(request),
             Some(Task::CandidacySeen(node)) if self.try_move(Move::LateAtCandidacy) => {
                 self.deliver_messages_to(node, cx);
             }
             Some(Task::TakeoverSeen(node, first_id)) => self.on_takeover(node, first_id, cx),
             Some(Task::Acknowledged(request)) => self.on_acknowledgement(request, cx),
-            Some(Task::Crash(node)) => self.crash(&[node], "right after it sent a message", cx),
+            Some(Task::Crash(node)) => {
+                self.crash_nodes(&[node], "right after it sent a message", cx)
+            }
             _ => {}
         }
         std::mem::take(&mut self.records)
@@ -223,122 +233,134 @@ impl Attack {
     /// Ends the attack and all its faults.
     pub fn end(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         self.end_stall(cx);
-        self.heal(cx);
+        self.heal_partition(cx);
         self.set_loss(false, cx);
         self.tasks.clear();
         std::mem::take(&mut self.records)
     }
 
-    fn open(&mut self) {
+    fn start_setup_round(&mut self) {
         self.try_move(Move::Round);
-        self.schedule_fallback_poll();
-        self.after(FIRST_WAIT, Task::TimeOut(0));
+        self.schedule_fallback_probe();
+        self.schedule(INITIAL_TIMEOUT, Task::TimeOut(0));
     }
 
-    fn next_round(&mut self, cx: &mut FaultContext<'_>) {
+    fn start_next_round(&mut self, cx: &mut FaultContext<'_>) {
         self.end_stall(cx);
-        self.crash_at_end(cx);
+        self.crash_nodes_at_round_end(cx);
         self.traffic.stop_learning();
-        let Some(number) = self.moves.round_after(self.round.number) else {
+        let Some(number) = self.moves.next_kept_round(self.round.number) else {
             self.records = self.end(cx);
             return;
         };
-        self.round = Round::sample(self.seed, self.style, number);
+        self.round = Round::sample(self.seed, self.probabilities, number);
         self.rng = self.choice_seed.stream(&format!("adversary dice {number}"));
         self.try_move(Move::Round);
-        self.polls.stop();
+        self.probes.stop();
         self.sent_count = 0;
-        self.is_waiting = true;
+        self.awaits_end_condition = true;
         self.candidate = None;
         self.new_leader = None;
         self.choose_victims(cx);
         self.send_burst(cx);
-        self.round_began = self.now;
-        self.cut(cx);
+        self.round_start = self.now;
+        self.apply_cut(cx);
         self.plan_stall();
         let has_loss = self.round.has_loss && self.try_move(Move::Loss);
         self.set_loss(has_loss, cx);
         if self.round.has_late_messages_at_start && self.try_move(Move::LateAtStart) {
             self.deliver_recent_messages(cx);
         }
-        self.await_ending();
+        self.wait_for_end_condition();
     }
 
-    fn await_ending(&mut self) {
-        let limit = match (self.round.ending, self.failover) {
-            (Ending::Time(length), _) => self.scaled(length),
-            (Ending::Acknowledgement, None) => FIRST_WAIT,
-            _ if self.round.stall.is_some() => self.scaled(ROUND_MAX + stall::LENGTH_MAX),
-            _ => self.scaled(ROUND_MAX),
+    fn wait_for_end_condition(&mut self) {
+        let timeout = match (self.round.end_condition, self.failover_time) {
+            (EndCondition::Time(length), _) => self.failover_multiple(length),
+            (EndCondition::Acknowledgement, None) => INITIAL_TIMEOUT,
+            _ if self.round.stall.is_some() => {
+                self.failover_multiple(ROUND_TIMEOUT_FACTOR + stall::MAX_STALL_FACTOR)
+            }
+            _ => self.failover_multiple(ROUND_TIMEOUT_FACTOR),
         };
-        self.after(limit, Task::TimeOut(self.round.number));
-        if matches!(self.round.ending, Ending::Takeover | Ending::Answer) {
+        self.schedule(timeout, Task::TimeOut(self.round.number));
+        if matches!(
+            self.round.end_condition,
+            EndCondition::Takeover | EndCondition::VoteReply
+        ) {
             return;
         }
         if self.try_move(Move::EarlyWrites) {
-            self.start_polling();
+            self.start_probing();
         } else {
-            self.schedule_fallback_poll();
+            self.schedule_fallback_probe();
         }
     }
 
-    fn time_out(&mut self, cx: &mut FaultContext<'_>) {
-        // Assume that a cluster that has not failed over by now never will, and shorten later waits.
-        if self.round.number > 0 && self.round.ending == Ending::Acknowledgement {
-            self.failover.get_or_insert(FAILOVER_ASSUMED);
+    fn on_timeout(&mut self, cx: &mut FaultContext<'_>) {
+        // If the cluster has not failed over by now, assume that it never will, and shorten later timeouts.
+        if self.round.number > 0 && self.round.end_condition == EndCondition::Acknowledgement {
+            self.failover_time.get_or_insert(DEFAULT_FAILOVER_TIME);
         }
-        self.next_round(cx);
+        self.start_next_round(cx);
     }
 
     fn on_takeover(&mut self, node: usize, first_id: u64, cx: &mut FaultContext<'_>) {
-        self.narrate("takeover", format!("{} took over.", cx.nodes[node]));
+        self.record_description("takeover", format!("{} took over.", cx.nodes[node]));
         if self.round.has_late_messages_at_takeover && self.try_move(Move::LateAtTakeover) {
-            self.deliver_messages_of(node, cx);
+            self.deliver_messages_involving(node, cx);
         }
         self.measure_failover();
         if self.round.spares_earlier_messages {
             cx.faults.borrow_mut().spare_messages_before(first_id);
         }
-        if matches!(self.round.ending, Ending::Takeover | Ending::Answer) {
+        if matches!(
+            self.round.end_condition,
+            EndCondition::Takeover | EndCondition::VoteReply
+        ) {
             self.end_round();
-        } else if self.is_waiting {
-            self.start_polling();
+        } else if self.awaits_end_condition {
+            self.start_probing();
         }
     }
 
-    /// Records the time since the cut as the failover time, unless one is already known.
+    /// Records the time since the cut as the failover time, unless the failover time is already known.
     fn measure_failover(&mut self) {
         if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
-            let elapsed = self.now - self.round_began;
-            self.failover.get_or_insert(elapsed.max(FAILOVER_MIN));
+            let elapsed = self.now - self.round_start;
+            self.failover_time
+                .get_or_insert(elapsed.max(MIN_FAILOVER_TIME));
         }
     }
 
-    /// Ends the round, immediately or after a short delay, because the event that it was waiting for has occurred.
+    /// Ends the round, either immediately or after a short delay. Called when the round's end condition is met.
     fn end_round(&mut self) {
-        if !std::mem::take(&mut self.is_waiting) {
+        if !std::mem::take(&mut self.awaits_end_condition) {
             return;
         }
-        self.polls.stop();
-        let linger = self.round.linger.filter(|_| self.try_move(Move::Linger));
-        let wait = self.scaled(linger.unwrap_or(0.0));
-        self.after(wait, Task::EndRound(self.round.number));
+        self.probes.stop();
+        let end_delay = self.round.end_delay.filter(|_| self.try_move(Move::Linger));
+        let delay = self.failover_multiple(end_delay.unwrap_or(0.0));
+        self.schedule(delay, Task::EndRound(self.round.number));
     }
 
-    fn crash_at_end(&mut self, cx: &mut FaultContext<'_>) {
+    fn crash_nodes_at_round_end(&mut self, cx: &mut FaultContext<'_>) {
         let nodes = match self.round.crash {
             Some(Crash::All) => (0..cx.nodes.len()).collect(),
-            Some(Crash::Victim) => Vec::from_iter(self.isolated.first().copied()),
+            Some(Crash::Victim) => Vec::from_iter(self.isolated_nodes.first().copied()),
             Some(Crash::Sender(_)) | None => Vec::new(),
         };
         if !nodes.is_empty() && self.try_move(Move::Kill) {
-            self.crash(&nodes, "at the end of the round", cx);
+            self.crash_nodes(&nodes, "at the end of the round", cx);
         }
     }
 
-    fn crash(&mut self, nodes: &[usize], when: &str, cx: &mut FaultContext<'_>) {
-        let text = format!("Killed and restarted {} {when}.", names(nodes, cx));
-        self.narrate("crash", text);
+    fn crash_nodes(&mut self, nodes: &[usize], occasion: &str, cx: &mut FaultContext<'_>) {
+        let text = format!(
+            "Killed and restarted {} {occasion}.",
+            format_node_names(nodes, cx)
+        );
+        self.record_description("crash", text);
         for &node in nodes {
             self.records.extend(crash(node, cx));
         }
@@ -346,31 +368,33 @@ impl Attack {
 
     /// Records a move of the current round and returns true, unless shrinking has removed the move.
     fn try_move(&mut self, kind: Move) -> bool {
-        self.moves.make(self.id(kind), self.now)
+        self.moves.try_record(self.move_id(kind), self.now)
     }
 
-    fn id(&self, kind: Move) -> MoveId {
+    fn move_id(&self, kind: Move) -> MoveId {
         MoveId::new(self.round.number, kind)
     }
 
-    fn after(&mut self, wait: Duration, task: Task) {
-        self.tasks.insert((self.now + wait, self.task_count), task);
+    fn schedule(&mut self, delay: Duration, task: Task) {
+        self.tasks.insert((self.now + delay, self.task_count), task);
         self.task_count += 1;
     }
 
     /// Returns a multiple of the failover time.
-    fn scaled(&self, factor: f64) -> Duration {
-        self.failover.unwrap_or(FAILOVER_ASSUMED).mul_f64(factor)
+    fn failover_multiple(&self, factor: f64) -> Duration {
+        self.failover_time
+            .unwrap_or(DEFAULT_FAILOVER_TIME)
+            .mul_f64(factor)
     }
 
     /// Returns a random multiple of the failover time.
-    fn scaled_between(&mut self, low: f64, high: f64) -> Duration {
+    fn random_failover_multiple(&mut self, low: f64, high: f64) -> Duration {
         let factor = self.rng.random_range(low..high);
-        self.scaled(factor)
+        self.failover_multiple(factor)
     }
 
-    /// Describes a move or an observation in the history.
-    fn narrate(&mut self, kind: &'static str, sentence: String) {
+    /// Adds a human-readable description of a move or an observation to the history.
+    fn record_description(&mut self, kind: &'static str, sentence: String) {
         self.records.push(FaultRecord {
             f: Adversary::NAME,
             request: Value::keyword(kind),
@@ -379,7 +403,7 @@ impl Attack {
     }
 }
 
-/// Returns the names of nodes: `n0, n1 and n4`.
-fn names(nodes: &[usize], cx: &FaultContext<'_>) -> String {
+/// Formats a list of nodes, such as `n0, n1 and n4`.
+fn format_node_names(nodes: &[usize], cx: &FaultContext<'_>) -> String {
     crate::text::list(nodes.iter().map(|node| cx.nodes[*node].clone()))
 }

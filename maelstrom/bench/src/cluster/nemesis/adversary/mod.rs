@@ -1,14 +1,15 @@
 //! The adversary: a fault that reacts to the run.
 //!
-//! A deep bug in a replicated system needs three or four events in a row, which faults at random times rarely line up.
-//! The adversary plays in **rounds**. In each it isolates the node that is in charge and reconnects the previous victim
-//! at the same instant, so the cluster never gets to repair itself. It sends the victim requests that cannot be
-//! committed, writes on the other side, reads each acknowledged write back on the victim, and delivers dropped messages
-//! late. A round ends at the moment when a write is acknowledged or another node takes over.
+//! A deep bug in a replicated system needs a sequence of three or four specific events, and randomly timed faults
+//! rarely produce that sequence. The adversary therefore attacks in **rounds**. Each round isolates the apparent
+//! leader, called the **victim**, and reconnects the previous victim at the same instant, so the cluster never has time
+//! to recover. The adversary then sends the victim requests that cannot be committed. It also writes to the connected
+//! nodes, reads each acknowledged write back from the victim, and delivers dropped messages late. A round ends as soon
+//! as a write is acknowledged or another node takes over as leader.
 //!
-//! The adversary is independent of the protocol. [`traffic`] infers which node is in charge from the shapes of the
-//! messages, and the workload turns "write" and "read" into its own operations. [`round`] samples a plan for each
-//! round, and [`attack`] executes the plan.
+//! The adversary is independent of the protocol. Module [`traffic`] infers the leader from the structure of the
+//! messages, and the workload translates the adversary's abstract reads and writes into its own operations. Module
+//! [`round`] samples a plan for each round, and module [`attack`] executes the plan.
 
 mod attack;
 mod moves;
@@ -22,11 +23,11 @@ pub(crate) use moves::{Move, MoveId};
 use super::{Action, Fault, FaultContext, FaultRecord};
 use crate::edn::Value;
 
-/// A fault that watches the messages and replies of a run, and attacks whichever node is in charge.
+/// A fault that watches the messages and replies of a run, and attacks whichever node appears to be the leader.
 ///
-/// It cuts links, loses and delays messages between nodes, and sends requests of its own, which are part of the
-/// history. It never duplicates a message. It works best if the workload sends few requests or none, because further
-/// writes overwrite the evidence.
+/// It cuts links, drops and delays messages between nodes, and sends its own requests, which are recorded in the
+/// history. It never duplicates a message. It works best if the workload sends few or no requests, because additional
+/// writes can mask a lost write.
 ///
 /// ```
 /// use eddy_bench::nemesis::{Adversary, Fault};
@@ -36,7 +37,7 @@ use crate::edn::Value;
 /// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Adversary {
-    kills: bool,
+    kills_nodes: bool,
 }
 
 impl Adversary {
@@ -48,10 +49,10 @@ impl Adversary {
         Adversary::default()
     }
 
-    /// Also kills nodes and restarts them at once, for example right after a vote or an acknowledgement. Sometimes it
-    /// kills all of them, so only nodes that persist their state can survive it.
+    /// Lets the adversary also kill nodes and restart them immediately, for example right after a vote or an
+    /// acknowledgement. It sometimes kills all nodes at once, so the nodes must persist their state.
     pub fn with_kills(self) -> Adversary {
-        Adversary { kills: true }
+        Adversary { kills_nodes: true }
     }
 }
 
@@ -75,7 +76,7 @@ impl Fault for Adversary {
     }
 
     fn name(&self) -> String {
-        let kills = if self.kills { " with kills" } else { "" };
-        format!("{}{kills}", Adversary::NAME)
+        let suffix = if self.kills_nodes { " with kills" } else { "" };
+        format!("{}{suffix}", Adversary::NAME)
     }
 }

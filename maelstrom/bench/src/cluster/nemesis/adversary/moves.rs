@@ -1,7 +1,7 @@
-//! The parts of an attack that a shrunk run can leave out.
+//! Moves: the individual steps of an attack, which the shrinker can remove to minimize a failing run.
 //!
-//! A move is identified by its round and its kind, not by its time or its target. It therefore keeps its meaning, such
-//! as "read the write back on the victim", when earlier moves are removed and another node wins the election.
+//! A move is identified by its round and its kind, not by its time or its target. A move such as "read the write back
+//! from the victim" therefore keeps its meaning when earlier moves are removed and another node wins the election.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,12 +11,12 @@ use crate::decisions::Kept;
 /// The number of IDs reserved for each round, enough for every kind of move and the longest burst.
 const IDS_PER_ROUND: u64 = 32;
 
-/// A part of a round.
+/// A kind of step within a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Move {
-    /// The round itself: its cut, and the writes until one is acknowledged.
+    /// The round itself: its partition, and the writes that are sent until a write is acknowledged.
     Round,
-    /// Writes from the start of the round, instead of waiting until a node has taken over.
+    /// Writes that begin at the start of the round instead of after a new leader has taken over.
     EarlyWrites,
     /// A read of the most recently acknowledged key, sent with each write.
     Audit,
@@ -24,12 +24,19 @@ pub(crate) enum Move {
     Read,
     /// A read of each acknowledged write on the isolated nodes.
     ReadBack,
+    /// A period in which all messages are held back.
     Stall,
+    /// Random message loss.
     Loss,
+    /// Late delivery of dropped messages at the start of the round.
     LateAtStart,
+    /// Late delivery of dropped messages when a new leader takes over.
     LateAtTakeover,
+    /// Late delivery of dropped messages when a node starts an election.
     LateAtCandidacy,
+    /// A delay between the round's end condition and the next round.
     Linger,
+    /// A kill and immediate restart of one or all nodes.
     Kill,
     /// One request of the burst at the start of the round.
     Burst(u64),
@@ -60,7 +67,7 @@ impl MoveId {
         MoveId(round * IDS_PER_ROUND + offset)
     }
 
-    /// Returns the number of its round. The opening is round 0.
+    /// Returns the number of the move's round. Round 0 is the setup round.
     pub(crate) fn round(self) -> u64 {
         self.0 / IDS_PER_ROUND
     }
@@ -75,11 +82,12 @@ impl MoveId {
     }
 }
 
-/// Which moves a run may make, and which it made.
+/// Tracks which moves are allowed in a run, and which moves have been made.
 #[derive(Clone, Debug, Default)]
 pub struct Moves {
+    /// The IDs of the moves that shrinking has not removed.
     kept: Kept,
-    /// When each move was first made.
+    /// The time at which each move was first made.
     pub(crate) made: BTreeMap<MoveId, Duration>,
     /// The move that caused each request, keyed by the index of its invocation in the history.
     pub(crate) operations: BTreeMap<usize, MoveId>,
@@ -93,8 +101,8 @@ impl Moves {
         }
     }
 
-    /// Returns whether a move is kept, and if so records it as made.
-    pub(super) fn make(&mut self, id: MoveId, now: Duration) -> bool {
+    /// Records a move and returns true, unless shrinking has removed the move.
+    pub(super) fn try_record(&mut self, id: MoveId, now: Duration) -> bool {
         let is_kept = self.kept.contains(id.0);
         if is_kept {
             self.made.entry(id).or_insert(now);
@@ -102,8 +110,8 @@ impl Moves {
         is_kept
     }
 
-    /// Returns the first round after `round` that is kept.
-    pub(super) fn round_after(&self, round: u64) -> Option<u64> {
+    /// Returns the first round after `round` that shrinking has not removed.
+    pub(super) fn next_kept_round(&self, round: u64) -> Option<u64> {
         match &self.kept {
             Kept::All => Some(round + 1),
             Kept::Only(ids) => ids

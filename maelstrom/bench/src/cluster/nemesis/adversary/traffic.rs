@@ -1,8 +1,9 @@
-//! Infers from the messages between nodes which node is in charge, without knowing the protocol.
+//! Infers the current leader from the messages between nodes, without any knowledge of the protocol.
 //!
-//! A **broadcast** is two messages of the same shape that a node sends to different nodes at the same time. The shapes
-//! that are broadcast while the cluster works are **routine**: heartbeats and replication. A node **takes over** when
-//! it makes a routine broadcast after an unusual one, such as a request for votes.
+//! A message's **shape** is its type and its field names. A node makes a **broadcast** when it sends two messages of
+//! the same shape to different nodes at the same time. Shapes that are broadcast in a healthy cluster, such as
+//! heartbeats and replication, are **routine**. A node **takes over** as leader when it makes a routine broadcast after
+//! a non-routine broadcast, such as a request for votes.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -12,13 +13,13 @@ use serde_json::value::RawValue;
 use crate::net::{Body, Message, is_reply};
 
 /// The longest time between two messages of one broadcast. In real time, a node that starts a thread for each peer
-/// needs about this long. A much longer span would mistake separate retries to different peers for a broadcast.
-const BROADCAST_SPAN: Duration = Duration::from_millis(2);
+/// needs about this long. A much longer window would mistake separate retries to different peers for a broadcast.
+const BROADCAST_WINDOW: Duration = Duration::from_millis(2);
 
-/// The number of recent messages among which the busiest sender is chosen.
-const RECENT_SENDERS: usize = 6;
+/// The number of recent messages that are used to find the busiest sender.
+const RECENT_SENDER_COUNT: usize = 6;
 
-/// The number of levels of nested objects in a shape. Two levels cover a message that is wrapped in an envelope. A
+/// The nesting depth to which a shape includes fields. Two levels cover a message that is wrapped in an envelope. A
 /// third level would include the replicated data.
 const SHAPE_DEPTH: usize = 2;
 
@@ -27,20 +28,20 @@ const SHAPE_DEPTH: usize = 2;
 struct Shape(BTreeSet<String>);
 
 impl Shape {
-    fn of(body: &str) -> Shape {
+    fn from_body(body: &str) -> Shape {
         let mut shape = Shape::default();
-        shape.add(body, "", SHAPE_DEPTH);
+        shape.add_fields(body, "", SHAPE_DEPTH);
         shape
     }
 
-    fn add(&mut self, object: &str, path: &str, depth: usize) {
+    fn add_fields(&mut self, object: &str, path: &str, depth: usize) {
         let fields: BTreeMap<&str, &RawValue> = serde_json::from_str(object).unwrap_or_default();
         for (name, value) in fields {
             let (path, value) = (format!("{path}.{name}"), value.get());
             if name.eq_ignore_ascii_case("type") {
                 self.0.insert(format!("{path}={value}"));
             } else if depth > 1 && value.starts_with('{') {
-                self.add(value, &path, depth - 1);
+                self.add_fields(value, &path, depth - 1);
             }
             self.0.insert(path);
         }
@@ -48,7 +49,7 @@ impl Shape {
 
     /// Returns whether two messages are of the same kind. A shape also matches a subset of its fields, because many
     /// encoders omit empty fields.
-    fn resembles(&self, other: &Shape) -> bool {
+    fn matches(&self, other: &Shape) -> bool {
         self.0.is_subset(&other.0) || other.0.is_subset(&self.0)
     }
 }
@@ -63,74 +64,79 @@ struct BroadcastStart {
     receivers: Vec<usize>,
 }
 
-/// What a message shows about its sender.
+/// The inference that can be drawn from a message about its sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Sign {
-    Nothing,
-    /// A routine broadcast.
-    Broadcast,
-    /// An unusual broadcast.
+pub(super) enum Observation {
+    NoBroadcast,
+    /// A routine broadcast, such as a heartbeat.
+    RoutineBroadcast,
+    /// A non-routine broadcast, so the sender has probably started an election.
     Candidacy,
-    /// A routine broadcast after an unusual one, with the ID of its first message.
+    /// A routine broadcast after a non-routine one, so the sender has probably become leader. The field is the ID of
+    /// the broadcast's first message.
     Takeover(u64),
 }
 
-/// What the adversary has seen of the messages between nodes.
+/// Detects broadcasts, elections and takeovers in the messages between nodes.
 #[derive(Default)]
-pub(super) struct Traffic {
-    last_sent: BTreeMap<usize, BroadcastStart>,
+pub(super) struct TrafficAnalyzer {
+    broadcast_starts: BTreeMap<usize, BroadcastStart>,
     recent_senders: VecDeque<usize>,
     last_broadcast: Option<Shape>,
-    routine: BTreeSet<Shape>,
+    routine_shapes: BTreeSet<Shape>,
     is_learning: bool,
-    /// The nodes whose last broadcast was unusual.
+    /// The nodes whose last broadcast was non-routine.
     candidates: BTreeSet<usize>,
 }
 
-impl Traffic {
+impl TrafficAnalyzer {
     /// Observes a message between two nodes.
-    pub fn sent(&mut self, at: Duration, message: &Message) -> Sign {
+    pub fn observe(&mut self, at: Duration, message: &Message) -> Observation {
         let from = message.src.index();
         self.recent_senders.push_back(from);
-        if self.recent_senders.len() > RECENT_SENDERS {
+        if self.recent_senders.len() > RECENT_SENDER_COUNT {
             self.recent_senders.pop_front();
         }
-        let Some((first_id, shape)) = self.broadcast(at, message) else {
-            return Sign::Nothing;
+        let Some((first_id, shape)) = self.detect_broadcast(at, message) else {
+            return Observation::NoBroadcast;
         };
         if self.is_learning {
-            self.routine.insert(shape.clone());
+            self.routine_shapes.insert(shape.clone());
         }
         let is_routine = self
-            .routine
+            .routine_shapes
             .iter()
-            .any(|routine_shape| routine_shape.resembles(&shape));
+            .any(|routine_shape| routine_shape.matches(&shape));
         self.last_broadcast = Some(shape);
         if !is_routine {
             self.candidates.insert(from);
-            Sign::Candidacy
+            Observation::Candidacy
         } else if self.candidates.remove(&from) {
-            Sign::Takeover(first_id)
+            Observation::Takeover(first_id)
         } else {
-            Sign::Broadcast
+            Observation::RoutineBroadcast
         }
     }
 
-    /// Returns the ID of a broadcast's first message and its shape, if `message` is the broadcast's second message.
-    fn broadcast(&mut self, at: Duration, message: &Message) -> Option<(u64, Shape)> {
+    /// If `message` is the second message of a broadcast, returns the ID of the first message and the broadcast's
+    /// shape.
+    fn detect_broadcast(&mut self, at: Duration, message: &Message) -> Option<(u64, Shape)> {
         if is_reply(&message.body) {
             return None;
         }
         let (from, to) = (message.src.index(), message.dest.index());
-        let sent = BroadcastStart {
+        let new_start = BroadcastStart {
             at,
             id: message.id,
             receivers: vec![to],
             body: message.body.clone(),
         };
-        let first = self.last_sent.entry(from).or_insert_with(|| sent.clone());
-        if first.receivers.contains(&to) || at - first.at > BROADCAST_SPAN {
-            *first = sent;
+        let first = self
+            .broadcast_starts
+            .entry(from)
+            .or_insert_with(|| new_start.clone());
+        if first.receivers.contains(&to) || at - first.at > BROADCAST_WINDOW {
+            *first = new_start;
             return None;
         }
         // Parsing is the adversary's main cost, so the third and later messages are assumed to match.
@@ -138,9 +144,9 @@ impl Traffic {
             first.receivers.push(to);
             return None;
         }
-        let shape = Shape::of(&message.body);
-        if first.body != message.body && !Shape::of(&first.body).resembles(&shape) {
-            *first = sent;
+        let shape = Shape::from_body(&message.body);
+        if first.body != message.body && !Shape::from_body(&first.body).matches(&shape) {
+            *first = new_start;
             return None;
         }
         first.receivers.push(to);
@@ -151,7 +157,7 @@ impl Traffic {
     /// a write.
     pub fn start_learning(&mut self) {
         self.is_learning = true;
-        self.routine.extend(self.last_broadcast.clone());
+        self.routine_shapes.extend(self.last_broadcast.clone());
         self.candidates.clear();
     }
 
@@ -160,7 +166,7 @@ impl Traffic {
     }
 
     /// Returns how many of the last few messages a node sent.
-    pub fn activity(&self, node: usize) -> usize {
+    pub fn recent_send_count(&self, node: usize) -> usize {
         self.recent_senders
             .iter()
             .filter(|sender| **sender == node)
@@ -173,19 +179,24 @@ mod tests {
     use super::*;
     use crate::net::EndpointId;
 
-    fn broadcast(traffic: &mut Traffic, second: u64, from: usize, body: &str) -> Sign {
+    fn send_broadcast(
+        traffic: &mut TrafficAnalyzer,
+        at_secs: u64,
+        from: usize,
+        body: &str,
+    ) -> Observation {
         let [first, second] = [1, 2].map(|offset| {
             let [src, dest] = [from, (from + offset) % 3].map(EndpointId::of_node);
             let message = Message::new(0, src, dest, body.into());
-            traffic.sent(Duration::from_secs(second), &message)
+            traffic.observe(Duration::from_secs(at_secs), &message)
         });
-        assert_eq!(first, Sign::Nothing);
+        assert_eq!(first, Observation::NoBroadcast);
         second
     }
 
     #[test]
-    fn routine_broadcast_after_an_unusual_one_is_a_takeover_in_any_encoding() {
-        for [routine, without_empty_fields, unusual] in [
+    fn takeover_is_detected_in_any_encoding() {
+        for [routine, without_empty_fields, non_routine] in [
             [
                 r#"{"type":"a","n":1,"log":[1]}"#,
                 r#"{"type":"a","n":2}"#,
@@ -202,18 +213,18 @@ mod tests {
                 r#"{"type":"peer","msg":{"Type":5}}"#,
             ],
         ] {
-            let traffic = &mut Traffic::default();
-            broadcast(traffic, 1, 0, routine);
+            let traffic = &mut TrafficAnalyzer::default();
+            send_broadcast(traffic, 1, 0, routine);
             traffic.start_learning();
             traffic.stop_learning();
-            let signs = [
-                broadcast(traffic, 2, 0, without_empty_fields),
-                broadcast(traffic, 3, 0, routine),
-                broadcast(traffic, 4, 1, unusual),
-                broadcast(traffic, 5, 1, without_empty_fields),
-                broadcast(traffic, 6, 1, routine),
+            let observations = [
+                send_broadcast(traffic, 2, 0, without_empty_fields),
+                send_broadcast(traffic, 3, 0, routine),
+                send_broadcast(traffic, 4, 1, non_routine),
+                send_broadcast(traffic, 5, 1, without_empty_fields),
+                send_broadcast(traffic, 6, 1, routine),
             ];
-            let takeovers = signs.map(|sign| sign == Sign::Takeover(0));
+            let takeovers = observations.map(|observation| observation == Observation::Takeover(0));
             assert_eq!(takeovers, [false, false, false, true, false], "{routine}");
         }
     }
@@ -222,8 +233,8 @@ mod tests {
     fn replies_to_two_nodes_are_not_a_broadcast() {
         let reply = r#"{"type":"ok","in_reply_to":1}"#;
         assert_eq!(
-            broadcast(&mut Traffic::default(), 1, 0, reply),
-            Sign::Nothing
+            send_broadcast(&mut TrafficAnalyzer::default(), 1, 0, reply),
+            Observation::NoBroadcast
         );
     }
 }

@@ -8,7 +8,7 @@ use super::*;
 use crate::net::{EndpointId, Latency, LinkFault, Net, Recording, Role};
 use crate::seed::Seed;
 
-/// An in-memory file with a capacity of `capacity` bytes.
+/// An in-memory file that holds at most `capacity` bytes.
 #[derive(Clone)]
 struct Disk {
     text: Rc<RefCell<Vec<u8>>>,
@@ -34,7 +34,7 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
-fn net(capacity: usize) -> (Net, Disk, [EndpointId; 3]) {
+fn logging_net(capacity: usize) -> (Net, Disk, [EndpointId; 3]) {
     let disk = Disk {
         text: Rc::default(),
         capacity,
@@ -47,8 +47,8 @@ fn net(capacity: usize) -> (Net, Disk, [EndpointId; 3]) {
 }
 
 #[test]
-fn log_has_a_line_for_everything_that_happens_to_a_message() {
-    let (mut net, disk, [n0, n1, client]) = net(usize::MAX);
+fn log_records_every_message_event() {
+    let (mut net, disk, [n0, n1, client]) = logging_net(usize::MAX);
     net.begin_history(ms(5));
     net.send_for(Some(3), ms(5), client, n0, r#"{"type":"read"}"#.into());
     net.send(ms(6), n0, n1, "1".into());
@@ -87,8 +87,8 @@ fn log_has_a_line_for_everything_that_happens_to_a_message() {
 }
 
 #[test]
-fn full_disk_ends_the_log_and_not_the_run() {
-    let (mut net, disk, [n0, n1, _]) = net(20);
+fn full_disk_stops_logging_without_failing_the_run() {
+    let (mut net, disk, [n0, n1, _]) = logging_net(20);
     net.begin_history(ms(0));
     for at in 0..2000 {
         net.send(ms(at), n0, n1, "0".into());
@@ -99,7 +99,7 @@ fn full_disk_ends_the_log_and_not_the_run() {
 }
 
 #[test]
-fn full_log_keeps_the_fates_of_its_messages_and_omits_later_messages() {
+fn full_log_omits_new_messages_but_still_records_fates() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let mut log = super::MessageLog::new(file.reopen().unwrap());
     log.quota = crate::limits::Quota::new(1, 1000);

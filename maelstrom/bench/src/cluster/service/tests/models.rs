@@ -6,15 +6,15 @@ use rand::RngExt;
 use serde_json::{Value as Json, json};
 
 use crate::seed::{ChaCha8Rng, Seed};
-use crate::service::seq_kv::STATES_HELD;
+use crate::service::seq_kv::RETAINED_STATES;
 use crate::service::{LwwKv, Merges, SeqKv, Service};
 
-/// `seq-kv` according to its definition, with a full copy of the store for each state.
+/// A reference model of `seq-kv` that keeps a full copy of the store for each state.
 #[derive(Default)]
 struct NaiveSeqKv {
-    newest: u64,
+    newest_state: u64,
     states: Vec<BTreeMap<String, Json>>,
-    indices: BTreeMap<String, u64>,
+    requester_indices: BTreeMap<String, u64>,
 }
 
 impl Service for NaiveSeqKv {
@@ -22,20 +22,23 @@ impl Service for NaiveSeqKv {
         if self.states.is_empty() {
             self.states.push(BTreeMap::new());
         }
-        let index = self.indices.entry(requester.to_owned()).or_default();
-        let chosen_index = rng.random_range(*index..=self.newest);
-        let states_back = (self.newest - chosen_index) as usize % self.states.len();
-        let stale = &self.states[self.states.len() - 1 - states_back];
-        let (response, state) = apply_to_store(stale, body);
-        if state == *stale {
+        let index = self
+            .requester_indices
+            .entry(requester.to_owned())
+            .or_default();
+        let chosen_index = rng.random_range(*index..=self.newest_state);
+        let states_back = (self.newest_state - chosen_index) as usize % self.states.len();
+        let stale_state = &self.states[self.states.len() - 1 - states_back];
+        let (response, state) = apply_to_store(stale_state, body);
+        if state == *stale_state {
             *index = chosen_index;
             return Some(response);
         }
         let (response, state) = apply_to_store(&self.states[self.states.len() - 1], body);
-        self.newest += 1;
-        *index = self.newest;
+        self.newest_state += 1;
+        *index = self.newest_state;
         self.states.push(state);
-        if self.states.len() as u64 > STATES_HELD {
+        if self.states.len() as u64 > RETAINED_STATES {
             self.states.remove(0);
         }
         Some(response)
@@ -49,7 +52,7 @@ struct NaiveLwwKv {
     merges: Merges,
 }
 
-/// For each key, the time of its assignment and its value.
+/// Maps each key to its write timestamp and its value.
 type Entries = BTreeMap<String, (u64, Json)>;
 
 impl Service for NaiveLwwKv {
@@ -59,9 +62,9 @@ impl Service for NaiveLwwKv {
             rng.random_range(0..2),
             rng.random_range(0..2),
         );
-        let before = self.replicas.clone();
-        let (mut clock, mut entries) = before[serving_replica].clone();
-        let (source_clock, source) = before[source].clone();
+        let pre_merge_replicas = self.replicas.clone();
+        let (mut clock, mut entries) = pre_merge_replicas[serving_replica].clone();
+        let (source_clock, source) = pre_merge_replicas[source].clone();
         let target = &mut self.replicas[destination];
         target.0 = target.0.max(source_clock);
         for (key, entry) in source {
@@ -91,14 +94,14 @@ impl Service for NaiveLwwKv {
             clock += 1;
         }
         if self.merges == Merges::Lost {
-            self.replicas = before;
+            self.replicas = pre_merge_replicas;
         }
         self.replicas[serving_replica] = (clock, entries);
         Some(response)
     }
 }
 
-/// Returns the response to a request, and the store after it.
+/// Applies a request to a copy of the store. Returns the response and the updated copy.
 fn apply_to_store(store: &BTreeMap<String, Json>, body: &Json) -> (Json, BTreeMap<String, Json>) {
     let mut store = store.clone();
     let key = body["key"].to_string();
@@ -113,7 +116,7 @@ fn apply_to_store(store: &BTreeMap<String, Json>, body: &Json) -> (Json, BTreeMa
             let text = format!("current value {value} is not {}", body["from"]);
             error(22, text)
         }
-        (Some("cas"), found) if found.is_some() || body["create_if_not_exists"] == true => {
+        (Some("cas"), current) if current.is_some() || body["create_if_not_exists"] == true => {
             store.insert(key, body["to"].clone());
             json!({ "type": "cas_ok" })
         }
@@ -146,9 +149,9 @@ fn assert_same_responses(mut service: impl Service, mut model: impl Service, see
     let mut rngs = [Seed(seed).stream("service"), Seed(seed).stream("service")];
     for _ in 0..400 {
         let (requester, body) = random_request(&mut rng);
-        let answer = service.handle(&requester, &body, &mut rngs[0]);
+        let response = service.handle(&requester, &body, &mut rngs[0]);
         assert_eq!(
-            answer,
+            response,
             model.handle(&requester, &body, &mut rngs[1]),
             "to {body}"
         );
@@ -156,14 +159,14 @@ fn assert_same_responses(mut service: impl Service, mut model: impl Service, see
 }
 
 #[test]
-fn seq_kv_answers_like_its_model() {
+fn seq_kv_matches_its_reference_model() {
     for seed in 0..40 {
         assert_same_responses(SeqKv::default(), NaiveSeqKv::default(), seed);
     }
 }
 
 #[test]
-fn lww_kv_answers_like_its_model() {
+fn lww_kv_matches_its_reference_model() {
     for seed in 0..40 {
         for merges in [Merges::Lost, Merges::Kept] {
             let model = NaiveLwwKv {

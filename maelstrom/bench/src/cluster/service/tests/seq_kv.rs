@@ -1,35 +1,37 @@
-//! Tests of `seq-kv`: the states that each requester may see.
+//! Tests which states of `seq-kv` each requester can see.
 
 use super::*;
-use crate::service::seq_kv::STATES_HELD;
+use crate::service::seq_kv::RETAINED_STATES;
 
 #[test]
-fn new_requester_sees_any_state_and_a_writer_its_own_write() {
-    let mut seen = BTreeMap::new();
+fn writer_reads_its_writes_but_new_requester_may_lag() {
+    let mut read_counts = BTreeMap::new();
     for seed in 0..200 {
         let mut kv = TestClient::<SeqKv>::new(seed);
         for value in 1..=3 {
             kv.write("n0", "k", value);
             assert_eq!(kv.read("n0", "k"), json!(value));
         }
-        *seen.entry(kv.read("n1", "k").as_u64()).or_insert(0) += 1;
+        *read_counts.entry(kv.read("n1", "k").as_u64()).or_insert(0) += 1;
     }
-    // States 0 (error 20) to 3, each with probability 1/4.
+    // The new requester sees each of the states 0 to 3 with probability 1/4. State 0 is empty and yields error 20.
     assert_eq!(
-        seen.keys().copied().collect::<Vec<_>>(),
+        read_counts.keys().copied().collect::<Vec<_>>(),
         [1, 2, 3, 20].map(Some)
     );
     assert!(
-        seen.values().all(|&count| (30..=70).contains(&count)),
-        "{seen:?}"
+        read_counts
+            .values()
+            .all(|&count| (30..=70).contains(&count)),
+        "{read_counts:?}"
     );
 }
 
 #[test]
-fn requester_never_sees_an_older_state_than_before() {
+fn reads_are_monotonic_per_requester() {
     for seed in 0..50 {
         let mut kv = TestClient::<SeqKv>::new(seed);
-        let mut latest = 0;
+        let mut previous_read = 0;
         for value in 1..20 {
             kv.write("n0", "k", value);
             let read = kv
@@ -37,9 +39,9 @@ fn requester_never_sees_an_older_state_than_before() {
                 .as_u64()
                 .filter(|&code| code != 20)
                 .unwrap_or(0);
-            assert!(read >= latest, "read {read} after {latest}");
+            assert!(read >= previous_read, "read {read} after {previous_read}");
             assert_eq!(read, kv.service.index("n1"));
-            latest = read;
+            previous_read = read;
         }
     }
 }
@@ -69,26 +71,29 @@ fn cas_is_evaluated_on_a_stale_state() {
 }
 
 #[test]
-fn change_that_the_newest_state_refuses_still_appends_a_state() {
-    let mut refused = 0;
+fn cas_failure_on_reevaluation_still_appends_a_state() {
+    let mut rejected_count = 0;
     for seed in 0..100 {
         let mut kv = TestClient::<SeqKv>::new(seed);
         kv.write("n0", "k", 1);
         kv.write("n0", "k", 2);
         // This compare-and-set would succeed only on state 1. If that state is chosen, the request is evaluated again
         // on state 2.
-        if kv.cas("n1", "k", 1, 3) == 22 && kv.service.newest == 3 {
-            refused += 1;
+        if kv.cas("n1", "k", 1, 3) == 22 && kv.service.newest_state == 3 {
+            rejected_count += 1;
             assert_eq!(kv.service.index("n1"), 3);
             assert_eq!(kv.read("n1", "k"), json!(2));
         }
     }
-    assert!(refused > 10, "state 1 was chosen in {refused} of 100 runs");
+    assert!(
+        rejected_count > 10,
+        "state 1 was chosen in {rejected_count} of 100 runs"
+    );
 }
 
 #[test]
-fn write_of_the_present_value_does_not_advance_its_requester() {
-    let mut lagging = 0;
+fn no_op_write_can_leave_the_requester_behind() {
+    let mut lagging_count = 0;
     for seed in 0..100 {
         let mut kv = TestClient::<SeqKv>::new(seed);
         kv.write("n0", "k", 1);
@@ -96,39 +101,42 @@ fn write_of_the_present_value_does_not_advance_its_requester() {
         kv.write("n0", "other", 2);
         kv.write("n1", "k", 1);
         // The write changes state 0, but not states 1 to 3.
-        match kv.service.newest {
-            3 => lagging += u32::from(kv.service.index("n1") < 3),
-            newest => assert_eq!((newest, kv.service.index("n1")), (4, 4)),
+        match kv.service.newest_state {
+            3 => lagging_count += u32::from(kv.service.index("n1") < 3),
+            newest_state => assert_eq!((newest_state, kv.service.index("n1")), (4, 4)),
         }
         assert_eq!(kv.cas("n1", "k", 1, 1), 0);
     }
     assert!(
-        (30..=70).contains(&lagging),
-        "{lagging} of 100 stayed behind"
+        (30..=70).contains(&lagging_count),
+        "{lagging_count} of 100 stayed behind"
     );
 }
 
 #[test]
-fn requester_32_states_behind_wraps_around() {
-    let last = 3 * STATES_HELD;
+fn index_wraps_around_when_32_states_behind() {
+    let last_value = 3 * RETAINED_STATES;
     let mut kv = TestClient::<SeqKv>::new(1);
-    for value in 1..=last {
+    for value in 1..=last_value {
         kv.write("n0", "k", value);
     }
-    let mut went_back = 0;
+    let mut backward_read_count = 0;
     for requester in 0..200 {
         let name = format!("stranger {requester}");
         let read = kv
             .read(&name, "k")
             .as_u64()
-            .expect("the key exists in every held state");
+            .expect("the key exists in every retained state");
         let index = kv.service.index(&name);
-        // Only retained states are visible, whatever the index.
-        assert!(read > last - STATES_HELD, "read {read}");
-        assert_eq!(read % STATES_HELD, index % STATES_HELD);
-        let again = kv.read(&name, "k").as_u64().expect("as before");
+        // Only retained states are visible, regardless of the index.
+        assert!(read > last_value - RETAINED_STATES, "read {read}");
+        assert_eq!(read % RETAINED_STATES, index % RETAINED_STATES);
+        let second_read = kv.read(&name, "k").as_u64().expect("the key still exists");
         assert!(kv.service.index(&name) >= index);
-        went_back += u32::from(again < read);
+        backward_read_count += u32::from(second_read < read);
     }
-    assert!(went_back > 0, "no requester saw the store go backwards");
+    assert!(
+        backward_read_count > 0,
+        "no requester saw the store go backwards"
+    );
 }

@@ -1,95 +1,99 @@
-//! What an attack does to the network: cuts, loss and late messages.
+//! The adversary's network faults: partitions, message loss, and late delivery of dropped messages.
 
 use rand::RngExt;
 use rand::seq::SliceRandom;
 
-use super::{Attack, names};
+use super::{Attack, format_node_names};
 use crate::edn::Value;
 use crate::nemesis::adversary::round::Cut;
-use crate::nemesis::partition::{Blocked, healed, isolate, split};
+use crate::nemesis::partition::{Blocked, cut_links, heal_record, split_nodes};
 use crate::nemesis::{Fault, FaultContext, FaultRecord, Loss};
 use crate::net::{DroppedMessage, EndpointId};
 use crate::text::counted;
 
 /// The fraction of messages on healthy links that a lossy round drops.
-const LOSS: f64 = 0.2;
+const LOSS_PROBABILITY: f64 = 0.2;
 
-/// The fraction of the chosen messages that are delivered late. Delivering all of them would largely preserve their
-/// original order.
-const LATE_SHARE: f64 = 0.25;
+/// The probability that an eligible dropped message is delivered late. Delivering all eligible messages would largely
+/// preserve their original order.
+const LATE_DELIVERY_PROBABILITY: f64 = 0.25;
 
-/// The number of dropped messages that count as recent. It covers about two rounds of a three-node Raft cluster.
-const RECENT_MESSAGES: usize = 60;
+/// The number of dropped messages that count as recent. This covers about two rounds of an attack on a three-node Raft
+/// cluster.
+const RECENT_MESSAGE_COUNT: usize = 60;
 
 /// The number of dropped messages from and to a new leader that are considered for late delivery.
-const NEW_LEADER_MESSAGES: usize = 200;
+const NEW_LEADER_MESSAGE_COUNT: usize = 200;
 
 /// The maximum delay before a late message arrives, as a multiple of the failover time.
-const LATE_SPREAD: f64 = 0.02;
+const MAX_LATE_DELAY_FACTOR: f64 = 0.02;
 
 impl Attack {
-    pub(super) fn connected(&self, cx: &FaultContext<'_>) -> Vec<usize> {
+    pub(super) fn connected_nodes(&self, cx: &FaultContext<'_>) -> Vec<usize> {
         (0..cx.nodes.len())
-            .filter(|node| !self.isolated.contains(node))
+            .filter(|node| !self.isolated_nodes.contains(node))
             .collect()
     }
 
     /// Chooses the nodes that the round isolates, and records the choice in the history.
     pub(super) fn choose_victims(&mut self, cx: &FaultContext<'_>) {
-        let mut connected = self.connected(cx);
-        let previously_isolated = std::mem::take(&mut self.isolated);
+        let mut connected_nodes = self.connected_nodes(cx);
+        let previously_isolated = std::mem::take(&mut self.isolated_nodes);
         let last_broadcaster = self.last_broadcaster.take();
-        let Cut::Victim { companion_share } = self.round.cut else {
+        let Cut::Victim { minority_fraction } = self.round.cut else {
             return;
         };
         if cx.nodes.len() < 2 {
             return;
         }
-        connected.shuffle(&mut self.rng);
-        let busiest = || {
-            let nodes = connected.iter().copied();
-            nodes.max_by_key(|node| self.traffic.activity(*node))
+        connected_nodes.shuffle(&mut self.rng);
+        let busiest_sender = || {
+            let nodes = connected_nodes.iter().copied();
+            nodes.max_by_key(|node| self.traffic.recent_send_count(*node))
         };
         let victim = last_broadcaster
-            .or_else(busiest)
+            .or_else(busiest_sender)
             .expect("only a minority is isolated");
-        let minority = (cx.nodes.len() - 1) / 2;
-        let others = connected.into_iter().filter(|node| *node != victim);
-        let others: Vec<usize> = others
-            .take((companion_share * minority as f64) as usize)
+        let max_minority_size = (cx.nodes.len() - 1) / 2;
+        let extra_nodes = connected_nodes.into_iter().filter(|node| *node != victim);
+        let extra_nodes: Vec<usize> = extra_nodes
+            .take((minority_fraction * max_minority_size as f64) as usize)
             .collect();
 
         let mut text = format!("Isolated {}", cx.nodes[victim]);
         if last_broadcaster.is_some() {
             text += ", which was in charge";
         }
-        if !others.is_empty() {
-            text += &format!(", together with {}", names(&others, cx));
+        if !extra_nodes.is_empty() {
+            text += &format!(", together with {}", format_node_names(&extra_nodes, cx));
         }
         if !previously_isolated.is_empty() {
-            text += &format!(", and reconnected {}", names(&previously_isolated, cx));
+            text += &format!(
+                ", and reconnected {}",
+                format_node_names(&previously_isolated, cx)
+            );
         }
-        self.narrate("isolate", text + ".");
-        self.isolated = [victim].into_iter().chain(others).collect();
+        self.record_description("isolate", text + ".");
+        self.isolated_nodes = [victim].into_iter().chain(extra_nodes).collect();
     }
 
     /// Replaces the current partition with the round's partition.
-    pub(super) fn cut(&mut self, cx: &mut FaultContext<'_>) {
+    pub(super) fn apply_cut(&mut self, cx: &mut FaultContext<'_>) {
         self.blocked = match self.round.cut {
             Cut::Victim { .. } => {
-                let order = [self.isolated.clone(), self.connected(cx)].concat();
-                split(&order, self.isolated.len())
+                let order = [self.isolated_nodes.clone(), self.connected_nodes(cx)].concat();
+                split_nodes(&order, self.isolated_nodes.len())
             }
-            Cut::RandomLinks => self.random_links(cx),
+            Cut::RandomLinks => self.choose_random_links(cx),
             Cut::Heal => Blocked::new(),
         };
-        if self.partition.is_some() && !cuts_a_link(&self.blocked) {
-            self.narrate("heal", "Healed the network.".to_owned());
+        if self.partition.is_some() && !has_blocked_links(&self.blocked) {
+            self.record_description("heal", "Healed the network.".to_owned());
         }
-        self.partition(&self.blocked.clone(), cx);
+        self.set_partition(&self.blocked.clone(), cx);
     }
 
-    fn random_links(&mut self, cx: &FaultContext<'_>) -> Blocked {
+    fn choose_random_links(&mut self, cx: &FaultContext<'_>) -> Blocked {
         let (mut blocked, mut links) = (Blocked::new(), 0);
         for a in 0..cx.nodes.len() {
             for b in (0..a).filter(|_| self.rng.random()) {
@@ -100,17 +104,17 @@ impl Attack {
         }
         if links > 0 {
             let links = counted(links, "link");
-            self.narrate("cut", format!("Cut {links} at random, and no other."));
+            self.record_description("cut", format!("Cut {links} at random, and no other."));
         }
         blocked
     }
 
-    pub(super) fn partition(&mut self, blocked: &Blocked, cx: &mut FaultContext<'_>) {
-        self.heal(cx);
-        if !cuts_a_link(blocked) {
+    pub(super) fn set_partition(&mut self, blocked: &Blocked, cx: &mut FaultContext<'_>) {
+        self.heal_partition(cx);
+        if !has_blocked_links(blocked) {
             return;
         }
-        let (id, result) = isolate(blocked, cx);
+        let (id, result) = cut_links(blocked, cx);
         self.partition = Some(id);
         self.records.push(FaultRecord {
             f: "start-partition",
@@ -119,86 +123,90 @@ impl Attack {
         });
     }
 
-    pub(super) fn heal(&mut self, cx: &mut FaultContext<'_>) {
+    pub(super) fn heal_partition(&mut self, cx: &mut FaultContext<'_>) {
         if let Some(id) = self.partition.take() {
             cx.faults.borrow_mut().remove(id);
-            self.records.push(healed());
+            self.records.push(heal_record());
         }
     }
 
-    pub(super) fn set_loss(&mut self, is_on: bool, cx: &mut FaultContext<'_>) {
-        if is_on && self.loss.is_none() {
-            let text = format!("Began to drop {:.0} % of all messages.", 100.0 * LOSS);
-            self.narrate("loss", text);
-            let record = self.loss.insert(Loss::of(LOSS)).start(cx);
+    pub(super) fn set_loss(&mut self, is_enabled: bool, cx: &mut FaultContext<'_>) {
+        if is_enabled && self.loss.is_none() {
+            let text = format!(
+                "Began to drop {:.0} % of all messages.",
+                100.0 * LOSS_PROBABILITY
+            );
+            self.record_description("loss", text);
+            let record = self.loss.insert(Loss::of(LOSS_PROBABILITY)).start(cx);
             self.records.push(record);
-        } else if let Some(mut loss) = self.loss.take_if(|_| !is_on) {
-            self.narrate("loss", "Stopped dropping messages at random.".to_owned());
+        } else if let Some(mut loss) = self.loss.take_if(|_| !is_enabled) {
+            self.record_description("loss", "Stopped dropping messages at random.".to_owned());
             self.records.push(loss.stop(cx));
         }
     }
 
     pub(super) fn deliver_recent_messages(&mut self, cx: &FaultContext<'_>) {
-        self.deliver_some(RECENT_MESSAGES, |_| true, "", cx);
+        self.deliver_random_subset(RECENT_MESSAGE_COUNT, |_| true, "", cx);
     }
 
-    /// Delivers old messages from and to a node that has just taken over. The node may mistake these messages, or the
+    /// Delivers old messages that were sent by or to a new leader. The leader may mistake these messages, or the
     /// replies to them, for messages of its new term.
-    pub(super) fn deliver_messages_of(&mut self, node: usize, cx: &FaultContext<'_>) {
+    pub(super) fn deliver_messages_involving(&mut self, node: usize, cx: &FaultContext<'_>) {
         let endpoint = EndpointId::of_node(node);
         let involves_node = |dropped: &DroppedMessage| {
             dropped.message.src == endpoint || dropped.message.dest == endpoint
         };
         let description = format!(" from and to {}", cx.nodes[node]);
-        self.deliver_some(NEW_LEADER_MESSAGES, involves_node, &description, cx);
+        self.deliver_random_subset(NEW_LEADER_MESSAGE_COUNT, involves_node, &description, cx);
     }
 
-    /// Delivers old messages to a candidate, which may mistake them for the votes of this election.
+    /// Delivers old messages to a candidate, which may mistake them for votes in the current election.
     pub(super) fn deliver_messages_to(&mut self, node: usize, cx: &FaultContext<'_>) {
         let involves_node =
             |dropped: &DroppedMessage| dropped.message.dest == EndpointId::of_node(node);
         let description = format!(" to the candidate {}", cx.nodes[node]);
-        self.deliver_some(RECENT_MESSAGES, involves_node, &description, cx);
+        self.deliver_random_subset(RECENT_MESSAGE_COUNT, involves_node, &description, cx);
     }
 
-    /// Delivers a random subset of the newest `count` dropped messages that satisfy `is_chosen`.
-    fn deliver_some(
+    /// Delivers a random subset of the newest `count` dropped messages that satisfy `is_eligible`.
+    fn deliver_random_subset(
         &mut self,
         count: usize,
-        is_chosen: impl Fn(&DroppedMessage) -> bool,
+        is_eligible: impl Fn(&DroppedMessage) -> bool,
         description: &str,
         cx: &FaultContext<'_>,
     ) {
         let mut faults = cx.faults.borrow_mut();
         let now = faults.network_time(self.now);
-        let newest = faults
+        let newest_first = faults
             .dropped()
             .iter()
             .rev()
-            .filter(|dropped| is_chosen(dropped));
-        let Some(since) = newest.take(count).last().map(|dropped| dropped.at) else {
+            .filter(|dropped| is_eligible(dropped));
+        let Some(cutoff_time) = newest_first.take(count).last().map(|dropped| dropped.at) else {
             return;
         };
         let mut ages = Vec::new();
         faults.dropped().deliver_late(|dropped| {
-            let is_late =
-                dropped.at >= since && is_chosen(dropped) && self.rng.random_bool(LATE_SHARE);
+            let is_late = dropped.at >= cutoff_time
+                && is_eligible(dropped)
+                && self.rng.random_bool(LATE_DELIVERY_PROBABILITY);
             is_late.then(|| {
                 ages.push(now.saturating_sub(dropped.at));
-                now + self.scaled_between(0.0, LATE_SPREAD)
+                now + self.random_failover_multiple(0.0, MAX_LATE_DELAY_FACTOR)
             })
         });
-        if let Some(oldest) = ages.first() {
+        if let Some(max_age) = ages.first() {
             let text = format!(
                 "Delivered {}{description}, up to {:.1} s late.",
                 counted(ages.len(), "dropped message"),
-                oldest.as_secs_f64()
+                max_age.as_secs_f64()
             );
-            self.narrate("late-messages", text);
+            self.record_description("late-messages", text);
         }
     }
 }
 
-fn cuts_a_link(blocked: &Blocked) -> bool {
+fn has_blocked_links(blocked: &Blocked) -> bool {
     blocked.values().any(|senders| !senders.is_empty())
 }

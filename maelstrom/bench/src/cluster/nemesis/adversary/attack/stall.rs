@@ -1,4 +1,5 @@
-//! Stalls, in which all links hold back their messages for a while and then deliver them.
+//! Stalls: periods in which the adversary holds back all messages between nodes. The messages are delivered when the
+//! stall ends.
 
 use std::time::Duration;
 
@@ -9,86 +10,92 @@ use crate::nemesis::adversary::round::Stall;
 use crate::nemesis::partition::Blocked;
 use crate::net::EndpointId;
 
-/// How long a stall waits for the next candidacy, as a multiple of the failover time.
-pub(super) const LENGTH_MAX: f64 = 2.0;
+/// The maximum time that a stall waits for the next election to start, as a multiple of the failover time.
+pub(super) const MAX_STALL_FACTOR: f64 = 2.0;
 
 /// The state of a round's stall.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Progress {
-    AwaitsCandidacy,
-    AwaitsTime,
+pub(super) enum StallState {
+    WaitingForCandidacy,
+    Scheduled,
     /// The stall started at this time.
     Active(Duration),
-    Over,
+    Inactive,
 }
 
 impl Attack {
     pub(super) fn plan_stall(&mut self) {
         self.round.stall = self.round.stall.filter(|_| self.try_move(Move::Stall));
         self.stall = match self.round.stall {
-            None => Progress::Over,
-            Some(Stall::AtCandidacy) => Progress::AwaitsCandidacy,
+            None => StallState::Inactive,
+            Some(Stall::AtCandidacy) => StallState::WaitingForCandidacy,
             Some(Stall::Timed { after, length }) => {
-                self.after(self.scaled(after), Task::Stall(self.round.number, length));
-                Progress::AwaitsTime
+                self.schedule(
+                    self.failover_multiple(after),
+                    Task::StartStall(self.round.number, length),
+                );
+                StallState::Scheduled
             }
         };
     }
 
-    /// Handles the candidacy of a connected node, which may start or end the stall.
+    /// Called when a connected node starts an election. This event may start or end the stall.
     pub(super) fn advance_stall(&mut self) {
         let round = self.round.number;
         match (self.stall, self.round.stall) {
-            (Progress::AwaitsCandidacy, _) => {
-                self.stall = Progress::AwaitsTime;
-                self.after(Duration::ZERO, Task::Stall(round, LENGTH_MAX));
+            (StallState::WaitingForCandidacy, _) => {
+                self.stall = StallState::Scheduled;
+                self.schedule(Duration::ZERO, Task::StartStall(round, MAX_STALL_FACTOR));
             }
-            (Progress::Active(_), Some(Stall::AtCandidacy)) => {
-                self.after(Duration::ZERO, Task::EndStall(round));
+            (StallState::Active(_), Some(Stall::AtCandidacy)) => {
+                self.schedule(Duration::ZERO, Task::EndStall(round));
             }
             _ => {}
         }
     }
 
     /// Cuts all links for at most `length` times the failover time.
-    pub(super) fn stall(&mut self, length: f64, cx: &mut FaultContext<'_>) {
+    pub(super) fn start_stall(&mut self, length: f64, cx: &mut FaultContext<'_>) {
         let nodes = 0..cx.nodes.len();
         if nodes.len() < 2 {
             return;
         }
-        let others = |node| nodes.clone().filter(|other| *other != node).collect();
-        let blocked: Blocked = nodes.clone().map(|node| (node, others(node))).collect();
-        let when = match self.round.stall {
+        let peers_of = |node| nodes.clone().filter(|other| *other != node).collect();
+        let blocked: Blocked = nodes.clone().map(|node| (node, peers_of(node))).collect();
+        let reason = match self.round.stall {
             Some(Stall::AtCandidacy) => ", because an election seemed to begin",
             _ => "",
         };
-        self.narrate("stall", format!("Began to hold back all messages{when}."));
-        self.partition(&blocked, cx);
-        self.stall = Progress::Active(self.now);
-        self.after(self.scaled(length), Task::EndStall(self.round.number));
+        self.record_description("stall", format!("Began to hold back all messages{reason}."));
+        self.set_partition(&blocked, cx);
+        self.stall = StallState::Active(self.now);
+        self.schedule(
+            self.failover_multiple(length),
+            Task::EndStall(self.round.number),
+        );
     }
 
     /// Delivers the held-back messages in order, except on the links that the round cuts.
     pub(super) fn end_stall(&mut self, cx: &mut FaultContext<'_>) {
-        let Progress::Active(since) = self.stall else {
+        let StallState::Active(stall_start) = self.stall else {
             return;
         };
-        self.stall = Progress::Over;
+        self.stall = StallState::Inactive;
         let mut faults = cx.faults.borrow_mut();
-        let [since, now] = [since, self.now].map(|at| faults.network_time(at));
+        let [stall_start, now] = [stall_start, self.now].map(|at| faults.network_time(at));
         let is_cut = |src: EndpointId, dest: EndpointId| {
             let senders = self.blocked.get(&dest.index());
             senders.is_some_and(|senders| senders.contains(&src.index()))
         };
         faults.dropped().deliver_late(|dropped| {
             let is_held = !is_cut(dropped.message.src, dropped.message.dest);
-            (dropped.at >= since && is_held).then_some(now)
+            (dropped.at >= stall_start && is_held).then_some(now)
         });
         drop(faults);
-        self.narrate(
+        self.record_description(
             "stall",
             "Delivered the messages that were held back.".to_owned(),
         );
-        self.partition(&self.blocked.clone(), cx);
+        self.set_partition(&self.blocked.clone(), cx);
     }
 }
