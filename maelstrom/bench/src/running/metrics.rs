@@ -1,4 +1,4 @@
-//! The metrics of a run, read from its results and its history, whether Eddy or Maelstrom wrote them.
+//! Extracts the metrics of an Eddy or Maelstrom run from its results and its history.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::edn::Value;
 use crate::history::History;
 use crate::store::{stable_latency, value_at};
 
-/// A metric of a run, for which a suite may set a target.
+/// A metric of a run. A test suite may set a target for each metric.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(try_from = "String")]
 pub enum Metric {
@@ -26,10 +26,10 @@ pub enum Metric {
     P99,
     /// The maximum latency, in ms.
     Max,
-    /// Kafka's worst realtime lag, in ms.
+    /// The worst real-time lag in the Kafka workload, in ms.
     Lag,
-    /// A metric of the workload's own analysis, by its key under `:workload` in the results, such
-    /// as `failover-median-ms`. Targets are upper bounds.
+    /// A workload-specific metric, such as `failover-median-ms`. The string is its key in the `:workload` section of
+    /// the results. Its targets are upper bounds.
     Workload(String),
 }
 
@@ -45,10 +45,10 @@ impl Metric {
         Metric::Lag,
     ];
 
-    /// The metrics by which Fly.io compares solutions, the most important first.
+    /// The metrics that the Fly.io challenges use to compare solutions, in order of importance.
     pub const MAIN: [Metric; 3] = [Metric::MsgsPerOp, Metric::Median, Metric::Max];
 
-    /// Returns the name in tables and in JSON.
+    /// Returns the metric's name as it appears in tables and in JSON.
     pub fn name(&self) -> &str {
         match self {
             Metric::Ok => "ok-fraction",
@@ -70,7 +70,7 @@ impl Metric {
         }
     }
 
-    /// Returns whether targets are lower bounds.
+    /// Returns whether a target for this metric is a lower bound rather than an upper bound.
     pub fn is_least(&self) -> bool {
         *self == Metric::Ok
     }
@@ -79,7 +79,7 @@ impl Metric {
 impl TryFrom<String> for Metric {
     type Error = String;
 
-    /// Parses the name under which a suite sets a target. A name with a hyphen is a workload-specific metric.
+    /// Parses a metric name from a test suite's targets. Any name with a hyphen is a workload-specific metric.
     fn try_from(name: String) -> Result<Metric, String> {
         Ok(match &*name {
             "ok" => Metric::Ok,
@@ -106,8 +106,7 @@ pub struct Metrics {
     pub operations: usize,
     /// The value of each metric that applies to the workload.
     pub values: BTreeMap<Metric, f64>,
-    /// The metrics of the workload that this run could not measure, such as the time of a failover
-    /// if no leader failed.
+    /// The workload-specific metrics that this run could not measure, such as the failover time if no leader failed.
     pub unmeasured: BTreeSet<Metric>,
 }
 
@@ -123,8 +122,8 @@ impl Metrics {
         record(Metric::MsgsPerOp, number("net servers msgs-per-op"));
         let seconds = number("workload worst-realtime-lag lag");
         record(Metric::Lag, seconds.map(|seconds| seconds * 1000.0));
-        // A run in which no value became stable has no stable latency. Falling back to request latencies would make it
-        // look better than it is.
+        // A run in which no value became stable has no stable latency. Do not fall back to request latencies in that
+        // case, because the run would look better than it was.
         let reports_stable_latency = ["workload stable-count", "workload stable-latencies"]
             .iter()
             .any(|path| value_at(results, path).is_some());

@@ -1,4 +1,4 @@
-//! Running one test: the workloads, the event loop, the checkers and the stored results.
+//! Everything needed to run one test: the workloads, the event loop, the checkers and the result store.
 
 pub mod check;
 pub mod metrics;

@@ -9,10 +9,11 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::workload::Workload;
 
-/// The key that marks an operation which the adversary sent to an isolated node. Correct nodes may leave it unanswered.
+/// The history key that marks the adversary's requests to an isolated node. A correct node may leave such a request
+/// unanswered.
 pub(crate) const TO_ISOLATED_NODE: &str = "isolated?";
 
-/// The reasons why a history is insufficient evidence, if any.
+/// The reasons, if any, why a history is too weak to support a verdict of `valid`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct EvidenceAnalysis {
@@ -71,7 +72,8 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     EvidenceAnalysis { problems }
 }
 
-/// Counts the outcomes of the operations that `is_counted` selects. Skips functions that can never end `ok`.
+/// Counts the outcomes of the operations for which `is_counted` returns true. Skips operation types that can never
+/// complete with `ok`.
 fn count_outcomes(history: &History, is_counted: impl Fn(&Operation) -> bool) -> Counts {
     let mut counts = Counts::default();
     for (invocation, completion) in history.pairs() {

@@ -1,7 +1,7 @@
 //! Turns a checker's panic into a verdict.
 //!
-//! Histories contain arbitrary node output, which may violate a checker's assumptions. The run must still keep its
-//! statistics and its records. As in Maelstrom, a panic makes the workload's verdict unknown.
+//! Histories contain arbitrary node output, which may violate a checker's assumptions. The run's statistics and files
+//! must be kept even then. As in Maelstrom, a panic makes the workload's verdict unknown.
 
 use std::any::Any;
 use std::panic::{self, AssertUnwindSafe};
@@ -11,7 +11,8 @@ use super::CheckerError;
 /// Runs a checker, and turns a panic into an error with the panic's message. The panic hook still prints the source
 /// location to stderr.
 pub(super) fn guarded<T>(checker: impl FnOnce() -> T) -> Result<T, CheckerError> {
-    // A checker only reads the history, so no partial change outlives the panic.
+    // Asserting unwind safety is fine: a checker only reads the history, so a panic cannot leave anything
+    // half-modified.
     panic::catch_unwind(AssertUnwindSafe(checker))
         .map_err(|payload| CheckerError::new(message_of(&*payload)))
 }

@@ -1,17 +1,18 @@
-//! Rewrites process numbers in explanations as client names with their nodes.
+//! Rewrites explanations so that they refer to clients and their nodes instead of Jepsen process numbers.
 
 use std::collections::BTreeMap;
 
 use super::references::{Part, parts};
 use crate::workload::Settings;
 
-/// The names of clients by process.
+/// Maps process numbers to client names.
 pub(super) type Clients = BTreeMap<u64, String>;
 
-/// Replaces "process" with "client", as in the pictures, and adds the client's node to its first mention in each line:
-/// `client 3 on n3`. The node is not added if the text already names it, or if the nodes are unknown.
+/// Replaces the word "process" with "client", which is the term that the diagrams use. The first mention of a client in
+/// each line also gets the client's node: `client 3 on n3`. The node is omitted if the text already names it, or if the
+/// nodes are unknown.
 ///
-/// A process that is listed in `clients` is shown under its client name from the messages, such as `c7`.
+/// If `clients` has a name for a process, such as `c7`, that name replaces the process number.
 pub(super) fn name_nodes(text: &str, settings: &Settings, clients: &Clients) -> String {
     let lines = text
         .lines()

@@ -22,7 +22,7 @@ use crate::store::anomalies;
 use crate::trace::{LogLine, adversary_moves};
 use crate::workload::{Settings, Workload};
 
-/// The result keys in Maelstrom's order. Any other keys follow, then the workload, and then the verdict.
+/// The keys of the results map, in Maelstrom's order. Unlisted keys come next, followed by `workload` and the verdict.
 const ORDER: &str = "perf timeline exceptions stats availability net evidence";
 
 /// The results of a run.
@@ -38,18 +38,18 @@ pub struct Results {
     extra_sentences: Vec<String>,
     /// The explanation derived from the run's records.
     pub(crate) explained: Option<Explanation>,
-    /// Whether replays tested the explanation. If so, deriving the explanation again from the records alone would lose
-    /// information.
+    /// Whether the explanation was tested by replaying the run. If so, deriving it again from the recorded data alone
+    /// would lose information.
     pub(crate) is_explanation_tested: bool,
-    /// The last lines that the nodes involved in a failure logged before it.
+    /// The last log lines before the failure, from the nodes involved.
     pub(crate) log_excerpt: Vec<LogLine>,
-    /// The names of the clients, if they are known from the messages.
+    /// The client name of each process, if the message log provides the names.
     clients: Clients,
     /// Lines that compare the metrics with the targets set for this test.
     targets: Vec<String>,
     /// The settings of the run, which map processes to nodes.
     settings: Settings,
-    /// Results that are not derived from the history, by key.
+    /// Additional results that are not derived from the history, by key.
     attached: Vec<(String, Value)>,
     /// The time at which the run was interrupted, if it was.
     interrupted: Option<Duration>,
@@ -57,8 +57,8 @@ pub struct Results {
 
 /// Checks a finished history. `net` holds the network's statistics, if there are any.
 ///
-/// A history that is not [well-formed](History::well_formed) is not passed to the workload's checker, and its verdict
-/// is unknown.
+/// If the history is not [well-formed](History::well_formed), the workload's checker does not run, and the verdict is
+/// unknown.
 pub fn check(
     history: &History,
     workload: &dyn Workload,
@@ -114,15 +114,16 @@ impl Results {
         self.interrupted.is_some()
     }
 
-    /// Appends sentences to the explanation that do not come from a checker, such as the path that a missing value
-    /// took. The sentences are ignored if the run was interrupted without a proven anomaly.
+    /// Appends sentences to the explanation, for information that does not come from a checker, such as the route of a
+    /// missing value. The sentences are ignored if the run was interrupted and no anomaly was proven.
     pub fn explain_further(&mut self, sentences: Option<String>) {
         if self.counts(&*self.workload) {
             self.extra_sentences.extend(sentences);
         }
     }
 
-    /// Returns whether a checker's verdict and findings are used. An interrupted run uses only proven anomalies.
+    /// Returns whether a checker's verdict and findings are used. In an interrupted run, they are used only if they
+    /// prove an anomaly.
     fn counts(&self, analysis: &dyn Analysis) -> bool {
         !self.is_interrupted() || analysis.proves_anomaly()
     }
@@ -133,7 +134,7 @@ impl Results {
         self.counts(&*self.workload)
     }
 
-    /// Sets the client name that each process has in the messages.
+    /// Sets the client name of each process, as it appears in the messages.
     pub(crate) fn name_clients(&mut self, clients: Clients) {
         self.clients = clients;
     }
@@ -156,7 +157,7 @@ impl Results {
         self.explained.as_ref()
     }
 
-    /// Returns the last lines that the nodes involved in a failure logged before it, in chronological order.
+    /// Returns the last log lines before the failure from the nodes involved, in chronological order.
     #[doc(hidden)]
     pub fn log_excerpt(&self) -> &[LogLine] {
         &self.log_excerpt
@@ -201,7 +202,7 @@ impl Results {
         &self.stats
     }
 
-    /// Returns the fraction of operations that ended `ok`.
+    /// Returns the availability analysis, which includes the fraction of operations that completed with `ok`.
     pub fn availability(&self) -> &AvailabilityAnalysis {
         &self.availability
     }
@@ -227,8 +228,8 @@ impl Results {
         ]
     }
 
-    /// Returns the results map. For the format of `results.edn`, in Maelstrom's key order, print the results with
-    /// `{:#}`.
+    /// Returns the results map. To get the format of `results.edn`, with keys in Maelstrom's order, format `self` with
+    /// `{:#}` instead.
     pub fn to_edn(&self) -> Value {
         Value::map(self.entries())
     }
@@ -263,15 +264,15 @@ impl Results {
         self.to_edn().to_plain_json()
     }
 
-    /// Explains why the verdict is not `valid`: first the one-sentence diagnosis, if there is one, and then the
-    /// checkers' reports. Returns `None` for a valid run.
+    /// Explains why the verdict is not `valid`. The text starts with the one-sentence diagnosis, if there is one,
+    /// followed by the checkers' reports. Returns `None` for a valid run.
     pub fn explanation(&self) -> Option<String> {
         let headline = self.explained.as_ref().map(Explanation::headline);
         let parts: Vec<String> = headline.into_iter().chain(self.reasons()).collect();
         (!parts.is_empty()).then(|| parts.join("\n"))
     }
 
-    /// Returns the checkers' reports, with the most likely cause first. Clients are named together with their nodes.
+    /// Returns the checkers' reports, with the most likely cause first. The text gives each client's node.
     #[doc(hidden)]
     pub fn reasons(&self) -> Option<String> {
         let interruption = self.interrupted.map(|at| {
@@ -291,7 +292,8 @@ impl Results {
     #[doc(hidden)]
     pub fn reasons_so_far(&self) -> Option<String> {
         let mut sections = self.sections();
-        // If one kind of request never succeeded, that explains the workload's failure, so report it first.
+        // If some kind of request never succeeded, that is the likely cause of the workload's failure, so put the
+        // `stats` report first.
         if !self.workload.proves_anomaly()
             && !self.workload.aborts_run()
             && self.explained.is_none()
@@ -352,18 +354,18 @@ impl Results {
         }
     }
 
-    /// Returns the findings of the workload's checker, the most important first. Processes are named together with
-    /// their nodes.
+    /// Returns the findings of the workload's checker, in order of importance. Their texts give each client's node.
     pub fn findings(&self) -> Vec<Finding> {
         self.with_node_names(self.workload.findings(), |found| &mut found.text)
     }
 
-    /// Returns the findings as structured data, with one entry per example.
+    /// Returns the workload checker's counterexamples as structured data.
     pub fn contradictions(&self) -> Vec<Contradiction> {
         self.with_node_names(self.workload.contradictions(), |found| &mut found.text)
     }
 
-    /// Adds node names to the texts of `found`. Returns an empty list if the workload's findings do not count.
+    /// Adds node names to the text of each item in `found`. Returns an empty list if the run was interrupted and the
+    /// workload's checker proved no anomaly.
     fn with_node_names<T>(&self, mut found: Vec<T>, text: fn(&mut T) -> &mut String) -> Vec<T> {
         found.retain(|_| self.counts(&*self.workload));
         for text in found.iter_mut().map(text) {
@@ -372,7 +374,7 @@ impl Results {
         found
     }
 
-    /// Returns the entries of the anomaly reference that explain the run's problems, by name.
+    /// Returns the names of the entries in Eddy's anomaly reference that explain this run's problems.
     #[doc(hidden)]
     pub fn terms(&self) -> Vec<String> {
         let findings = self.findings().into_iter();
@@ -395,7 +397,8 @@ impl Results {
 }
 
 impl fmt::Display for Results {
-    /// Writes the results map as EDN on one line, or with `{:#}` in Maelstrom's key order and with its line breaks.
+    /// Writes the results map as EDN on one line. The alternate format (`{:#}`) uses Maelstrom's key order and line
+    /// breaks.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if f.alternate() {
             layout::write_results(&self.entries(), f)

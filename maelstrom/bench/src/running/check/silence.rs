@@ -9,7 +9,7 @@ use crate::text::counted;
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// In a run without a final phase, the minimum number of unanswered requests for a node to count as silent.
+/// The minimum number of unanswered requests needed to report a node as silent, if the run has no final phase.
 const UNANSWERED_MIN: u64 = 3;
 
 /// A node that stopped answering.
@@ -21,13 +21,14 @@ pub(crate) struct Silence {
     since: Option<Duration>,
     /// The number of unanswered requests since the last reply.
     pub(crate) unanswered: u64,
-    /// Whether an unanswered request belongs to the final phase, which starts after the cluster had time to recover.
+    /// Whether any unanswered request belongs to the final phase, which starts after the cluster has had time to
+    /// recover.
     is_final: bool,
 }
 
-/// Returns the nodes that were silent at the end of a history: during the final phase or, if there is none, for at
-/// least half of the run. Shorter silences are expected under faults. Time during which a node was killed or paused
-/// does not count.
+/// Returns the nodes that had stopped answering by the end of a history. A node counts as silent if it left a request
+/// of the final phase unanswered. Without a final phase, the node must have been silent for at least half of the run,
+/// because shorter silences are expected under faults. Time during which a node was killed or paused does not count.
 pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
     let new_silence = |node, since| Silence {
         node,
@@ -81,7 +82,7 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
     nodes
 }
 
-/// Returns the faults during which a node could not answer.
+/// Returns the intervals during which a node was killed or paused.
 fn outages<'a>(
     faults: &'a [FaultInterval],
     node: &'a str,
@@ -91,7 +92,7 @@ fn outages<'a>(
     })
 }
 
-/// Returns whether the node replied to an operation, even if with an error.
+/// Returns whether the node replied to an operation. An error reply counts as a reply.
 pub(crate) fn is_answered(completion: &Operation) -> bool {
     let is_timeout = match completion.error.as_deref() {
         Some(Value::Str(text)) => text.ends_with("timed out waiting for a reply"),
@@ -101,7 +102,7 @@ pub(crate) fn is_answered(completion: &Operation) -> bool {
 }
 
 impl Silence {
-    /// Describes the silence of the node called `name`.
+    /// Returns the warning text for this silence. `name` is the name of the node.
     pub(crate) fn describe(&self, name: &str) -> String {
         let requests = counted(self.unanswered as usize, "request");
         match self.since {

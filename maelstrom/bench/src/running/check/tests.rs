@@ -38,7 +38,7 @@ fn values() -> impl Strategy<Value = Value> {
     })
 }
 
-/// Generates histories with arbitrary values and outcomes, in which each process is sequential.
+/// Generates histories with arbitrary values and outcomes. Each process has at most one pending operation.
 fn histories() -> impl Strategy<Value = History> {
     let f = prop::sample::select(vec!["add", "broadcast", "read", "echo", "generate"]);
     let ending = prop::sample::select(vec![Kind::Ok, Kind::Ok, Kind::Fail, Kind::Info]);

@@ -1,5 +1,5 @@
-//! Connects the adversary to a run. The adversary observes messages and acknowledgements, and its requests become
-//! operations.
+//! Connects the adversary to a run. The adversary is a fault that observes messages and acknowledgements, and attacks
+//! the node in charge. This module executes the adversary's reads and writes, called probes, as client operations.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -12,14 +12,14 @@ use crate::generator::{Access, Invocation};
 use crate::history::{Kind, Operation};
 use crate::nemesis::{Adversary, Attack, Request};
 
-/// How long the adversary's clients wait for a reply. A deposed leader sends its wrong replies only after it is
-/// reconnected, which can be several rounds later.
+/// The timeout for the adversary's requests. A deposed leader sends its incorrect replies only after it is reconnected,
+/// which can be several attack rounds later.
 pub(super) const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A request of the adversary that is in progress.
+/// A read or write that the adversary requested and that is still in progress. It may consist of several operations.
 pub(super) struct Probe {
     request: Request,
-    /// The operations that follow the current one if it succeeds.
+    /// The operations to execute next, if the current operation succeeds.
     rest: VecDeque<Invocation>,
 }
 
@@ -33,7 +33,7 @@ impl Run<'_> {
             settings.nodes.len()
         );
         self.net.intercept(true);
-        // Use a new random stream for each attack, so that a restarted adversary does not repeat its rounds.
+        // Use a new random stream for each attack, so that a restarted adversary does not repeat the same choices.
         let stream = format!("attack {}", self.attack_count);
         self.attack_count += 1;
         let seeds = [self.plan.seed, self.plan.adversary_seed].map(|seed| seed.derive(&stream));
@@ -42,7 +42,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Ends the adversary's faults, if it is active. Its pending requests fall back to the normal timeout.
+    /// Stops the current attack, if any, and ends its faults. The adversary's pending requests fall back to the normal
+    /// timeout.
     pub(super) fn stop_attack(&mut self) -> Result<()> {
         let Some(mut attack) = self.attack.take() else {
             return Ok(());
@@ -54,7 +55,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Runs the adversary's tasks that are due before `end`, and returns the time of its next task.
+    /// Executes the adversary's steps that are due, and returns the time of its next step. The attack stops at `end`.
     pub(super) fn run_adversary(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
@@ -78,7 +79,7 @@ impl Run<'_> {
         requests.into_iter().try_for_each(|it| self.probe(it))
     }
 
-    /// Translates a request into the workload's operations, and starts the first of them.
+    /// Translates an adversary request into operations of the workload, and starts the first operation.
     fn probe(&mut self, request: Request) -> Result<()> {
         let first = self.first_probe_number();
         let access = if request.is_write {
@@ -90,7 +91,8 @@ impl Run<'_> {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         let rest = workload.probe(access, &settings.nodes[request.node], settings);
         if rest.is_empty() {
-            // The workload has no such operations. Acknowledge anyway, so that some rounds still end early.
+            // The workload cannot express this request. Report it as acknowledged anyway, so that the adversary still
+            // ends some of its rounds early.
             self.acknowledge(request);
             return Ok(());
         }
@@ -99,13 +101,13 @@ impl Run<'_> {
         self.continue_probe(worker, Probe { request, rest })
     }
 
-    /// Returns a number above all keys and values that the workload itself uses.
+    /// Returns a number that is greater than every key and value that the workload itself uses.
     fn first_probe_number(&self) -> u64 {
         let settings = &self.plan.settings;
         if settings.rate == 0.0 && self.plan.steering.is_none() {
             return 0;
         }
-        // Operations arrive at random, so there can be more of them than the rate suggests.
+        // Leave a margin: arrival times are random, so there can be more operations than the rate suggests.
         let used = 100.0 + 2.0 * settings.rate * settings.time_limit.as_secs_f64();
         10_u64.pow(used.log10().ceil().min(9.0) as u32)
     }

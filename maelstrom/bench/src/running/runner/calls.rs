@@ -1,4 +1,5 @@
-//! Tracks calls. A call is a client's request to a node, and lasts until the reply or a timeout.
+//! Tracks pending calls. A call is a request from a client to a node. It ends when the reply arrives or the request
+//! times out.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +15,7 @@ use crate::edn::{is_json_integer, json_text, parse_json};
 use crate::net::{Body, EndpointId, Message, Role, body_text};
 use crate::steering::Response;
 
-/// A request whose reply a client is waiting for.
+/// A request that is waiting for its reply.
 struct Call {
     purpose: Purpose,
     node: usize,
@@ -28,12 +29,13 @@ struct Call {
 #[derive(Default)]
 pub(super) struct Calls {
     by_client: BTreeMap<EndpointId, Call>,
-    /// The calls in deadline order. This index exists because every event looks up the earliest deadline.
+    /// The calls, sorted by deadline. The event loop looks up the earliest deadline on every event, so that lookup must
+    /// be fast.
     by_deadline: BTreeSet<(Duration, EndpointId)>,
-    /// For each node that has not answered `init` yet, the waiting client. This index exists because it is checked for
-    /// every message from a node.
+    /// Maps each node that has not yet replied to `init` to the waiting client. This map is checked for every message
+    /// from a node, so the lookup must be fast.
     initializing: BTreeMap<usize, EndpointId>,
-    /// The calls that timed out, used to recognize late replies.
+    /// The client and `msg_id` of each call that timed out. They are used to recognize late replies.
     timed_out: BTreeSet<(EndpointId, u64)>,
 }
 
@@ -70,7 +72,7 @@ impl Calls {
         self.by_deadline.insert((deadline, client));
     }
 
-    /// Returns the deadline and client of the call that expires first.
+    /// Returns the earliest deadline, and the client whose call has that deadline.
     fn first(&self) -> Option<(Duration, EndpointId)> {
         self.by_deadline.first().copied()
     }
@@ -85,17 +87,18 @@ impl Calls {
     }
 }
 
-/// What a call is for.
+/// The reason for a call, which determines how its reply is handled.
 pub(super) enum Purpose {
     /// Initializes the node.
     Init,
-    /// Sets the node up for the workload. The reply must have this type.
+    /// Sends the workload's setup request. The field is the expected reply type.
     SetUp(Cow<'static, str>),
     /// Notifies the node. The reply is ignored.
     Notice,
-    /// Performs this worker's operation.
+    /// Sends a request for the current operation of the worker with this index.
     Operation(usize),
-    /// Sends a manual request that is not an operation. The channel, if any, receives the response.
+    /// Sends a request that does not come from the workload and is not recorded as an operation. The channel, if any,
+    /// receives the response.
     ManualRequest(Option<Sender<Response>>),
 }
 
@@ -109,14 +112,14 @@ pub(super) enum Answer {
     Timeout,
 }
 
-/// Returns the text of a request with this `msg_id`.
+/// Sets the `msg_id` of a request body, and encodes the body as JSON.
 pub(super) fn request_text(mut body: Json, msg_id: u64) -> Body {
     body["msg_id"] = msg_id.into();
     body_text(&body)
 }
 
 impl Run<'_> {
-    /// Opens a client under the next free name.
+    /// Registers a new client under the next unused name, such as `c7`.
     pub(super) fn open_client(&mut self) -> EndpointId {
         let name = format!("c{}", self.next_client);
         self.next_client += 1;
@@ -142,7 +145,7 @@ impl Run<'_> {
         self.call_with(client, node, body, msg_id, purpose);
     }
 
-    /// Sends an already encoded request, whose text must contain `msg_id`.
+    /// Sends a request that is already encoded. `body` must contain the given `msg_id`.
     pub(super) fn call_with(
         &mut self,
         client: EndpointId,
@@ -174,11 +177,12 @@ impl Run<'_> {
         self.calls.open(client, call);
         let dest = EndpointId::of_node(node);
         self.send_for(operation, client, dest, body);
-        // Start receiving only after the call is open, because messages queued for the idle client are delivered now.
+        // Enable receiving only after the call is registered, because enabling it delivers any messages that were
+        // queued while the client was idle.
         self.net.set_receiving(now, client, true);
     }
 
-    /// Returns whether a manual request is still waiting for its reply.
+    /// Returns whether any request from a user or the adversary is still waiting for its reply.
     pub(super) fn awaits_answers(&self) -> bool {
         let mut calls = self.calls.by_client.values();
         calls.any(|call| match call.purpose {
@@ -188,12 +192,12 @@ impl Run<'_> {
         })
     }
 
-    /// Returns when the first call expires, in host time.
+    /// Returns the earliest deadline of any pending call, in host time.
     pub(super) fn next_expiry(&self) -> Option<Duration> {
         self.calls.first().map(|(deadline, _)| deadline)
     }
 
-    /// Times out the earliest call if its deadline has passed, and returns whether it did.
+    /// Times out the call with the earliest deadline, if that deadline has passed. Returns whether a call timed out.
     pub(super) fn expire_call(&mut self, now: Duration) -> Result<bool> {
         match self.calls.first() {
             Some((deadline, client)) if deadline <= now => {
@@ -242,8 +246,8 @@ impl Run<'_> {
         self.end_call(client, answer)
     }
 
-    /// Returns the reason why a message is not the reply to the client's request `msg_id`, or `None` if it is the
-    /// reply.
+    /// Checks whether `body` is the reply to the client's request `msg_id`. Returns `None` if it is, and otherwise the
+    /// kind and text of a warning.
     fn reply_mismatch(
         &mut self,
         client: EndpointId,
@@ -284,7 +288,8 @@ impl Run<'_> {
         }
     }
 
-    /// Parses an error reply. Its code must be an integer. Its text is only displayed, so any value is accepted.
+    /// Parses an error reply. The `code` field must be an integer. The `text` field is only displayed, so any value is
+    /// accepted.
     fn error_answer(&mut self, message: &Message, body: &Json) -> Answer {
         let code = body.get("code").cloned().unwrap_or_default();
         let mut text = match body.get("text") {
@@ -320,7 +325,7 @@ impl Run<'_> {
         }
     }
 
-    /// Caps the remaining wait of all pending operations at `timeout`.
+    /// Shortens the deadline of every pending operation to at most `timeout` from now.
     pub(super) fn limit_operations_to(&mut self, timeout: Duration) {
         let deadline = self.host.now() + timeout;
         let clients: Vec<EndpointId> = self

@@ -1,4 +1,4 @@
-//! Builds the errors that abort a run, which explain what a node did and what was expected.
+//! Builds the errors that abort a run. Each error explains what a node did and what was expected.
 
 use anyhow::{Result, anyhow, bail};
 
@@ -10,7 +10,7 @@ use crate::host::RecentOutput;
 use crate::workload::Fields;
 
 impl Run<'_> {
-    /// Fails unless a node replied correctly to `init`. As in Maelstrom, only the reply's type is checked.
+    /// Returns an error unless the node replied correctly to `init`. As in Maelstrom, only the reply's type is checked.
     pub(super) fn check_init(&self, node: usize, answer: Answer) -> Result<()> {
         match answer {
             Answer::Reply(body) if body["type"] == "init_ok" => Ok(()),
@@ -18,8 +18,8 @@ impl Run<'_> {
         }
     }
 
-    /// Fails unless a node replied correctly to the workload's setup request. As in Maelstrom, the reply may have only
-    /// the standard fields.
+    /// Returns an error unless the node replied correctly to the workload's setup request. As in Maelstrom, the reply
+    /// must not have any extra fields.
     pub(super) fn check_set_up(&self, node: usize, reply_type: &str, answer: Answer) -> Result<()> {
         let request = reply_type.trim_end_matches("_ok");
         match answer {
@@ -59,7 +59,7 @@ impl Run<'_> {
         }
     }
 
-    /// Describes what an unresponsive node did, with one finding per line.
+    /// Describes the recent output of an unresponsive node, with one observation per line.
     fn symptoms(&self, node: usize) -> String {
         let name = &self.plan.settings.nodes[node];
         let RecentOutput {

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use crate::net::{EndpointId, InFlight};
 
-/// The number of recent messages whose link positions are remembered. It exceeds the number of messages ever in flight.
+/// The number of recent messages whose link positions are kept. It is larger than the number of messages that are in
+/// flight at any one time.
 const RECENT_MAX: usize = 1 << 16;
 
-/// What is done to a message.
+/// The action that a command applies to a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Treatment {
     Hold,
@@ -22,15 +23,15 @@ pub(super) type LinkPosition = (EndpointId, EndpointId, u64);
 #[derive(Default)]
 pub(super) struct Handling {
     in_flight: InFlight,
-    /// The number of messages from one endpoint to another.
+    /// The number of messages sent so far, by sender and receiver.
     counts: BTreeMap<(EndpointId, EndpointId), u64>,
     /// The link positions of recent messages, by message ID.
     link_positions: BTreeMap<u64, LinkPosition>,
-    /// The treatments for messages that have not been sent yet.
+    /// The actions requested for messages that have not been sent yet.
     pending_treatments: BTreeMap<LinkPosition, Treatment>,
-    /// The IDs of the messages that are held manually.
+    /// The IDs of the messages that are held by a `Hold` command.
     held: Vec<u64>,
-    /// Whether every message is held until it is delivered manually.
+    /// Whether every message is held until a command delivers it.
     holds_all: bool,
 }
 
@@ -42,7 +43,7 @@ impl Handling {
         }
     }
 
-    /// Counts a sent message, and applies any treatment that was requested for it in advance.
+    /// Assigns a link position to a sent message, and applies any action that was requested for that position.
     pub(super) fn note_sent(&mut self, src: EndpointId, dest: EndpointId, id: u64) {
         let count = self.counts.entry((src, dest)).or_default();
         *count += 1;
@@ -72,7 +73,8 @@ impl Handling {
         self.link_positions.get(&messages.first()?.1.id).copied()
     }
 
-    /// Applies a treatment to a message, now or when it is sent. Returns false if the message is no longer in flight.
+    /// Applies an action to a message, either now or when the message is sent. Returns `false` if the message is no
+    /// longer in flight.
     pub(super) fn treat_at(&mut self, link_position: LinkPosition, treatment: Treatment) -> bool {
         let (src, dest, nth) = link_position;
         if self.counts.get(&(src, dest)).is_none_or(|sent| *sent < nth) {
@@ -93,7 +95,7 @@ impl Handling {
             self.held.push(id);
         }
         let mut is_in_flight = false;
-        // The treatment also applies to duplicates, which users see as the same message.
+        // Apply the action to duplicates too, because users see them as the same message.
         for (number, message) in self.in_flight.list() {
             if message.id == id {
                 is_in_flight |= match treatment {
@@ -106,8 +108,8 @@ impl Handling {
         is_in_flight
     }
 
-    /// Sets whether all new messages are held. Turning this off delivers the held messages, except those that were held
-    /// individually.
+    /// Sets whether all new messages are held. Turning this off delivers the held messages, except messages held by a
+    /// `Hold` command.
     pub(super) fn hold_all(&mut self, holds: bool) {
         self.in_flight.hold_new(holds);
         let held = std::mem::replace(&mut self.holds_all, holds);

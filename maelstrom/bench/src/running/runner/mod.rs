@@ -69,7 +69,7 @@ pub use plan::{NoopObserver, Observer, Plan};
 pub use resume::RecordedPrefix;
 pub use warnings::{Warning, WarningKind};
 
-/// Performs a run.
+/// Runs the test that `plan` describes.
 ///
 /// The run aborts if a node fails to initialize, if a node exits, or if the user interrupts it. [`Outcome::failure`]
 /// then holds the reason, and the outcome still contains everything recorded so far.
@@ -77,14 +77,14 @@ pub fn run(plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outc
     poll_once(run_on(plan, host, observer))
 }
 
-/// Performs a run as [`run`] does. It is suspended while the host's [`poll_wait`](Host::poll_wait) is pending.
+/// The async version of [`run`]. The future is pending while the host's [`poll_wait`](Host::poll_wait) is pending.
 pub(crate) async fn run_on(
     plan: Plan,
     host: &mut dyn Host,
     observer: &mut dyn Observer,
 ) -> Outcome {
-    // Skip the convergence check in a run with commands. Commands can hold messages and leave nodes down, so replicas
-    // may never converge.
+    // Skip the convergence check if the run accepts commands from a user or a schedule. Commands can hold messages and
+    // leave nodes down, so replicas may never converge.
     let checks_convergence = plan.checks_convergence && plan.steering.is_none();
     let mut run = Run::new(plan, host, observer);
     let failure = run.perform().await.err();
@@ -99,7 +99,7 @@ pub(crate) async fn run_on(
 ///
 /// # Panics
 ///
-/// Panics if the host is pending.
+/// Panics if the host returns `Poll::Pending`.
 pub(crate) fn poll_once<T>(run: impl Future<Output = T>) -> T {
     let mut cx = task::Context::from_waker(task::Waker::noop());
     match pin!(run).poll(&mut cx) {
@@ -124,37 +124,37 @@ struct Run<'a> {
     rules: Rules,
     /// The restarted nodes that have not completed their setup yet.
     restarting: BTreeMap<usize, restart::Restarting>,
-    /// Whether the initial setup is complete, so that any further `init` belongs to a restarted node.
+    /// Whether the initial setup is complete. After that, `init` is only sent to restarted nodes.
     is_under_way: bool,
     /// The generator of the current phase.
     generator: Option<Box<dyn Generator>>,
     history: History,
     stderr: Stderr,
-    /// Host time at which history time begins.
+    /// The host time that corresponds to time zero in the history.
     origin: Duration,
     next_client: usize,
     warnings: Warnings,
     audit: Audit,
     /// The names of all nodes as JSON, cached on first use.
     node_ids: Option<String>,
-    /// Each node's first protocol errors since it was last started.
+    /// The first few protocol errors of each node since the node was last started.
     problems: Vec<Vec<String>>,
     /// The last message delivered to each node since it was last started.
     last_delivered: Vec<Option<Message>>,
     kills: usize,
     pauses: usize,
-    /// The number of operations generated in the main phase, including omitted operations.
+    /// The number of operations generated in the main phase, including operations that shrinking removed.
     operations_generated: u64,
     is_final_phase: bool,
-    /// The time at which the wait before the final phase began, with every fault healed.
+    /// The time at which all faults were healed and the wait for the final phase began.
     final_wait_began: Option<Duration>,
     activity: Activity,
-    /// Whether the nemesis has taken each node down.
+    /// For each node, whether the node is down.
     down: Vec<bool>,
     steered: Steered,
-    /// The messages that commands can hold, drop and deliver; `None` in a run without commands.
+    /// Lets commands hold, drop and deliver messages. It is `None` if the run does not accept commands.
     handling: Option<Handling>,
-    /// The adversary's attack, while it is active.
+    /// The attack in progress, if the adversary is active.
     attack: Option<Attack>,
     attack_count: u64,
     /// The number of writes that the adversary has sent.
@@ -188,8 +188,8 @@ impl<'a> Run<'a> {
         let concurrency = plan.settings.concurrency;
         let node_count = plan.settings.nodes.len();
         let mut audit = Audit::new(&plan.settings);
-        // Look for side channels only if all communication is visible. A user can copy a value from one node to
-        // another, and a resumed run lacks its earlier messages.
+        // Look for side channels only if the runner sees all communication between nodes. A user who sends commands can
+        // copy a value from one node to another, and a resumed run lacks its earlier messages.
         if node_count > 1 && plan.steering.is_none() && plan.prefix.is_none() {
             audit.look_for_side_channels(plan.workload.name());
         }
@@ -266,7 +266,7 @@ impl<'a> Run<'a> {
             begin = Duration::ZERO;
         }
         self.main_phase(main, begin).await?;
-        // Drop the steering, so that anyone who sends a later command learns that the run is ending.
+        // Drop the command source, so that anyone who sends another command finds out that the run is ending.
         if let Some(steering) = self.plan.steering.take() {
             self.warn_of_late_commands(steering);
         }
@@ -280,7 +280,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Takes everything that was recorded out of the run.
+    /// Adds the final warnings, and moves all recorded data into an [`Outcome`].
     fn finish(&mut self, failure: Option<anyhow::Error>) -> Outcome {
         let ended_at = self.now();
         self.take_stderr(true);
@@ -353,7 +353,7 @@ impl<'a> Run<'a> {
         self.host.now().saturating_sub(self.origin)
     }
 
-    /// Handles everything that is due: arrivals and expired calls.
+    /// Delivers the messages that have arrived, and times out the calls that have expired.
     fn settle(&mut self) -> Result<()> {
         loop {
             let now = self.host.now();
@@ -375,7 +375,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Waits until something happens, at most until the given history time.
+    /// Waits for the next event and handles it. `until` is an optional deadline, measured from the start of the
+    /// history.
     async fn wait(&mut self, until: Option<Duration>) -> Result<()> {
         let until = until.map(|until| until.saturating_add(self.origin));
         let until = earliest(until, self.net.next_wake());
@@ -388,7 +389,7 @@ impl<'a> Run<'a> {
                 self.observer.milestone(
                     "Interrupted: running the final operations; interrupt again to exit immediately",
                 );
-                // Record a stop, so that a replay of the schedule also ends here.
+                // Record a `Stop` command, so that a replay of the recorded commands also ends here.
                 self.observer.command(self.now(), &Command::Stop);
                 return self.execute_command(&Command::Stop);
             }
@@ -413,8 +414,8 @@ impl<'a> Run<'a> {
         self.with_faults(Nemesis::heal)
     }
 
-    /// Calls `act` with the nemesis, adds the returned records to the history, and applies the requested actions to the
-    /// nodes.
+    /// Calls `act` with the nemesis. Then adds the fault records that `act` returns to the history, and applies the
+    /// actions that it requested to the nodes.
     fn with_faults(
         &mut self,
         act: impl FnOnce(&mut Nemesis, &mut FaultContext<'_>) -> Vec<FaultRecord>,
@@ -456,7 +457,8 @@ impl<'a> Run<'a> {
         self.send_for(None, src, dest, body);
     }
 
-    /// Puts a message into the network. `operation` is the history index of the operation that sent it, if any.
+    /// Puts a message into the network. If a client operation sent the message, `operation` is that operation's index
+    /// in the history.
     fn send_for(
         &mut self,
         operation: Option<usize>,
@@ -504,7 +506,7 @@ impl<'a> Run<'a> {
         });
     }
 
-    /// Adds an entry to the history, and shows it to the observer and the generator.
+    /// Adds an entry to the history, and passes the entry to the observer and the generator.
     fn record(&mut self, operation: Operation) {
         let operation = self.history.push(operation);
         self.observer.operation(operation);
@@ -514,7 +516,7 @@ impl<'a> Run<'a> {
     }
 }
 
-/// Returns an entry of the history without time, value and error.
+/// Creates a history entry with time zero, a `nil` value and no error.
 fn entry(process: Process, kind: Kind, f: impl Into<Cow<'static, str>>) -> Operation {
     Operation {
         index: 0,

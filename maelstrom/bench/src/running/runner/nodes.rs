@@ -1,4 +1,4 @@
-//! The node side of a run: starts the nodes, routes their messages, and applies the nemesis's actions to them.
+//! Starts the nodes of a run, routes their messages, and applies the nemesis's actions to the nodes.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -13,19 +13,19 @@ use crate::edn::{json_text, parse_json};
 use crate::nemesis::Action;
 use crate::net::{Body, EndpointId, Message, Role, SendError, body_text, parse_line, with_escapes};
 
-/// The longest time that a node may take to answer `init`.
+/// The maximum time that a node may take to reply to `init`.
 pub(super) const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The `init` timeout of a paused node, which is longer than any run.
+/// The `init` timeout while a node is paused. It is longer than any run.
 const FAR_FUTURE: Duration = Duration::from_secs(365 * 86_400);
 
-/// The number of warnings per kind and node that are shown as they occur.
+/// The number of warnings per kind and node that are printed immediately. Further warnings are only counted.
 const WARNINGS_SHOWN: u64 = 5;
 
-/// The number of problems shown to explain why a node does not answer `init`.
+/// The maximum number of protocol errors that are printed to explain why a node did not reply to `init`.
 const PROBLEMS_SHOWN: usize = 3;
 
-/// The maximum number of characters shown of a line.
+/// The maximum number of characters that a warning or an error quotes from a line.
 const EXCERPT_CHARS: usize = 200;
 
 impl Run<'_> {
@@ -54,14 +54,14 @@ impl Run<'_> {
         self.await_calls().await
     }
 
-    /// Returns the text of a node's setup request, with `msg_id` 1, and the expected reply type.
+    /// Returns a node's setup request, encoded with `msg_id` 1, and the expected reply type.
     fn set_up_text(&self, node: usize) -> Option<(Body, Cow<'static, str>)> {
         let name = &self.plan.settings.nodes[node];
         let set_up = self.plan.workload.set_up(&self.plan.settings, name)?;
         Some((request_text(set_up.request, 1), set_up.reply_type))
     }
 
-    /// Waits until every call has ended.
+    /// Waits until every pending call has received a reply or timed out.
     pub(super) async fn await_calls(&mut self) -> Result<()> {
         loop {
             self.settle()?;
@@ -91,7 +91,7 @@ impl Run<'_> {
         self.call_with(client, node, body.into(), 1, Purpose::Init);
     }
 
-    /// Sends a node a request whose reply is ignored.
+    /// Sends a request to a node, and ignores the reply.
     pub(super) fn notify(&mut self, node: usize, request: Value) {
         self.call_once(node, request, Purpose::Notice);
     }
@@ -130,7 +130,7 @@ impl Run<'_> {
         self.last_delivered[node] = Some(message);
     }
 
-    /// Lets a service answer a request.
+    /// Passes a request to a service such as `lin-kv`, and sends the service's reply.
     fn serve(&mut self, service: EndpointId, message: &Message) {
         let name = self.net.name(service).clone();
         let request = match parse_json(&message.body) {
@@ -162,7 +162,7 @@ impl Run<'_> {
         }
     }
 
-    /// Parses a line that a node wrote, and sends it if it is a valid message.
+    /// Parses a line from a node's stdout. If the line is a valid message, sends the message.
     pub(super) fn handle_line(&mut self, node: usize, line: &str) {
         if line.trim().is_empty() {
             return;
@@ -204,7 +204,7 @@ impl Run<'_> {
                 WarningKind::UnknownDestination,
                 format!("\"dest\" is {name:?}, which does not exist in this test"),
             ),
-            // This is normal for a late reply, so it is counted but not shown.
+            // A late reply often finds its client gone, so this warning is counted but not printed.
             (_, Err(SendError::Gone(name))) => {
                 let text = format!(
                     "a message to {name}, which no longer exists: it got its reply, or timed out\n  {}",
@@ -219,8 +219,8 @@ impl Run<'_> {
         self.warn_about_line(node, kind, &problem, line);
     }
 
-    /// Warns if a node sends a message to another node or client before it answers `init`. Services are available from
-    /// the start, so a node may call them first.
+    /// Warns if a node sends a message to another node or client before it has replied to `init`. Messages to services
+    /// are allowed, because services are available from the start.
     fn warn_if_before_init(&mut self, node: usize, dest: EndpointId, line: &str) {
         if let Some(client) = self.calls.initializing(node)
             && dest != client
@@ -242,7 +242,7 @@ impl Run<'_> {
         self.warn_about(EndpointId::of_node(node), kind, &text);
     }
 
-    /// Warns about something that an endpoint wrote.
+    /// Records a warning about a message or a line from `src`. Only the first few warnings of each kind are printed.
     pub(super) fn warn_about(&mut self, src: EndpointId, kind: WarningKind, text: &str) {
         let name = self.net.name(src).clone();
         let node = (self.net.role(src) == Role::Node).then(|| src.index());
@@ -285,7 +285,7 @@ impl Run<'_> {
                 self.host.start(node)?;
                 let now = self.host.now();
                 self.net.bring_up(now, EndpointId::of_node(node));
-                // While a recorded prefix is replayed, the node's `init` is one of the replayed lines.
+                // During the replay of a recorded run, the node gets its `init` from the recorded messages.
                 if self.is_under_way {
                     self.init(node);
                 }
@@ -310,7 +310,7 @@ impl Run<'_> {
             }
             Action::StartAdversary(adversary) => self.start_attack(adversary),
             Action::StopAdversary => self.stop_attack(),
-            // Two faults may target the same node, but it can be killed only once.
+            // Two faults may target the same node, but a node that is already down cannot be killed again.
             _ => Ok(()),
         }
     }

@@ -16,9 +16,9 @@ pub struct Outcome {
     pub history: History,
     /// The messages on the network.
     pub journal: Journal,
-    /// The states that nodes reported, if the plan keeps them.
+    /// The states that the nodes reported. Empty unless the plan sets `keeps_states`.
     pub states: Vec<NodeState>,
-    /// The lines that nodes logged, if the plan keeps them.
+    /// The lines that the nodes logged. Empty unless the plan sets `keeps_log`.
     pub log: Log,
     /// How many messages were affected by network faults.
     pub fault_counts: FaultCounts,
@@ -26,17 +26,18 @@ pub struct Outcome {
     pub kills: usize,
     /// How many times a node was paused.
     pub pauses: usize,
-    /// The number of decisions that a replay can omit.
+    /// The number of operations, faults and fault-affected messages in the run. A replay can omit any of them to shrink
+    /// the run.
     pub decisions: DecisionCounts,
-    /// The adversary's moves, which a replay can also omit.
+    /// The adversary's actions, which shrinking can also omit.
     pub moves: Moves,
-    /// The warnings, by kind and node. They are independent of the verdict.
+    /// The warnings, sorted by kind and node. They do not affect the verdict.
     pub warnings: Vec<Warning>,
-    /// The time at which the run ended, from the same origin as the history's times.
+    /// The time at which the run ended, measured from the start of the history.
     pub ended_at: Duration,
-    /// The reason why the run aborted, in which case the history is incomplete.
+    /// The reason why the run aborted, if it did. The history of an aborted run is incomplete.
     pub failure: Option<anyhow::Error>,
-    /// Whether the cluster recovered after the run, or why that is not known.
+    /// The result of the convergence check that follows the run, or the reason why there is no result.
     pub recovery: Result<Recovery, String>,
 }
 

@@ -1,5 +1,5 @@
-//! The two phases of a run. The main phase has operations and faults. The final phase inspects the state after all
-//! faults have ended.
+//! The two phases of a run. The main phase executes operations and injects faults. The final phase reads the cluster's
+//! state after all faults have ended.
 
 use std::time::Duration;
 
@@ -14,16 +14,16 @@ pub const RECOVERY: Duration = Duration::from_secs(10);
 
 /// The result of polling the generator.
 enum Polled {
-    /// An operation was invoked. It was due at this time.
+    /// An operation was invoked. The field is the time at which the operation was due.
     Invoked(Duration),
-    /// No operation can start until this time, or until another operation completes.
+    /// No operation can start until the given time, or until another operation completes.
     Wait(Option<Duration>),
     /// The generator is exhausted.
     Done,
 }
 
 impl Run<'_> {
-    /// Performs operations and faults until the time limit, counted from `begin`.
+    /// Executes operations and injects faults until the time limit, which is measured from `begin`.
     pub(super) async fn main_phase(
         &mut self,
         generator: Box<dyn Generator>,
@@ -35,7 +35,8 @@ impl Run<'_> {
         self.generator = Some(if has_traffic {
             self.steerable(generator)
         } else {
-            // The generator still observes the adversary's operations, on which the final phase may depend.
+            // Generate no operations, but let the generator observe the adversary's operations, because the final phase
+            // may depend on them.
             Box::new(Pinned::new(Vec::new(), generator))
         });
         let faults_end = begin + time_limit.saturating_sub(fault_free_tail);
@@ -62,8 +63,8 @@ impl Run<'_> {
                 Polled::Done => Some(cutoff),
             };
             let next = earliest(earliest(next_fault, next_command), next_operation);
-            // As in Maelstrom, the phase ends as soon as nothing more can start in it. An interactive run continues,
-            // because the user may still start something.
+            // As in Maelstrom, end the phase early if nothing else is due before the time limit. An interactive run
+            // continues, because the user may still send a command.
             if next_operation.is_some_and(|at| at >= cutoff)
                 && next.is_some_and(|at| at >= cutoff)
                 && (has_traffic || self.attack_count > 0)
@@ -76,13 +77,13 @@ impl Run<'_> {
             self.wait(earliest(next, Some(cutoff))).await?;
         }
         self.stop_attack()?;
-        // The generator sees the last completions too: the final phase may depend on them.
+        // Keep the generator until all operations have completed, because the final phase may depend on their results.
         self.drain().await?;
         self.generator = None;
         Ok(())
     }
 
-    /// Ends all faults, lets the cluster recover, and performs the workload's final operations.
+    /// Ends all faults, lets the cluster recover, and executes the workload's final operations.
     pub(super) async fn final_phase(&mut self, phase: FinalPhase) -> Result<()> {
         self.heal()?;
         self.observer.milestone("Waiting for recovery...");
@@ -107,7 +108,7 @@ impl Run<'_> {
         self.drain().await
     }
 
-    /// Lets the nodes run without new operations.
+    /// Runs the event loop until `end` without starting new operations.
     pub(super) async fn idle_until(&mut self, end: Duration) -> Result<()> {
         while self.now() < end {
             self.settle()?;
@@ -116,7 +117,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Waits until every operation has ended.
+    /// Waits until all pending operations have completed.
     async fn drain(&mut self) -> Result<()> {
         loop {
             self.settle()?;
@@ -127,7 +128,7 @@ impl Run<'_> {
         }
     }
 
-    /// Asks the generator for an operation that is due before `cutoff`, and invokes it.
+    /// Polls the generator, and invokes the next operation if one is due before `cutoff`.
     fn invoke_next(&mut self, cutoff: Duration) -> Result<Polled> {
         let now = self.now();
         let Some(generator) = &mut self.generator else {
@@ -150,8 +151,8 @@ impl Run<'_> {
                 if self.keeps_operation() {
                     self.begin(thread, at, invocation)?;
                 } else {
-                    // Threads are assigned round-robin. Use up this operation's turn, so that later operations still go
-                    // to the same nodes.
+                    // Threads are assigned round-robin. Advance to the next thread anyway, so that later operations go
+                    // to the same nodes as in the original run.
                     self.threads.dispatch(None);
                 }
                 Ok(Polled::Invoked(at))
@@ -161,9 +162,9 @@ impl Run<'_> {
         }
     }
 
-    /// Counts a due operation, and returns whether to perform it. Shrinking never removes operations from the final
-    /// phase. Otherwise the last reads would come from the main phase, and correct nodes may answer such reads with
-    /// stale values.
+    /// Counts a generated operation, and returns whether to execute it, which is false if shrinking removed it.
+    /// Shrinking never removes operations from the final phase. If it did, the last reads would come from the main
+    /// phase, in which correct nodes may return stale values.
     fn keeps_operation(&mut self) -> bool {
         if self.is_final_phase {
             return true;
@@ -173,13 +174,13 @@ impl Run<'_> {
         self.plan.kept_operations.contains(index)
     }
 
-    /// Starts and stops the faults that are due before `end`, and returns when the nemesis is due next. If a fault-free
-    /// period follows, all faults end at `end`.
+    /// Starts and stops the faults that are due before `end`, and returns the time of the nemesis's next action. If the
+    /// main phase ends with a fault-free period, all faults are healed at `end`.
     fn run_nemesis(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
-            // Give up on overdue faults one second after `end`. Faults may come due faster than they can be applied,
-            // which would keep the run from ending.
+            // Skip any faults that are still overdue one second after `end`. Faults may become due faster than they can
+            // be applied, and the run would then never end.
             let is_in_time = |at: &Duration| *at < end && now < end + Duration::from_secs(1);
             match self.plan.nemesis.next_at().filter(is_in_time) {
                 Some(at) if at > now => return Ok(Some(at)),

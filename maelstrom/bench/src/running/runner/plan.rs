@@ -25,39 +25,41 @@ pub struct Plan {
     /// A generator that replaces the workload's main phase. If it is set, there is no final phase unless
     /// `final_operation` is also set.
     pub generator: Option<Box<dyn Generator>>,
-    /// An operation that every thread performs once in the final phase, in place of the workload's
-    /// own final phase.
+    /// An operation that every thread executes once in the final phase. It replaces the workload's own final phase.
     pub final_operation: Option<Invocation>,
-    /// If not empty, the operations that replace the main phase's operations. The final phase is unchanged.
+    /// A fixed list of operations for the main phase. If the list is empty, the generator is used. The final phase is
+    /// not affected.
     pub pinned_operations: Vec<PinnedOperation>,
-    /// The operations to perform, by sequence number. Time passes as if the others were also performed.
+    /// The sequence numbers of the operations to execute. The other operations are skipped, without changing the timing
+    /// of the rest.
     pub kept_operations: Kept,
     /// The length of the fault-free period at the end of the main phase.
     pub fault_free_tail: Duration,
-    /// How long a node may take to answer `init`.
+    /// The maximum time that a node may take to reply to `init`.
     pub init_timeout: Duration,
     /// The latency of messages between servers.
     pub latency: Latency,
-    /// If set, messages between servers are kept here and delivered independently. `None` selects Maelstrom's network,
-    /// in which a message can wait behind a message that was sent later.
+    /// If set, in-flight messages between servers are kept here, and each is delivered independently of the others.
+    /// `None` selects Maelstrom's network model, in which a message can be delayed by a message that was sent later.
     pub in_flight: Option<InFlight>,
-    /// The network's faults. They are shared, so that code other than the nemesis can also change them during the run.
+    /// The active network faults. They are shared, so that code other than the nemesis can also change them during the
+    /// run.
     pub faults: Rc<RefCell<Faults>>,
     /// The nemesis, which schedules the faults.
     pub nemesis: Nemesis,
-    /// The moves that the adversary, if there is one, may make.
+    /// The actions that the adversary is allowed to take, if the run has an adversary.
     pub moves: Moves,
-    /// The seed of the adversary's choices within a round, such as which messages it delivers late.
+    /// The seed for the adversary's choices within an attack round, such as which messages to delay.
     pub adversary_seed: Seed,
-    /// The start of an earlier run, if this run resumes from it.
+    /// The recorded events of an earlier run, if this run resumes that run.
     pub prefix: Option<RecordedPrefix>,
-    /// The source of commands, if the run follows any.
+    /// The source of commands, such as an interactive user or a schedule, if the run accepts commands.
     pub steering: Option<Box<dyn Steering>>,
-    /// How the services behave.
+    /// The options of the built-in services, such as `lin-kv`.
     pub services: ServiceOptions,
     /// The seed from which all randomness is derived.
     pub seed: Seed,
-    /// How much of the traffic is kept.
+    /// Selects the messages that are kept in memory.
     pub recording: Recording,
     /// The log to which all messages are written during the run, if any.
     pub message_log: Option<MessageLog>,
@@ -65,10 +67,10 @@ pub struct Plan {
     pub keeps_states: bool,
     /// Whether the outcome keeps the nodes' log lines. The observer receives them either way.
     pub keeps_log: bool,
-    /// Whether requests after the run check that the cluster recovers.
+    /// Whether to send more requests after the run to check that the cluster recovers.
     pub checks_convergence: bool,
-    /// Whether the convergence check also waits in real-time runs for values that were missing from the final reads.
-    /// Waiting can double the length of a run that is invalid either way.
+    /// Whether the convergence check of a real-time run waits for values that were missing from the final reads. Such a
+    /// run is invalid either way, and waiting can double its duration.
     pub awaits_late_values: bool,
     /// The faults that the convergence check injects once the cluster has recovered. They require virtual time.
     pub outages: Vec<Outage>,
@@ -79,8 +81,8 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Creates a plan without latency and faults, which keeps no messages:
-    /// `Plan { latency, ..Plan::new(workload, settings, seed) }`.
+    /// Creates a plan that has no latency and no faults, and that records no messages. Override fields with struct
+    /// update syntax: `Plan { latency, ..Plan::new(workload, settings, seed) }`.
     pub fn new(workload: AnyWorkload, settings: Settings, seed: Seed) -> Plan {
         Plan {
             workload,
@@ -122,10 +124,10 @@ pub trait Observer {
     /// Called when a command is executed, with the time since the history began.
     fn command(&mut self, _at: Duration, _command: &Command) {}
 
-    /// Called with a node's whole state when the node reports it.
+    /// Called with a node's full state whenever the node reports its state.
     fn state(&mut self, _state: &NodeState) {}
 
-    /// Called with each state report in its stored form, which may be a delta instead of the whole state.
+    /// Called with each state report in its stored form, which may be a delta instead of the full state.
     fn state_report(&mut self, _report: StateReport) {}
 
     /// Called when a node writes a line to stderr that is not a state report.

@@ -1,8 +1,8 @@
-//! Resumes a recorded run by replaying its prefix to new processes.
+//! Resumes a recorded run from a given time, by replaying the earlier events (the prefix) to new node processes.
 //!
-//! Each process receives the recorded lines at their original times. Its output is not delivered, because the record
-//! determines what arrives, but its replies are compared with the recorded replies. After the prefix, the run continues
-//! normally.
+//! Each process receives the recorded messages at their original times. The messages that a process sends are not
+//! delivered, because the recording determines what arrives. Its replies are only compared with the recorded replies.
+//! After the prefix, the run continues normally.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use crate::trace::MessageEvent;
 pub struct RecordedPrefix {
     /// The end of the prefix, relative to the start of the history.
     at: Duration,
-    /// The message log.
+    /// The contents of the message log.
     messages: String,
     operations: Vec<Operation>,
 }
@@ -62,7 +62,7 @@ impl RecordedPrefix {
     }
 }
 
-/// Identifies a reply by its node, its receiver and its `in_reply_to`.
+/// Identifies a reply by its sender, its receiver and its `in_reply_to`.
 type ReplyKey = (usize, String, u64);
 
 /// The nodes' replies in the recorded run and in the replay.
@@ -73,7 +73,7 @@ struct Answers {
 }
 
 impl Answers {
-    /// Records the body of a reply. The lists in the fields listed in `sets` are treated as unordered.
+    /// Adds the body of a reply to `answers`. `sets` names the fields whose arrays are compared as unordered sets.
     fn note(
         answers: &mut BTreeMap<ReplyKey, Json>,
         sets: &[&str],
@@ -97,7 +97,8 @@ impl Answers {
         }
     }
 
-    /// Describes each node's first differing reply and its number of differing replies.
+    /// Returns a warning for each node whose replies differ from the recording. The warning gives the number of
+    /// differences and the first example.
     fn differences(&self, nodes: &[String]) -> Vec<String> {
         let mut by_node: BTreeMap<usize, (usize, String)> = BTreeMap::new();
         for (key, recorded) in &self.recorded {
@@ -137,7 +138,7 @@ impl Run<'_> {
         let mut in_flight: BTreeMap<u64, Message> = BTreeMap::new();
         let mut end = Duration::MAX;
         for line in prefix.messages.lines() {
-            // The last line of a run that was killed may be cut off.
+            // If the recorded run was killed, its last line may be truncated.
             let Ok(Some(event)) = MessageEvent::parse(line) else {
                 continue;
             };
@@ -209,10 +210,10 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Waits briefly for recorded replies that the nodes have not sent yet, so that a slow node is not reported as
-    /// behaving differently.
+    /// Waits briefly for replies that are in the recording but not yet in the replay. Without this wait, a slow node
+    /// would be reported as behaving differently.
     fn await_late_answers(&mut self, answers: &mut Answers) -> Result<()> {
-        /// The longest wait for the replies. On a busy machine, a process can wait this long for a CPU core.
+        /// The maximum time to wait for the replies. On a busy machine, a process can wait this long for a CPU core.
         const TIMEOUT: Duration = Duration::from_secs(2);
         const POLL_INTERVAL: Duration = Duration::from_millis(10);
         let deadline = self.host.now() + TIMEOUT;
@@ -245,7 +246,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Replays a fault's actions on nodes. Link faults need no replay, because the record shows which messages arrived.
+    /// Applies a recorded fault to the nodes. Network faults need no replay, because the recording shows which messages
+    /// arrived.
     fn replay_fault(&mut self, fault: &Operation) -> Result<()> {
         let Some(action) = action_called(&fault.f) else {
             return Ok(());
@@ -259,7 +261,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Returns the endpoint with this name, registering it as a client if it does not exist.
+    /// Returns the endpoint with this name. An unknown name is registered as a new client.
     fn recorded_endpoint(&mut self, name: &str) -> EndpointId {
         match self.net.resolve(name) {
             Ok(endpoint) => endpoint,
@@ -275,7 +277,7 @@ impl Run<'_> {
     fn replay_delivery(&mut self, message: Message) {
         match self.net.role(message.dest) {
             Role::Node => self.deliver_to_node(message.dest.index(), message),
-            // Apply the request to the service's state. Its reply is already in the record.
+            // Apply the request to update the service's state. Discard the reply, which is already in the recording.
             Role::Service => {
                 let requester = self.net.name(message.src).clone();
                 let handler = self.services.get_mut(&message.dest);
@@ -287,7 +289,7 @@ impl Run<'_> {
         }
     }
 
-    /// Adopts the history of the prefix, and its messages in flight.
+    /// Copies the history, the faults and the in-flight messages of the prefix into this run.
     fn take_over(
         &mut self,
         prefix: RecordedPrefix,
@@ -306,7 +308,7 @@ impl Run<'_> {
             }
             self.record(operation);
         }
-        // The prefix's clients no longer exist, so the outcomes of their open operations are unknown.
+        // The clients of the recorded run no longer exist, so their pending operations have an unknown outcome.
         for (process, invocation) in open {
             if let Process::Client(id) = process {
                 self.threads.abandon((id % threads) as usize);
@@ -336,7 +338,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Generates and discards the operations of the prefix, so that the generator does not repeat them.
+    /// Advances the generator past the operations of the prefix, so that they are not generated again.
     pub(super) fn skip_prefix(&mut self, generator: &mut dyn Generator) {
         let invocations = self.history.clients().filter(|op| op.kind == Kind::Invoke);
         let mut remaining = invocations.count();

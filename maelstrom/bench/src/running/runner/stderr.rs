@@ -1,4 +1,4 @@
-//! Records what nodes write to stderr: their states and their log lines.
+//! Records the state reports and log lines that nodes write to stderr.
 
 use std::collections::BTreeMap;
 
@@ -10,20 +10,20 @@ use crate::limits::{Quota, RECORDED_LOG_LINE_CHARS};
 use crate::text::cut_off;
 use crate::trace::{Log, LogLine, NodeState, StateReport, StateUpdate};
 
-/// The part of a run's record that comes from stderr.
+/// The data collected from the stderr of all nodes.
 pub(super) struct Stderr {
-    /// The states, if the plan keeps them.
+    /// The reported states. Empty unless the plan sets `keeps_states`.
     pub states: Vec<NodeState>,
-    /// The number of states that did not fit into the quota.
+    /// The number of states that were dropped because `state_quota` was used up.
     pub omitted_states: u64,
     state_quota: Quota,
-    /// The latest state of each running node. The node's next state change is applied to it.
+    /// The latest state of each running node. A node may report only a delta, which is applied to this state.
     latest: BTreeMap<usize, LatestState>,
-    /// The log lines, if the plan keeps them.
+    /// The log lines. Empty unless the plan sets `keeps_log`.
     pub log: Log,
     log_quota: Quota,
-    /// The lines that arrived before the history began, which cannot be timestamped yet. Each is paired with the ID of
-    /// the next message.
+    /// The lines that arrived before the history began, and that therefore have no timestamp yet. Each line is paired
+    /// with the ID of the next message to be sent.
     early: Vec<(StderrLine, u64)>,
     early_quota: Quota,
 }
@@ -44,7 +44,8 @@ impl Default for Stderr {
 }
 
 impl Run<'_> {
-    /// Takes the new lines from the host. They are recorded once the origin of the history is known.
+    /// Fetches new stderr lines from the host, and records them. The lines are buffered as long as the start time of
+    /// the history is unknown.
     pub(super) fn take_stderr(&mut self, is_origin_known: bool) {
         let next_message = self.net.next_id();
         let lines = self
@@ -78,7 +79,7 @@ impl Run<'_> {
         let state = latest.as_str().to_owned();
         self.audit
             .state(line.at.saturating_sub(self.origin), line.node, &state);
-        // Charge the quota for the form that is stored: the outcome holds whole states, but the file holds only
+        // Charge the quota for the data that is actually stored. `Outcome` holds full states, but the file holds only
         // updates.
         let kept = if self.plan.keeps_states {
             &state

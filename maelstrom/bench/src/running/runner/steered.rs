@@ -1,4 +1,5 @@
-//! Executes the commands that a person or a schedule gives during a run.
+//! Executes commands during a run, such as killing a node or sending a request. The commands come from an interactive
+//! user or from a prerecorded schedule.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -17,20 +18,20 @@ use crate::generator::{Generator, Invocation, Retimed};
 use crate::steering::{Command, Given, MessageName, Response, Steering};
 use crate::workload::{Phases, Settings, Step};
 
-/// The rate at which the workload's generator is created if the run starts without traffic.
+/// The rate used to create the workload's generator if the configured rate is 0. A command can start the traffic later.
 const PLACEHOLDER_RATE: f64 = 10.0;
 
-/// The shortest time that a message between servers takes while the clock is slowed down.
+/// The minimum latency between servers while the run is in slow motion.
 const LATENCY_MIN: Duration = Duration::from_millis(1);
 
-/// The `:f` of the history entry for a request that is not one of the workload's operations.
+/// The `:f` value in the history for a request that does not match any operation of the workload.
 const REQUEST: &str = "request";
 
 /// The state that commands control.
 pub(super) struct Steered {
-    /// The speed of the generator's clock.
+    /// The factor by which the generator's rate is multiplied.
     speed: Rc<Cell<f64>>,
-    /// The rate of the workload's traffic at a speed of 1.
+    /// The workload's request rate when that factor is 1.
     full_rate: f64,
     /// Whether the main phase was ended by a command.
     pub(super) is_stopped: bool,
@@ -59,8 +60,8 @@ impl Response {
 }
 
 impl Run<'_> {
-    /// Returns the workload's phases. If the run follows commands, the main phase has a generator even at an initial
-    /// rate of 0, so that a command can raise the rate.
+    /// Returns the workload's phases. If the run accepts commands, the main phase has a generator even if the initial
+    /// rate is 0, so that a command can raise the rate.
     pub(super) fn phases(&mut self) -> Phases {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         if self.plan.steering.is_none() {
@@ -79,7 +80,7 @@ impl Run<'_> {
         phases
     }
 
-    /// Warns about scheduled commands that are due after the main phase reached its time limit.
+    /// Warns about scheduled commands that never ran because the main phase reached its time limit first.
     pub(super) fn warn_of_late_commands(&mut self, mut steering: Box<dyn Steering>) {
         let Some(first) = steering.next_at().filter(|_| !self.steered.is_stopped) else {
             return;
@@ -104,7 +105,8 @@ impl Run<'_> {
         self.steered.speed.set(rate / self.steered.full_rate);
     }
 
-    /// Lets commands change the rate of a generator.
+    /// Wraps a generator so that commands can change its rate. Returns the generator unchanged if the run does not
+    /// accept commands.
     pub(super) fn steerable(&self, generator: Box<dyn Generator>) -> Box<dyn Generator> {
         match self.plan.steering {
             None => generator,
@@ -156,8 +158,8 @@ impl Run<'_> {
         found.expect("node names were validated with the command")
     }
 
-    /// Converts a command to a replayable form, which identifies messages by link and position. Message IDs differ
-    /// between runs.
+    /// Converts a command to a form that can be replayed. Message IDs differ between runs, so this form identifies a
+    /// message by its link and its position on that link.
     fn replayable(&self, mut command: Command) -> Result<Command, String> {
         let on_link = |(src, dest, nth): LinkPosition| {
             let [from, to] = [src, dest].map(|end| self.net.name(end).to_string());
@@ -249,8 +251,8 @@ impl Run<'_> {
         }
     }
 
-    /// Sends a request to a node. The request is recorded as an operation if one of the workload's operations sends the
-    /// same body.
+    /// Sends a user's request to a node. If an operation of the workload would send the same body, the request is
+    /// recorded as that operation.
     fn send_manual_request(
         &mut self,
         node: usize,
@@ -271,8 +273,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Returns the operation that sends this request. Warns if the request resembles an operation but does not match it
-    /// exactly.
+    /// Returns the workload operation that would send this request body. Warns and returns `None` if the body resembles
+    /// an operation's request but does not match exactly.
     fn operation(&mut self, node: usize, body: &Json) -> Option<Invocation> {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         let invocation = workload.operation(&settings.nodes[node], body)?;
@@ -287,7 +289,8 @@ impl Run<'_> {
         is_same.then_some(invocation)
     }
 
-    /// Returns an idle worker for a manual or adversary request to a node, creating one if necessary.
+    /// Returns the index of an idle extra worker for `node`, creating one if necessary. Extra workers send the requests
+    /// of a user or the adversary.
     pub(super) fn idle_manual_worker(&mut self, node: usize) -> usize {
         let first = self.threads.len();
         let mut manual_workers = self.workers[first..].iter();
@@ -299,7 +302,7 @@ impl Run<'_> {
         self.workers.len() - 1
     }
 
-    /// Completes a manual request that is not an operation.
+    /// Records and forwards the response to a user's request that does not match any operation.
     pub(super) fn end_manual_request(
         &mut self,
         node: usize,
@@ -317,20 +320,20 @@ impl Run<'_> {
         }
     }
 
-    /// Records a request that is not an operation as a nemesis entry in the history.
+    /// Adds a nemesis entry to the history for a request that does not match any operation, or for its reply.
     fn note_request(&mut self, node: usize, part: &'static str, body: &Json) {
         let node = self.plan.settings.nodes[node].as_str();
         let value = Value::map([("node", node.into()), (part, Value::from_json(body))]);
         self.note(REQUEST, value);
     }
 
-    /// Returns whether a person controls the cluster and can restart a node that exits.
+    /// Returns whether an interactive user controls the cluster. Such a user can restart a node that exits.
     pub(super) fn is_interactive(&self) -> bool {
         let steering = self.plan.steering.as_ref();
         self.is_under_way && steering.is_some_and(|steering| steering.is_interactive())
     }
 
-    /// Continues the run without a node that exited on its own.
+    /// Records that a node exited on its own, and lets the run continue without the node.
     pub(super) fn handle_node_exit(&mut self, node: usize, report: &str) {
         self.take_down(node);
         let name = Value::from(self.plan.settings.nodes[node].as_str());
@@ -343,7 +346,7 @@ impl Run<'_> {
     }
 }
 
-/// Sends a command's response, if its issuer is still waiting.
+/// Sends the response to a command, if the receiver is still waiting.
 pub(super) fn respond(to: Sender<Response>, response: Response) {
     let _ = to.send(response);
 }

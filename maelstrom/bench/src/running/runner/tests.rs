@@ -13,7 +13,7 @@ use crate::host::RecentOutput;
 use crate::seed::Seed;
 use crate::workload::{AnyWorkload, Broadcast, Echo, Settings, UniqueIds};
 
-/// A host whose nodes are a function that instantly maps an input line to output lines.
+/// A host that runs no processes. The `script` function immediately maps each input message to a node's output lines.
 struct ScriptedHost<F> {
     script: F,
     now: Duration,
@@ -68,7 +68,7 @@ impl<F: FnMut(usize, &Json) -> Vec<String>> Host for ScriptedHost<F> {
     }
 }
 
-/// Performs a run of one second on scripted nodes.
+/// Runs a workload for one second on scripted nodes.
 fn perform(
     workload: AnyWorkload,
     nodes: usize,
@@ -92,7 +92,7 @@ fn perform(
     run(plan, &mut host, &mut NoopObserver)
 }
 
-/// Returns the reply to a request, with the fields in `change` added, replaced, or removed if they are null.
+/// Builds the reply to a request, and merges the fields of `change` into its body. A null value removes the field.
 fn answer(message: &Json, change: Json) -> Json {
     let request = &message["body"];
     let mut body = json!({
@@ -115,13 +115,14 @@ fn is_init(message: &Json) -> bool {
     message["body"]["type"] == "init"
 }
 
-/// Returns the error of a run whose only node answers `init` with `reply`.
+/// Runs one node that responds to `init` with the lines from `reply`, and returns the error that aborts the run.
 fn init_failure(output: RecentOutput, reply: impl Fn(&Json) -> Vec<String>) -> String {
     let outcome = perform(Arc::new(Echo), 1, output, |_, message| reply(message));
     format!("{:#}", outcome.failure.expect("the run aborts"))
 }
 
-/// Runs the echo workload on one node, which answers its `n`th request with the lines from `replies`.
+/// Runs the echo workload on one node. `replies` receives the request's number, the request and the correct reply, and
+/// returns the node's output lines.
 fn echo(replies: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
     let requests = Cell::new(0);
     perform(Arc::new(Echo), 1, RecentOutput::default(), |_, message| {
@@ -170,7 +171,7 @@ fn unusable_answer_to_init_is_explained() {
     assert!(missing.contains("without in_reply_to"), "{missing}");
     let misaddressed = init_failure(no_output(), |message| {
         if !is_init(message) {
-            // The reply comes back to the node itself.
+            // The misaddressed reply is delivered to the node itself. Ignore it.
             return Vec::new();
         }
         let mut reply = answer(message, json!({}));

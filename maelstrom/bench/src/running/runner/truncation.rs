@@ -1,4 +1,4 @@
-//! The warning about records that reached their limits.
+//! Warns if the message log or the state log reached its size limit.
 
 use super::{Run, WarningKind};
 use crate::limits::{
@@ -7,7 +7,7 @@ use crate::limits::{
 use crate::store::{MESSAGES_FILE, STATES_FILE};
 
 impl Run<'_> {
-    /// Warns once if messages or states were left out of their files.
+    /// Adds one warning if any messages or states were omitted because their file was full.
     pub(super) fn warn_of_truncation(&mut self) {
         let messages = self.net.journal().omitted_from_log();
         let mut limits_reached = Vec::new();

@@ -1,4 +1,4 @@
-//! The warnings of a run, which are independent of its verdict.
+//! Warnings about a run. They do not affect the checkers' verdict.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -24,15 +24,15 @@ pub enum WarningKind {
     UnknownSource,
     /// A message to an endpoint that does not exist.
     UnknownDestination,
-    /// A message to a client that no longer exists, because it got its reply or timed out.
+    /// A message to a client that was closed after it received its reply or timed out.
     ReplyToGoneClient,
-    /// A request to a service that is malformed or has an unsupported type.
+    /// A malformed or unsupported request to a service.
     BadServiceRequest,
-    /// A line with text after its message. The text is ignored.
+    /// A line with extra text after the JSON message. The extra text is ignored.
     TextAfterMessage,
     /// A reply that has forbidden fields or lacks required fields.
     MalformedReply,
-    /// A message to a waiting client that is not the reply to the client's request.
+    /// A message that was sent to a waiting client but is not the reply to the client's request.
     NoReply,
     /// A reply that arrived after the client had stopped waiting.
     LateReply,
@@ -40,11 +40,11 @@ pub enum WarningKind {
     DuplicateReply,
     /// A reply from a different node than the one that received the request.
     ForeignReply,
-    /// A message that a node sent before it answered `init`.
+    /// A message that a node sent before it replied to `init`.
     MessageBeforeInit,
-    /// Standard error that did not fit into the node's log.
+    /// Output on standard error that was dropped because the node's log was full.
     UnloggedOutput,
-    /// A fault that could not have an effect.
+    /// A fault that could not take effect.
     IneffectiveFault,
     /// A node that exited on its own during an interactive run.
     NodeExited,
@@ -52,45 +52,45 @@ pub enum WarningKind {
     TwoLeaders,
     /// A log entry that changed after a `state` line had reported it as committed.
     CommittedEntryChanged,
-    /// A committed offset that its node later listed as lower, or not at all.
+    /// A committed Kafka offset that later decreased or disappeared on the node that had acknowledged it.
     CommittedOffsetLost,
-    /// Acknowledged writes of transactions that never became readable on a node.
+    /// Acknowledged transactional writes that never became readable on a node.
     UnreadableWrites,
     /// Nodes that wait for each other's replies while their clients time out.
     Deadlock,
-    /// A message that a node kept retrying until the run ended, although it arrived.
+    /// A message that a node kept retrying until the run ended, even though the message was delivered.
     EndlessRetry,
     /// A partition or message loss that dropped no message.
     UntestedFault,
-    /// A simulated run that its replay did not reproduce.
+    /// A simulated run that behaved differently when it was replayed.
     ReplayDiffers,
-    /// Messages or states that did not fit into the record of the run.
+    /// Messages or states that were not stored because their file reached its size limit.
     TruncatedRecord,
-    /// A read that returned a value that no client wrote.
+    /// A read of a value that no client wrote.
     UnwrittenValue,
     /// A read that missed an earlier write of its own transaction.
     OwnWriteMissed,
     /// A key on which the nodes still disagree long after the last write and the last fault.
     DivergedReplicas,
-    /// A committed offset that one node acknowledged and another node never lists.
+    /// A committed Kafka offset that was acknowledged by one node but never listed by another.
     UnreplicatedOffset,
     /// Requests that keep failing, or replicas that keep differing, long after the last fault.
     Stuck,
     /// Acknowledged values that no node has long after the last fault.
     LostValues,
-    /// A node that refuses or ignores most requests while nothing is wrong.
+    /// A node that refuses or ignores most requests although there are no faults.
     RefusedRequests,
-    /// Acknowledged values that the run's reads missed, and that arrived later.
+    /// Acknowledged values that were missing from the reads during the run, but arrived later.
     LateValues,
-    /// A cluster that needs more than 10 s after a fault to serve again.
+    /// A cluster that needs more than 10 s after a fault to serve requests again.
     SlowRecovery,
-    /// A majority that does not serve while a minority is dead or cut off.
+    /// A majority that does not serve requests while a minority is down or partitioned away.
     UnavailableMajority,
-    /// Traffic that keeps growing without a request or a fault.
+    /// Traffic between nodes that keeps growing although there are no requests and no faults.
     GrowingTraffic,
-    /// A node that crashed or sent a malformed reply after the run, so that its recovery is not known.
+    /// A node that crashed or sent a malformed reply after the run, so that the convergence check has no result.
     AbortedCheck,
-    /// A read that returned a value although no chain of messages led from its write to the reader.
+    /// A read of a value that cannot have reached the reader through messages.
     SideChannel,
 }
 
@@ -118,7 +118,7 @@ impl WarningKind {
         WarningKind::NodeExited,
     ];
 
-    /// The kinds that [`WarningKind::ALL`] does not list.
+    /// The kinds that are not in [`WarningKind::ALL`].
     const OTHERS: &[WarningKind] = &[
         WarningKind::TwoLeaders,
         WarningKind::CommittedEntryChanged,
@@ -350,7 +350,7 @@ impl WarningKind {
     /// Returns whether a warning of this kind proves a bug in the nodes, even if the verdict is valid. A run with such
     /// a warning does not solve its challenge.
     pub fn proves_bug(self) -> bool {
-        // Maelstrom stops reading a node after such a violation, so the run would fail there.
+        // Maelstrom stops reading a node's output after such a violation, so the run would fail under Maelstrom.
         let fails_on_maelstrom = self.is_violation() && self.is_fatal_upstream();
         fails_on_maelstrom
             || self.recovery_status() > Some(RecoveryStatus::Slow)
@@ -380,13 +380,13 @@ impl WarningKind {
         }
     }
 
-    /// Returns the same as [`proves_bug`](WarningKind::proves_bug).
+    /// An alias for [`proves_bug`](WarningKind::proves_bug).
     pub fn disproves_solution(self) -> bool {
         self.proves_bug()
     }
 
-    /// Returns whether Maelstrom ignores all further output of a node after this kind of problem, so that a run that is
-    /// valid here would fail there.
+    /// Returns whether Maelstrom ignores all further output of a node after this kind of problem. A run that is valid
+    /// under Eddy would then fail under Maelstrom.
     pub fn is_fatal_upstream(self) -> bool {
         matches!(
             self,
@@ -397,7 +397,7 @@ impl WarningKind {
         )
     }
 
-    /// Returns whether this kind is a protocol violation. A reply to a client that timed out is late, but not a
+    /// Returns whether this kind is a protocol violation. A late reply to a client that has timed out is not a
     /// violation.
     pub fn is_violation(self) -> bool {
         matches!(
@@ -437,7 +437,7 @@ pub struct Warning {
     pub node: Option<String>,
     /// The number of occurrences, or the number of bytes for unlogged output.
     pub count: u64,
-    /// The first occurrence, explained in a sentence or two.
+    /// A description of the first occurrence, in one or two sentences.
     pub first: String,
 }
 
@@ -460,12 +460,13 @@ impl fmt::Display for Warning {
 pub(super) struct Warnings(BTreeMap<(WarningKind, Option<usize>), (u64, String)>);
 
 impl Warnings {
-    /// Counts a warning about a node or the whole run. Returns the new total for this kind and node.
+    /// Records a warning about a node, or about the whole run if `node` is `None`. Returns the new total for this kind
+    /// and node.
     pub(super) fn add(&mut self, kind: WarningKind, node: Option<usize>, text: &str) -> u64 {
         self.add_many(kind, node, 1, text)
     }
 
-    /// Counts `count` occurrences of a warning.
+    /// Records `count` occurrences of a warning, and returns the new total.
     pub(super) fn add_many(
         &mut self,
         kind: WarningKind,
@@ -495,7 +496,7 @@ impl Warnings {
         }
     }
 
-    /// Returns all warnings, by kind and node.
+    /// Returns all warnings, sorted by kind and node.
     pub(super) fn into_list(self, nodes: &[String]) -> Vec<Warning> {
         let warnings = self.0.into_iter();
         warnings

@@ -1,5 +1,6 @@
-//! The workers, which each perform one operation at a time, and the rules that turn errors into outcomes. Every client
-//! thread has a worker, and manual requests get additional workers.
+//! Executes client operations, and maps replies, errors and timeouts to `ok`, `fail` or `info`. A worker executes one
+//! operation at a time. Every client thread has a worker, and extra workers send the requests of a user or the
+//! adversary.
 
 use std::sync::mpsc::Sender;
 use std::time::Duration;
@@ -26,7 +27,7 @@ const EXCEPTION_CLASS: &str = "clojure.lang.ExceptionInfo";
 /// The placeholder for an error code that is not a 64-bit integer.
 const UNKNOWN_CODE: i64 = -1;
 
-/// A client that performs one operation at a time, either for a thread or for manual requests.
+/// Executes one operation at a time, either for a client thread or for a user or the adversary.
 pub(super) struct Worker {
     /// The node that receives all of this worker's requests.
     node: usize,
@@ -35,12 +36,12 @@ pub(super) struct Worker {
     invocation: Option<Invocation>,
     /// The index of the current operation's invocation in the history.
     pub(super) invoked_at: usize,
-    /// The process of a worker for manual requests. It is `None` for a thread's worker, because `Threads` tracks that
-    /// process.
+    /// The history process ID of an extra worker. It is `None` for a client thread's worker, because `Threads` tracks
+    /// the process IDs of threads.
     process: Option<u64>,
     /// The channel that receives the response to a manual request.
     pub(super) response_sender: Option<Sender<Response>>,
-    /// The request of the adversary to which the operation belongs.
+    /// Set if the current operation was requested by the adversary.
     pub(super) probe: Option<Probe>,
 }
 
@@ -59,7 +60,8 @@ struct Completion {
 }
 
 impl Worker {
-    /// Creates a worker for a node. `process` is `None` for a thread's worker, and is set for manual requests.
+    /// Creates a worker for a node. `process` is `None` for a client thread's worker, and holds the process ID for an
+    /// extra worker.
     pub fn new(node: usize, process: Option<u64>) -> Worker {
         Worker {
             node,
@@ -72,14 +74,14 @@ impl Worker {
         }
     }
 
-    /// Returns whether an operation on this node can begin.
+    /// Returns whether this worker is idle and sends its requests to `node`.
     pub fn is_free_for(&self, node: usize) -> bool {
         self.node == node && self.invocation.is_none()
     }
 }
 
 impl Run<'_> {
-    /// Starts an operation on a free thread, or on an idle worker for manual requests.
+    /// Starts an operation on the idle worker with index `thread`, which may be an extra worker.
     pub(super) fn begin(
         &mut self,
         thread: usize,
@@ -115,7 +117,7 @@ impl Run<'_> {
         self.take_step(thread, step)
     }
 
-    /// Continues an operation whose call ended.
+    /// Continues a worker's operation after its request received a reply or timed out.
     pub(super) fn proceed(&mut self, thread: usize, answer: Answer) -> Result<()> {
         let rules = &self.rules;
         let worker = &mut self.workers[thread];
@@ -276,8 +278,8 @@ impl Completion {
     }
 }
 
-/// Describes an error reply that deserves a warning. Returns `None` for errors that correct nodes normally send, such
-/// as being temporarily unavailable, a missing key or a failed precondition.
+/// Returns the warning text for an unexpected error reply. Returns `None` for errors that correct nodes also send, such
+/// as `temporarily-unavailable`, `key-does-not-exist` or `precondition-failed`.
 fn error_warning(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<String> {
     let code = code.as_i64()?;
     let name = ErrorCode::from(code);
@@ -294,7 +296,7 @@ fn error_warning(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<Stri
     (!is_ordinary).then(|| format!("error {code} ({name}) in answer to {f}: {text}"))
 }
 
-/// Returns the name of an error code in a history, such as `key-does-not-exist`.
+/// Returns the name under which an error code appears in a history, such as `key-does-not-exist`.
 fn error_name(code: ErrorCode) -> String {
     if let ErrorCode::Other(_) = code {
         return "unknown".to_owned();

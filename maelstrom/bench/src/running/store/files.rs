@@ -1,4 +1,4 @@
-//! File locks and symbolic links, which the standard library does not provide on every platform.
+//! Portable wrappers for file locks and symbolic links, which the standard library does not provide on every platform.
 
 #[cfg(not(unix))]
 pub(super) use stubs::{is_locked, link, lock};

@@ -10,7 +10,7 @@ use super::{RunDirectory, files, problems};
 
 impl RunDirectory {
     /// Points the store's `latest` links at this run. Returns a warning for each link that cannot be updated. Only the
-    /// first call has an effect, because another run may have ended since.
+    /// first call has an effect, so that a later call does not take the links away from a newer run.
     pub fn link_latest(&self) -> Vec<String> {
         let (Some(root), Some(workload_directory)) = (&self.root, self.path.parent()) else {
             return Vec::new();
@@ -25,8 +25,8 @@ impl RunDirectory {
         ])
     }
 
-    /// Points the links of the store at `root` at this run, which Maelstrom wrote to a subdirectory of that store.
-    /// Returns a warning for each link that cannot be updated.
+    /// Points the links of the store in `root` at this run. Use this for a run that Maelstrom wrote to a subdirectory
+    /// of that store. Returns a warning for each link that cannot be updated.
     pub fn link_from(&self, root: &Path, workload: &str) -> Vec<String> {
         let Ok(relative) = self.path.strip_prefix(root) else {
             return Vec::new();
@@ -71,7 +71,8 @@ pub(super) fn replace(
     replaced.with_context(|| path.display().to_string())
 }
 
-/// Returns whether `path` is a link of a store that became a directory when the store was copied.
+/// Returns whether `path` should be a `latest` or `current` link but is a real directory. That can happen when a store
+/// is copied.
 pub fn is_copied_link(path: &Path) -> bool {
     // Remove any trailing slash, which would make the lookup follow the link.
     let path = path.components().as_path();

@@ -8,7 +8,7 @@ use crate::text::{counted, cut_off};
 /// The maximum number of characters quoted from a checker's exception.
 const EXCEPTION_CHARS_MAX: usize = 300;
 
-/// Returns the value of a results map at a path, such as `stats count`.
+/// Looks up a value in a results map. `path` is a space-separated list of keys, such as `stats count`.
 pub fn value_at<'a>(results: &'a Value, path: &str) -> Option<&'a Value> {
     path.split(' ')
         .try_fold(results, |value, key| value.get(key))
@@ -22,7 +22,7 @@ pub fn stable_latency(results: &Value, quantile: f64) -> Option<f64> {
     latency.as_number()
 }
 
-/// Returns the anomalies that a checker names in its results.
+/// Returns the names of the anomalies listed in one checker's section of the results.
 pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
     let lists = ["anomaly-types", "bad-error-types"].into_iter();
     let names = lists.filter_map(|list| section.get(list)?.as_seq());
@@ -30,8 +30,8 @@ pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
     names.map(str::to_owned)
 }
 
-/// Returns the checkers whose verdict is not valid, with the anomalies that they name. This is the best explanation
-/// that Maelstrom's results offer.
+/// Describes each checker whose verdict is not `valid`, together with the anomalies that it found. Maelstrom's results
+/// contain no better explanation.
 pub fn failed_checkers(results: &Value) -> Option<String> {
     let sections = results.as_map()?.iter();
     let failed = sections.filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid);

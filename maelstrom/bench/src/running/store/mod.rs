@@ -1,7 +1,7 @@
-//! The store: one directory for each run.
+//! Stores the files of each run in a directory of its own.
 //!
-//! A run writes `test.json` before it starts and `history.edn` while it is running, so that a killed run can still be
-//! checked. [`RunDirectory::state`] reports whether a run is running, has finished, has aborted or has died.
+//! A run writes `test.json` before it starts and `history.edn` as it proceeds, so that even a killed run can be
+//! checked. [`RunDirectory::state`] reports whether a run is in progress, finished, aborted or killed.
 
 mod files;
 mod links;
@@ -41,19 +41,19 @@ pub use results::RunResults;
 pub use stream::LineStream;
 pub use upstream::{MAELSTROM_STORE, MaelstromFailure};
 
-/// The file with the [`RunRecord`].
+/// The name of the file that holds the [`RunRecord`].
 const RECORD: &str = "test.json";
 
-/// The run's log file.
+/// The name of the log file in Eddy's runs.
 const LOG: &str = "eddy.log";
 
 /// The name of the log file in Maelstrom's runs.
 const MAELSTROM_LOG: &str = "jepsen.log";
 
-/// The file with the reason why a run aborted.
+/// The name of the file that holds the reason why a run aborted.
 const FAILURE: &str = "failure.txt";
 
-/// The size of `history.edn` in bytes above which a run has no `history.jsonl`.
+/// If `history.edn` is larger than this many bytes, `history.jsonl` is not written.
 const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
 
 /// The directory of one run: `store/<workload>/<time>/`, or any other directory.
@@ -73,11 +73,11 @@ const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
 #[derive(Debug)]
 pub struct RunDirectory {
     path: PathBuf,
-    /// The root of the store, whose links point to the newest run.
+    /// The root directory of the store, which contains the `latest` and `current` links.
     root: Option<PathBuf>,
-    /// The file `test.json`, which is locked while this process performs the run.
+    /// The open `test.json` file. This process holds a lock on the file while the run is in progress.
     lock: Option<File>,
-    /// Whether the `latest` links were pointed at this run.
+    /// Whether the `latest` links have already been updated for this run.
     is_latest: Arc<AtomicBool>,
 }
 
@@ -88,15 +88,15 @@ pub enum RunState {
     Running,
     /// The run has results.
     Finished,
-    /// The run aborted for this reason.
+    /// The run aborted for the given reason.
     Aborted(String),
-    /// The run's process ended without results, because it was killed or the disk was full.
+    /// The run's process ended without writing results, because the process was killed or the disk was full.
     Died,
 }
 
 impl RunDirectory {
     /// Creates the directory `<root>/<workload>/<time>` for a new run, and points `<root>/current` at it. Runs that
-    /// start in the same millisecond get distinct times.
+    /// start in the same millisecond get distinct timestamps.
     ///
     /// # Errors
     ///
@@ -120,19 +120,19 @@ impl RunDirectory {
             }
         };
         if is_new {
-            // Runs are large and should not be committed by accident.
+            // Add a `.gitignore`, because runs are large and should not be committed by accident.
             run.write_ignore_file(root);
         }
         run.root = Some(root.to_owned());
         let current = root.join("current");
-        // Skip a link that was copied as a directory. `link_latest` later warns the user about it.
+        // Copying a store can turn the link into a directory. Leave it alone here; `link_latest` warns the user later.
         if !is_copied_link(&current) {
             run.link(&current)?;
         }
         Ok(run)
     }
 
-    /// Creates a directory at any path, with its parents. It may already exist.
+    /// Creates a run directory at `path`, including any missing parents. The directory may already exist.
     ///
     /// # Errors
     ///
@@ -152,7 +152,7 @@ impl RunDirectory {
         }
     }
 
-    /// Returns another handle of this directory, which does not mark the run as running.
+    /// Returns a second handle to this directory. The new handle does not hold the lock that marks the run as running.
     pub fn reopen(&self) -> RunDirectory {
         RunDirectory {
             root: self.root.clone(),
@@ -171,7 +171,7 @@ impl RunDirectory {
         self.path.join(name)
     }
 
-    /// Writes the record, and marks the run as running until this value is dropped.
+    /// Writes `test.json`, and marks the run as running until `self` is dropped.
     ///
     /// # Errors
     ///
@@ -180,14 +180,14 @@ impl RunDirectory {
         let path = self.file(RECORD);
         let path_text = || format!("{}", path.display());
         let mut file = File::create(&path).with_context(path_text)?;
-        // If locks are unsupported, as on some network file systems, a running run appears to have died.
+        // If locks are unsupported, as on some network file systems, a run in progress is reported as `Died`.
         files::lock(&file);
         let written = writeln!(file, "{:#}", record.to_json());
         self.lock = Some(file);
         written.with_context(path_text)
     }
 
-    /// Returns a stream that writes the operations of a run to `history.edn`, the history format that is cheapest to
+    /// Returns a stream that writes the operations of a run to `history.edn`. EDN is the cheapest history format to
     /// write.
     ///
     /// # Errors
@@ -274,8 +274,8 @@ impl RunDirectory {
         self.write(FAILURE, &format!("{reason}\n"))
     }
 
-    /// Writes `results.edn` with Maelstrom's keys, and `results.json` with everything about the run. Returns a warning
-    /// for each file that could not be written.
+    /// Writes `results.edn`, which has Maelstrom's keys, and `results.json`, which also has Eddy's additional data.
+    /// Returns a warning for each file that could not be written.
     pub fn write_results(&self, results: &Results, json: &serde_json::Value) -> Vec<String> {
         problems([
             self.write("results.edn", &format!("{results:#}\n")),
@@ -283,8 +283,9 @@ impl RunDirectory {
         ])
     }
 
-    /// Writes the results of an unchecked run, with an unknown verdict and the reason `why`. `is_interrupted`
-    /// determines how the history is checked later. Returns the content of `results.json`.
+    /// Writes the results files for a run that was not checked. The verdict is unknown, and `why` is stored as the
+    /// explanation. `is_interrupted` is stored too, because it affects a later check of the history. Returns the
+    /// content of `results.json`.
     ///
     /// # Errors
     ///

@@ -1,6 +1,6 @@
 //! The interface to the code that renders the HTML pages of a run.
 //!
-//! This crate stores runs, and the `eddy` crate renders their pages. A node's tests therefore compile without the
+//! This crate only stores runs; the `eddy` crate renders their pages. This way, a node's tests compile without the
 //! rendering code.
 
 use std::path::Path;
@@ -20,9 +20,9 @@ pub const STATES_FILE: &str = "states.jsonl";
 /// The name of the file to which a run writes the [log lines](crate::trace::LogLine) of its nodes, with their times.
 pub const LOGS_FILE: &str = "logs.jsonl";
 
-/// A finished run, as reports describe it.
+/// The data about a finished run that is needed to render its reports.
 pub struct RunSummary<'a> {
-    /// The workload.
+    /// The name of the workload.
     pub workload: &'a str,
     /// The description of the run, in one line.
     pub description: &'a str,
@@ -53,6 +53,6 @@ impl<'a> RunSummary<'a> {
     }
 }
 
-/// Renders the pages of a run into its directory, and records them in the results. Returns a warning for each page that
-/// is missing.
+/// A function that renders the HTML pages of a run into the run's directory, and adds their status to the results. It
+/// returns a warning for each page that could not be rendered.
 pub type DrawPages = fn(&Path, &RunSummary<'_>, Option<&mut Results>) -> Vec<String>;

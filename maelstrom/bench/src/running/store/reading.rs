@@ -16,16 +16,16 @@ use crate::limits::STORED_FILE_BYTES;
 use crate::runner::{Warning, WarningKind};
 use crate::trace::{Log, StateLog};
 
-/// The files that may hold the history.
+/// The possible names of the history file.
 const HISTORIES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];
 
 impl RunDirectory {
-    /// Returns the run's record, or `None` if there is none. The record of a Maelstrom run is reconstructed from its
-    /// log.
+    /// Returns the run's parameters, or `None` if they were not stored. For a Maelstrom run, they are reconstructed
+    /// from the log.
     ///
     /// # Errors
     ///
-    /// Returns an error that names the file if the record cannot be read.
+    /// Returns an error that names the file if `test.json` cannot be read.
     pub fn record(&self) -> Result<Option<RunRecord>> {
         let path = self.file(RECORD);
         if !path.is_file() {
@@ -52,8 +52,8 @@ impl RunDirectory {
             if !path.is_file() {
                 continue;
             }
-            // Drop an unterminated last line only in Eddy's own histories. Eddy ends each line with a line break, but
-            // other programs may omit the last one.
+            // Drop an unterminated last line only in Eddy's own histories. Eddy ends every line with a line break, but
+            // other programs may omit the final line break.
             if name == "history.edn" && self.file(RECORD).is_file() {
                 return complete_lines(&path)
                     .and_then(|text| history::read_edn(&text))
@@ -68,7 +68,8 @@ impl RunDirectory {
         )
     }
 
-    /// Returns what the nodes logged, with times. It is empty for a run without `logs.jsonl`, such as Maelstrom's.
+    /// Returns the timestamped log lines of the nodes. The log is empty if there is no `logs.jsonl`, as in a Maelstrom
+    /// run.
     ///
     /// # Errors
     ///
@@ -101,13 +102,13 @@ impl RunDirectory {
             .with_context(|| path.display().to_string())
     }
 
-    /// Returns whether Maelstrom performed the run, which is assumed if Eddy's record is missing.
+    /// Returns whether this run was made by Maelstrom rather than Eddy. That is assumed if `test.json` is missing.
     pub fn is_maelstroms(&self) -> bool {
         !self.file(RECORD).is_file()
     }
 
-    /// Returns the run's stored warnings. For a Maelstrom run, these are the logged errors after which Maelstrom
-    /// ignored a node.
+    /// Returns the run's stored warnings. For a Maelstrom run, there is one warning for each logged error that made
+    /// Maelstrom ignore a node.
     pub fn warnings(&self) -> Vec<Warning> {
         if self.is_maelstroms() {
             return upstream::warnings(&self.file(MAELSTROM_LOG));
@@ -155,7 +156,7 @@ impl RunDirectory {
     }
 
     /// Returns whether the history is incomplete, because the run was interrupted, has aborted, or is still running.
-    /// Maelstrom writes a history only after the last operation. See also
+    /// Maelstrom does not write its history until the last operation has completed. See also
     /// [`operation_count`](RunDirectory::operation_count).
     pub fn is_cut_off(&self) -> bool {
         if !self.file(RECORD).is_file() {
@@ -171,7 +172,7 @@ impl RunDirectory {
         }
     }
 
-    /// Returns whether both history files have the same number of lines, which shows that the history is complete.
+    /// Returns whether `history.edn` and `history.txt` have the same number of lines. If so, the history is complete:
     /// `history.txt` is written after the last operation, and a full disk would not truncate both files at the same
     /// line.
     fn histories_agree(&self) -> bool {
@@ -180,8 +181,8 @@ impl RunDirectory {
         streamed.is_some_and(|lines| lines > 0) && streamed == written
     }
 
-    /// Returns the number of operations according to the stored results. A history with fewer operations was truncated,
-    /// for example by a full disk.
+    /// Returns the number of operations according to the stored results. If the history has fewer operations, it was
+    /// truncated, for example by a full disk.
     pub fn operation_count(&self) -> Option<u64> {
         let from_json =
             (self.results_json()).and_then(|results| results["stats"]["count"].as_u64());
@@ -189,17 +190,17 @@ impl RunDirectory {
             .or_else(|| Some(value_at(&self.results_edn()?, "stats count")?.as_number()? as u64))
     }
 
-    /// Returns the results, as `results.json` holds them; `None` if there are none.
+    /// Returns the content of `results.json`, or `None` if the file is missing or invalid.
     pub fn results_json(&self) -> Option<serde_json::Value> {
         serde_json::from_str(&self.read("results.json").ok()?).ok()
     }
 
-    /// Returns the results map of `results.edn`; `None` if there is none.
+    /// Returns the content of `results.edn`, or `None` if the file is missing or invalid.
     pub fn results_edn(&self) -> Option<Value> {
         edn::parse(&self.read("results.edn").ok()?).ok()
     }
 
-    /// Reads a file of the run, up to [`STORED_FILE_BYTES`].
+    /// Reads a file in the run directory. Returns an error if the file is larger than [`STORED_FILE_BYTES`].
     fn read(&self, name: &str) -> Result<String> {
         let mut text = String::new();
         let mut file = File::open(self.file(name))?.take(STORED_FILE_BYTES.get() + 1);

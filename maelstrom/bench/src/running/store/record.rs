@@ -1,4 +1,4 @@
-//! The record of a run, which is written before it starts.
+//! The parameters of a run, which are written to `test.json` before the run starts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,9 +11,9 @@ use crate::check::Availability;
 use crate::seed::Seed;
 use crate::workload::{Settings, Workload};
 
-/// The parameters of a run, which suffice to check its history later and to distinguish it from other runs.
+/// The parameters of a run. They are sufficient to check the history later, and to distinguish the run from other runs.
 ///
-/// It is the content of `test.json`.
+/// This struct is stored in `test.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunRecord {
@@ -33,10 +33,10 @@ pub struct RunRecord {
     /// The node program and its arguments; empty for simulated nodes.
     #[serde(default)]
     pub program: Vec<String>,
-    /// A stamp that distinguishes this build of the program from other builds, if one is known.
+    /// A fingerprint that distinguishes this build of the program from other builds, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program_stamp: Option<String>,
-    /// The seed of all randomness. It is meaningless for a Maelstrom run; see [`known_seed`](RunRecord::known_seed).
+    /// The random seed. It is meaningless for a Maelstrom run; see [`known_seed`](RunRecord::known_seed).
     pub seed: u64,
     /// The names of the nodes.
     pub nodes: Vec<String>,
@@ -57,7 +57,7 @@ pub struct RunRecord {
     pub fault_interval_s: Option<f64>,
     /// The required availability: `total`, or a number from 0 to 1.
     pub availability: Option<String>,
-    /// The workload's own options, by name.
+    /// The workload-specific options, by name.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
 }
@@ -95,8 +95,8 @@ impl RunRecord {
         (!self.eddy.is_empty()).then_some(self.seed)
     }
 
-    /// Returns the settings for checking the run's history. Options that the workload rejects, which may come from
-    /// another version, keep their defaults.
+    /// Returns the settings needed to check the run's history. If the workload rejects a stored option value, perhaps
+    /// written by another version of Eddy, the option keeps its default.
     pub fn settings(&self, workload: &dyn Workload) -> Settings {
         let mut settings = Settings {
             rate: self.rate,
@@ -119,7 +119,7 @@ impl RunRecord {
         settings
     }
 
-    /// Returns the faults, such as `partition,kill every 10 s`; `None` if there are none.
+    /// Describes the faults, as in `partition,kill every 10 s`. Returns `None` if there are no faults.
     pub(super) fn faults_in_words(&self) -> Option<String> {
         let faults = self.faults.join(",");
         let interval = self.fault_interval_s;
@@ -127,8 +127,8 @@ impl RunRecord {
         (!faults.is_empty()).then(|| faults + &interval)
     }
 
-    /// Returns the run's options as names and values, with the common options before the workload's options. Two runs
-    /// with the same program and options differ only by chance.
+    /// Returns the run's options as name-value pairs, with the common options before the workload-specific options. If
+    /// two runs have the same program and options, any difference between them is due to randomness.
     pub fn options(&self) -> Vec<(String, String)> {
         let faults = self.faults_in_words().unwrap_or("none".to_owned());
         let distribution = self.latency_dist.as_deref().unwrap_or("constant");

@@ -1,4 +1,4 @@
-//! The machine-readable results of a run, `results.json`.
+//! Builds `results.json`, the machine-readable results of a run.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,7 +13,7 @@ use crate::history::History;
 use crate::metrics::Metrics;
 use crate::runner::Warning;
 
-/// The quantiles of latencies, with their names.
+/// The names and values of the reported latency quantiles.
 const QUANTILES: [(&str, f64); 5] = [
     ("min", 0.0),
     ("median", 0.5),
@@ -22,7 +22,7 @@ const QUANTILES: [(&str, f64); 5] = [
     ("max", 1.0),
 ];
 
-/// A run with its results and everything else that is known about it.
+/// The inputs from which `results.json` is built.
 #[derive(Clone, Copy)]
 pub struct RunResults<'a> {
     /// The results of the checkers.
@@ -33,7 +33,7 @@ pub struct RunResults<'a> {
     pub record: Option<&'a RunRecord>,
     /// Warnings for the user, independent of the verdict.
     pub warnings: &'a [Warning],
-    /// The run's page, if there is one.
+    /// The path of the run's HTML report, if there is one.
     pub page: Option<&'a Path>,
 }
 

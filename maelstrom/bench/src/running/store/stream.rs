@@ -1,4 +1,4 @@
-//! Files that are written during a run.
+//! Writes files line by line in the background during a run.
 
 use std::fs::File;
 use std::io::Write;
@@ -15,22 +15,23 @@ const FLUSH_INTERVAL: Duration = Duration::from_millis(250);
 /// The maximum number of items per write. Batching amortizes the cost of the system call.
 const ITEMS_PER_WRITE: usize = 256;
 
-/// Writes items to a file, one line each, on its own thread.
+/// Writes items to a file on a background thread, one line per item.
 ///
-/// [`push`](Self::push) never waits for the disk, formats nothing, and wakes no thread. A failed write, on a full disk for example, ends the output but not the
-/// run; [`finish`](Self::finish) returns the first error.
+/// [`push`](Self::push) does not wait for the disk, format the item, or wake the thread. If a write fails, for example
+/// on a full disk, the remaining items are discarded but the run continues. [`finish`](Self::finish) returns the first
+/// error.
 #[derive(Debug)]
 pub struct LineStream<T> {
     path: PathBuf,
     items: Sender<T>,
-    /// The thread keeps waiting for items until this sender is dropped.
+    /// Dropping this sender signals the thread to write the remaining items and exit.
     keep_open: Option<Sender<()>>,
     thread: Option<JoinHandle<std::io::Result<()>>>,
 }
 
 impl<T: Send + 'static> LineStream<T> {
-    /// Creates the file, and starts the thread that writes to it. `line` appends an item's line, without
-    /// the line break.
+    /// Creates the file, and starts the writer thread. The `line` callback formats an item by appending it to a string,
+    /// without a line break.
     ///
     /// # Errors
     ///
@@ -50,7 +51,7 @@ impl<T: Send + 'static> LineStream<T> {
         })
     }
 
-    /// Adds an item.
+    /// Queues an item for writing.
     pub fn push(&self, item: T) {
         // The send cannot fail, because the thread receives items until the stream is closed.
         let _ = self.items.send(item);
@@ -97,7 +98,7 @@ impl<T> Drop for LineStream<T> {
     }
 }
 
-/// Writes items as they arrive, until the stream is closed and empty.
+/// The writer thread's loop. It writes queued items until the stream is closed and the queue is empty.
 fn write_all<T>(
     mut file: File,
     items: &Receiver<T>,

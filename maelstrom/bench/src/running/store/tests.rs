@@ -92,7 +92,7 @@ fn state_is_running_while_directory_is_held_and_dead_after_drop() {
     assert_eq!(other.state(), RunState::Finished);
 }
 
-/// Returns the expected record, with the time at which it was written.
+/// Returns the expected record, with its start time copied from the stored record.
 fn expected_record(run: &RunDirectory) -> RunRecord {
     let started = run.record().unwrap().unwrap().started;
     RunRecord {
@@ -227,7 +227,7 @@ fn results_json_contains_everything_known_about_the_run() {
     assert_eq!(json["page"], "store/index.html");
 }
 
-/// The start of a Maelstrom log, including two of the many entries that cannot be parsed.
+/// The start of a Maelstrom log. It includes two of the many option entries that cannot be parsed.
 const MAELSTROM_LOG_START: &str = r#"2024-01-06 15:07:51,693{GMT}	INFO	[jepsen test runner] jepsen.core: Command line:
 lein run test -w txn-rw-register --bin ./node --node-count 2 --nemesis partition -- --slow
 2024-01-06 15:07:51,735{GMT}	INFO	[jepsen test runner] jepsen.core: Running test:

@@ -1,7 +1,8 @@
 //! Extracts a Maelstrom run's options, warnings and failure reason from its log.
 //!
-//! Maelstrom stores the options in a binary file, and also prints them at the start of `jepsen.log`. The line `Running
-//! test:` is followed by a map in which each entry starts on a new line. Only the simple entries can be parsed.
+//! Maelstrom stores the options in a binary file, but also prints them at the start of `jepsen.log`. There, the line
+//! `Running test:` is followed by a map in which each entry starts on a new line. Only entries with simple values can
+//! be parsed.
 
 mod failure;
 
@@ -20,21 +21,22 @@ use crate::text::{counted, cut_off};
 pub use failure::MaelstromFailure;
 pub(super) use failure::exceptions;
 
-/// The subdirectory of a store in which Maelstrom saves the runs that Eddy starts. It has the layout of a store.
+/// The subdirectory of Eddy's store in which Maelstrom saves its runs when Eddy launches Maelstrom. It has the same
+/// layout as the store itself.
 pub const MAELSTROM_STORE: &str = "upstream/store";
 
-/// The number of bytes searched for the options at the start of a log, and for a failure at its end. The rest of the
-/// log consists of operations.
+/// The number of bytes to search at either end of a log. The options are at the start, and a failure is at the end. The
+/// rest of the log consists of operations.
 const SEARCHED_BYTES: u64 = 256 * 1024;
 
-/// A Maelstrom run counts as running if its log was written within this time, because Maelstrom takes no lock. A
-/// healthy run logs nothing for 10 s before the final reads, or during the analysis.
+/// Maelstrom takes no lock, so its run counts as in progress if the log was modified within this time. Even a healthy
+/// run logs nothing during the 10 s before the final reads, or during the analysis.
 const LONGEST_SILENCE: Duration = Duration::from_secs(60);
 
-/// The maximum number of characters that a warning quotes from an error, which contains a whole message.
+/// The maximum number of characters that a warning quotes from an error. The error contains an entire protocol message.
 const ERROR_CHARS_MAX: usize = 160;
 
-/// The workload's own options.
+/// The names of the workload-specific options.
 const WORKLOAD_OPTIONS: [&str; 4] = [
     "topology",
     "key-count",
@@ -42,7 +44,7 @@ const WORKLOAD_OPTIONS: [&str; 4] = [
     "max-writes-per-key",
 ];
 
-/// Returns the record of the run with this log, or `None` if the log does not start like a Maelstrom log.
+/// Reconstructs a run's parameters from its log. Returns `None` if the file does not start like a Maelstrom log.
 pub(super) fn record(log: &Path) -> Option<RunRecord> {
     let text = read_excerpt(log, SeekFrom::Start(0))?;
     let (_, test) = text.split_once("Running test:\n")?;
@@ -83,8 +85,8 @@ pub(super) fn record(log: &Path) -> Option<RunRecord> {
 }
 
 impl RunDirectory {
-    /// Returns why this run of Maelstrom aborted, or why Maelstrom could not check it. Returns `None` if neither
-    /// happened, and for a run of Eddy.
+    /// Returns the reason why Maelstrom aborted this run or could not check it. Returns `None` if neither happened, or
+    /// if this is an Eddy run.
     pub fn maelstrom_failure(&self) -> Option<MaelstromFailure> {
         if !self.is_maelstroms() {
             return None;
@@ -101,7 +103,8 @@ impl RunDirectory {
     }
 }
 
-/// Returns a warning for each node that Maelstrom stopped reading, which it does after one bad line on stdout.
+/// Returns a warning for each node whose output Maelstrom ignored. Maelstrom stops reading a node's stdout after the
+/// first invalid line.
 pub(super) fn warnings(log: &Path) -> Vec<Warning> {
     let lines = File::open(log)
         .into_iter()
@@ -148,11 +151,12 @@ fn ignored_nodes(lines: impl Iterator<Item = String>) -> Vec<Warning> {
 /// Returns whether Maelstrom has recently written to this log.
 pub(super) fn is_being_written(log: &Path) -> bool {
     let modified = log.metadata().and_then(|log| log.modified());
-    // Treat a modification time in the future as recent. It comes from another machine's clock.
+    // Treat a modification time in the future as recent. Such a time comes from another machine's clock.
     modified.is_ok_and(|at| at.elapsed().unwrap_or_default() < LONGEST_SILENCE)
 }
 
-/// Reads up to `SEARCHED_BYTES` of a log, starting at `from`. If the log is too short for that, reads from its start.
+/// Reads up to `SEARCHED_BYTES` of a log, starting at `from`. If the log is too short to seek there, reads from the
+/// beginning.
 fn read_excerpt(log: &Path, from: SeekFrom) -> Option<String> {
     let mut file = File::open(log).ok()?;
     if file.seek(from).is_err() {
@@ -163,7 +167,7 @@ fn read_excerpt(log: &Path, from: SeekFrom) -> Option<String> {
     Some(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// The entries of the printed map that could be read, by name.
+/// The parsable entries of the options map in the log, by name.
 struct Options(BTreeMap<String, Value>);
 
 impl Options {
@@ -186,7 +190,7 @@ impl Options {
         self.0.get(name)?.as_number()
     }
 
-    /// Returns an entry as text. For a tagged object, such as a time, returns its last element.
+    /// Returns an entry's value as text. For a tagged object, such as a timestamp, returns the object's last element.
     fn text(&self, name: &str) -> Option<String> {
         match self.0.get(name)? {
             Value::Nil => None,
@@ -202,7 +206,7 @@ fn word(value: &Value) -> String {
     name.map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// Returns the faults that the arguments select with `--nemesis partition` or `--nemesis=partition`.
+/// Extracts the fault names from a `--nemesis partition` or `--nemesis=partition` argument.
 fn faults(arguments: &[String]) -> Vec<String> {
     let mut words = arguments.iter().enumerate();
     let names = words.find_map(|(index, word)| match word.as_str() {

@@ -1,5 +1,5 @@
-//! The data types for the explanation of an anomaly. [`crate::explanation`] derives an explanation from a run's
-//! records, and it becomes part of the run's [`Results`](super::Results).
+//! The data types for explaining an anomaly. Module [`crate::explanation`] derives an explanation from a run's recorded
+//! data. The explanation then becomes part of the run's [`Results`](super::Results).
 
 pub mod picture;
 
@@ -10,14 +10,14 @@ use serde_json::{Value as Json, json};
 use crate::net::Intervention;
 use picture::Picture;
 
-/// What went wrong in a run.
+/// An explanation of what went wrong in a run.
 #[derive(Clone, Debug)]
 pub struct Explanation {
     /// The name of the anomaly, such as `lost`.
     pub anomaly: String,
-    /// The first half of the headline, without a period: `n2 never got the value 22`.
+    /// The first half of the headline, which states the anomaly without a final period: `n2 never got the value 22`.
     pub claim: String,
-    /// The second half of the headline: the cause if it is known, or else details of the contradiction.
+    /// The second half of the headline. It states the cause or, if the cause is unknown, details of the anomaly.
     pub cause: Option<String>,
     /// The kind of cause, such as `lost-update`; `None` if no cause is known.
     pub cause_name: Option<&'static str>,
@@ -36,25 +36,25 @@ pub struct Event {
     pub at: Duration,
     /// The node where the event happened. If no node is known, this names the client or the fault instead.
     pub place: String,
-    /// What happened, in a sentence.
+    /// A sentence that describes the event.
     pub text: String,
-    /// The record of the event.
+    /// The recorded operation, message or fault that the event refers to.
     pub record: Record,
 }
 
 /// A reference to a recorded operation, message or fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Record {
-    /// The index in the history of an operation's completion, or of its invocation if it has none.
+    /// The history index of an operation's completion, or of its invocation if the operation never completed.
     Operation(usize),
     /// The ID of a message.
     Message(u64),
-    /// The index in the history of the nemesis' entry.
+    /// The history index of a nemesis entry.
     Fault(usize),
 }
 
 impl Record {
-    /// Returns the kind of record, as named in results and reports, and its number.
+    /// Returns the record's kind, as it appears in results and reports, and its index or ID.
     pub(crate) fn named(self) -> (&'static str, u64) {
         match self {
             Record::Operation(index) => ("operation", index as u64),
@@ -64,19 +64,20 @@ impl Record {
     }
 }
 
-/// The evidence for the cause in a headline.
+/// The evidence for the cause that an explanation gives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Evidence {
     /// The recorded messages and faults show the cause.
     Records,
-    /// The run passes when it is replayed with this change.
+    /// The run passes when it is replayed with this intervention.
     ReplayPasses(Intervention),
-    /// The anomaly disappears with this change, and the run passes without any fault.
+    /// This anomaly disappears when the run is replayed with this intervention, and the run passes when it is replayed
+    /// without any faults.
     ReplayCures(Intervention),
-    /// No cause is known, and the run passes without faults.
+    /// No cause is known, and the run passes when it is replayed without faults.
     NeedsFaults,
-    /// No cause is known, and the run fails without faults too.
+    /// No cause is known, and the run still fails when it is replayed without faults.
     NeedsNoFaults,
 }
 
@@ -125,12 +126,12 @@ impl Explanation {
         self.evidence?.summary()
     }
 
-    /// Returns the history indices of the events that are operations.
+    /// Returns the history indices of the operations that the events refer to.
     pub fn operations(&self) -> Vec<usize> {
         self.events.iter().filter_map(Event::operation).collect()
     }
 
-    /// Returns a line for each event, with its time.
+    /// Formats each event as one line that starts with its time.
     pub fn lines(&self) -> Vec<String> {
         let events = self.events.iter();
         let lines =

@@ -1,8 +1,8 @@
-//! The contents of an explanation's picture, independent of its layout.
+//! Describes the contents of the diagram that illustrates an explanation, independent of the layout.
 
 use std::time::Duration;
 
-/// The role of a mark, which determines its color and shape.
+/// The meaning of an element in a diagram, which determines its color and shape.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Tone {
     /// Neutral context.
@@ -18,7 +18,7 @@ pub enum Tone {
     Missing,
 }
 
-/// A picture of an explanation. Its parts refer to the explanation's events by index.
+/// The diagram for an explanation. Its elements refer to the explanation's events by index.
 #[derive(Clone, Debug)]
 pub enum Picture {
     /// A space-time diagram of the nodes and their messages.
@@ -33,13 +33,13 @@ pub enum Picture {
 /// A space-time diagram of the nodes and their messages.
 #[derive(Clone, Debug, Default)]
 pub struct Timeline {
-    /// The names of the nodes, in display order.
+    /// The names of the nodes, in display order. Each node is drawn as one lane.
     pub lanes: Vec<String>,
-    /// The marks to draw.
+    /// The elements to draw.
     pub marks: Vec<Mark>,
-    /// The two events that contradict each other.
+    /// The indices of the two events that contradict each other.
     pub clash: Option<(usize, usize)>,
-    /// The missing set element as JSON, if the anomaly concerns one.
+    /// The missing set element as JSON, if the anomaly is about a missing element.
     pub value: Option<String>,
 }
 
@@ -48,19 +48,21 @@ pub struct Timeline {
 pub struct Mark {
     /// The index of the mark's event.
     pub event: usize,
-    /// The mark's role.
+    /// The mark's meaning, which determines its color.
     pub tone: Tone,
     /// A short label.
     pub label: String,
     /// The mark's shape.
     pub shape: Shape,
-    /// The notes next to an operation: its client, and the node's reported state if that explains the operation.
+    /// The annotations drawn next to an operation: the client, and the node's reported state if it helps to explain the
+    /// operation.
     pub beside: Vec<String>,
     /// The start and end nodes, as indices into [`Timeline::lanes`]. They differ only for messages and partitions.
     pub lanes: [usize; 2],
     /// The start time.
     pub from: Duration,
-    /// The end time. `None` for an instant, a mark that lasts to the end of the picture, or a lost message.
+    /// The end time. It is `None` for an instantaneous event, for a mark that extends to the end of the diagram, and
+    /// for a lost message.
     pub to: Option<Duration>,
 }
 
@@ -71,17 +73,17 @@ pub enum Shape {
     Operation,
     /// A message.
     Message,
-    /// A lasting state of a node, such as holding a value or being the leader.
+    /// An interval during which a node was in some state, such as holding a value or being the leader.
     Span,
-    /// A fault of the whole network.
+    /// A fault that affects the whole network.
     Band,
-    /// A fault of one node or of the link between two nodes.
+    /// A fault that affects one node or the link between two nodes.
     Cut,
     /// A note that something did not happen after a given time.
     Note,
 }
 
-/// A transaction of a cycle.
+/// A transaction in a dependency cycle.
 #[derive(Clone, Debug)]
 pub struct Transaction {
     /// The client, and the node if it is known.
@@ -92,23 +94,23 @@ pub struct Transaction {
     pub reason: String,
 }
 
-/// An operation within a transaction.
+/// A read or write within a transaction.
 #[derive(Clone, Debug)]
 pub struct Part {
     /// A description, such as `read key 13: 1 2 4 5`.
     pub text: String,
     /// The value that the operation should have seen but missed.
     pub unseen: Option<String>,
-    /// The indices of the events that the operation is evidence for.
+    /// The indices of the events for which this read or write is evidence.
     pub events: Vec<usize>,
 }
 
 /// The contents of a log at each offset, as seen by different operations.
 #[derive(Clone, Debug)]
 pub struct Grid {
-    /// The heading of the columns: `offset of key 3`.
+    /// The heading above the columns, such as `offset of key 3`.
     pub title: String,
-    /// The offsets.
+    /// The column labels, which are offsets.
     pub columns: Vec<String>,
     /// One row per operation.
     pub rows: Vec<GridRow>,
@@ -119,7 +121,7 @@ pub struct Grid {
 pub struct GridRow {
     /// The index of the row's event.
     pub event: usize,
-    /// A description of the operation: `client 3 polled`.
+    /// A description of the operation, such as `client 3 polled`.
     pub name: String,
     /// The message at each offset.
     pub cells: Vec<Cell>,
@@ -130,6 +132,6 @@ pub struct GridRow {
 pub struct Cell {
     /// The message, or an empty string if the operation did not observe this offset.
     pub text: String,
-    /// The cell's role.
+    /// The cell's meaning, which determines its color.
     pub tone: Tone,
 }

@@ -1,4 +1,4 @@
-//! The layout of `results.edn`: Maelstrom's key order and line breaks.
+//! Formats `results.edn` with Maelstrom's key order and line breaks.
 //!
 //! Scripts read that file with `grep` and `sed`, so they depend on both the order and the line breaks. A [`Value`]
 //! keeps its keys sorted, so this module restores the order by matching each map's keys against the known orders.
@@ -11,7 +11,7 @@ use crate::edn::{Map, Value};
 /// A collection stays on one line if it ends at or before this column.
 const WIDTH: usize = 70;
 
-/// The key orders of the maps in Maelstrom's results.
+/// The key order of each kind of map in Maelstrom's results.
 const ORDERS: &[&str] = &[
     // Common checkers, and operations.
     "latency-graph rate-graph valid?",
@@ -68,8 +68,8 @@ pub(super) fn write_results(entries: &[(&str, Value)], out: &mut Formatter<'_>) 
     out.write_char('}')
 }
 
-/// Writes a value that starts at `column`, on several lines if it does not fit. If `column` is `None`, the value is
-/// always written on one line.
+/// Writes a value that starts at `column`, breaking it across lines if it does not fit. If `column` is `None`, the
+/// value is always written on one line.
 fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     let column = column.filter(|&column| !fits(value, column));
     let indented = |by: usize| column.map(|column| column + by);
@@ -121,7 +121,7 @@ fn separate(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     }
 }
 
-/// Returns whether a value fits on the rest of its line. It stops measuring as soon as the line is full.
+/// Returns whether a value that starts at `column` fits on the line. Formatting stops as soon as the line is full.
 fn fits(value: &Value, column: usize) -> bool {
     struct RemainingWidth(usize);
 
@@ -135,8 +135,8 @@ fn fits(value: &Value, column: usize) -> bool {
     write!(RemainingWidth(WIDTH.saturating_sub(column)), "{value}").is_ok()
 }
 
-/// Sorts a map's entries by the known order that contains the most of its keys. Other keys come last, and numeric keys
-/// such as quantiles are in ascending order.
+/// Sorts a map's entries using the list in `ORDERS` that shares the most keys with the map. Keys that are not in that
+/// list come last. Numeric keys, such as quantiles, are in ascending order.
 fn sorted_entries(map: &Map) -> Vec<(&Value, &Value)> {
     let position_in = |order: &str, key: &Value| {
         let name = key.as_keyword()?;
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
     use crate::edn;
 
-    /// Results whose keys were sorted by the parser.
+    /// A parsed results map. Parsing sorts the keys, so the original order is lost.
     struct Parsed(Value);
 
     impl fmt::Display for Parsed {

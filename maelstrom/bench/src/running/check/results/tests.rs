@@ -37,7 +37,7 @@ fn results_include_every_checker() {
 fn overall_verdict_is_the_worst_of_all_checkers() {
     let unknown = check("0 invoke add 1\n0 ok add 1", GSet);
     assert_eq!(unknown.verdict(), Verdict::Unknown);
-    // Without any `ok`, the invalid statistics take precedence over the workload's unknown verdict.
+    // No operation succeeded, so the `stats` checker's invalid verdict overrides the workload's unknown verdict.
     let invalid = check("0 invoke add 1\n0 info add 1", GSet);
     assert_eq!(invalid.workload().verdict(), Verdict::Unknown);
     assert_eq!(invalid.verdict(), Verdict::Invalid);
@@ -112,7 +112,7 @@ fn interrupted_run_is_invalid_only_with_a_proven_anomaly() {
         results.interrupt(Duration::from_millis(1_500));
         results
     };
-    // The value may still have been in flight to the node that was read, and later reads might have seen it.
+    // The missing value may still have been in flight to the reading node, so a later read might have returned it.
     let text = "0 invoke add 1\n0 ok add 1\n1 invoke read nil\n1 ok read []\n0 invoke read nil\n0 info \
                 read nil";
     let missing = interrupted(text, &GSet);

@@ -1,5 +1,5 @@
-//! Two safety rules of consensus, checked against `state` lines: a term has one leader, and a committed entry never
-//! changes.
+//! Checks two safety properties of consensus against the states that nodes report on stderr: each term has at most one
+//! leader, and a committed entry never changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -26,15 +26,16 @@ struct Change {
 
 #[derive(Default)]
 pub(super) struct Consensus {
-    /// The leaders of each term, each with the time of its first claim, in order of time.
+    /// The nodes that claimed to lead each term, with the time of each node's first claim, in chronological order.
     leaders: BTreeMap<u64, Vec<(usize, Duration)>>,
-    /// The first report of each committed entry, by log and index. Nodes that report a term share one replicated log,
-    /// with the key `None`. Any other node may have its own log.
+    /// The first report of each committed entry, keyed by log owner and index. Nodes that report a term share one
+    /// replicated log, whose owner is `None`. A node that reports no term may have a log of its own.
     committed: BTreeMap<(Option<usize>, u64), Committed>,
     changed_indices: BTreeSet<u64>,
     first_change: Option<Change>,
     longest_log: usize,
-    /// Whether a node reports only the end of its log and omits `before`, so that indices are unknown.
+    /// Whether entry indices are unknown, because a node reports only the tail of its log without the `before` field
+    /// that gives the tail's offset.
     has_unknown_indices: bool,
 }
 
@@ -127,8 +128,8 @@ impl Consensus {
     }
 }
 
-/// Returns whether two reports are of different entries. An index and a term identify an entry, so other fields, such
-/// as whether it was applied, may vary.
+/// Returns whether two reports for the same index describe different entries. An entry is identified by its index and
+/// term, so other fields, such as an "applied" flag, may vary.
 fn differ(a: &Json, b: &Json) -> bool {
     match (a.get("term"), b.get("term")) {
         (Some(a), Some(b)) => a != b,

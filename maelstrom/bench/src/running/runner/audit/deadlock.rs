@@ -9,14 +9,14 @@ use crate::check::stats::NEVER_OK;
 use crate::history::Process;
 use crate::net::Body;
 
-/// The minimum wait that can indicate a deadlock. Correct nodes also wait for elections and lease expiries, but not
-/// this long.
+/// The minimum time that a node must wait to be considered deadlocked. Correct nodes also wait for elections and lease
+/// expiries, but not this long.
 const WAIT_MIN: Duration = Duration::from_secs(3);
 
 /// The maximum number of unanswered requests kept per link. Only the oldest is reported.
 const REQUESTS_MAX: usize = 32;
 
-/// A request that arrived and has no reply.
+/// A request that was delivered but has not been answered.
 struct Request {
     id: u64,
     at: Duration,
@@ -25,9 +25,10 @@ struct Request {
 
 #[derive(Default)]
 pub(super) struct Waits {
-    /// For each link, the requests that arrived after the last one that was answered.
+    /// For each link, the requests that were delivered after the last answered request.
     requests: BTreeMap<Link, VecDeque<Request>>,
-    /// When the last new message of each node arrived. A retry or a heartbeat is not new.
+    /// For each node, the time at which a new message from that node was last delivered. Retries and heartbeats do not
+    /// count as new.
     progress: BTreeMap<usize, Duration>,
 }
 
@@ -63,7 +64,7 @@ impl Waits {
         self.requests.retain(|link, _| !link.contains(&node));
     }
 
-    /// Returns the shortest cycle of nodes in which each waits for the next.
+    /// Returns a finding that describes the shortest cycle in the wait-for graph, if there is a cycle.
     pub fn finding(&self, run: &CompletedRun<'_>) -> Option<Finding> {
         let oldest = self
             .requests
@@ -104,7 +105,7 @@ impl Waits {
     }
 }
 
-/// Returns the nodes that stopped answering one kind of client request after the last fault had ended.
+/// Returns the nodes that left some kind of client request unanswered after the last fault had ended.
 fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
     let faults_ended = run
         .faults
@@ -112,7 +113,8 @@ fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
         .map(|fault| fault.to)
         .max()
         .unwrap_or_default();
-    // For each node and function, the start of the first unanswered request and the time of the latest timeout.
+    // For each node and operation type (`f`), the invocation time of the first unanswered request and the time of the
+    // latest timeout.
     let mut unanswered: BTreeMap<(&str, &str), (Duration, Duration)> = BTreeMap::new();
     for (invocation, completion) in run.history.pairs() {
         let Process::Client(process) = invocation.process else {
@@ -136,7 +138,7 @@ fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
         .collect()
 }
 
-/// Returns the links of the shortest cycle through a node, by breadth-first search.
+/// Returns the links of the shortest cycle through `start`, found by breadth-first search.
 fn shortest_cycle(waits: &BTreeMap<Link, &Request>, start: usize) -> Option<Vec<Link>> {
     let mut visited = BTreeSet::new();
     let mut paths = VecDeque::from([(start, Vec::new())]);

@@ -1,4 +1,4 @@
-//! Detects faults that never dropped a message, and that the run therefore did not test.
+//! Detects network faults that never dropped a message. The run did not test whether the nodes tolerate such a fault.
 
 use super::{CompletedRun, Finding, WarningKind, seconds};
 

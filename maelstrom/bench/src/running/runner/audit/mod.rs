@@ -1,7 +1,7 @@
-//! Detects bugs that Maelstrom's checkers miss. They become warnings and do not change the verdict.
+//! Detects bugs that Maelstrom's checkers miss. These bugs are reported as warnings and do not change the verdict.
 //!
-//! The audit observes messages and states during the run, so it works on every host and needs no stored record.
-//! `docs/explanations.md` gives the rule behind each warning.
+//! The audit observes messages and states during the run, so it works on every host and needs no stored files.
+//! `docs/explanations.md` describes the rule behind each warning.
 
 mod consensus;
 mod deadlock;
@@ -28,7 +28,8 @@ use crate::net::{Body, CausalPast, EndpointId, FaultCounts, Net, Role, is_reply}
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// Returns the warnings that can be derived from the history alone, for a run that Eddy did not observe.
+/// Returns the warnings that can be derived from the history alone. Use this if Eddy did not observe the run's
+/// messages.
 pub fn audit_history(workload: &str, history: &History, settings: &Settings) -> Vec<Warning> {
     let run = CompletedRun::new(history, settings, FaultCounts::default(), history.end());
     let mut warnings = Warnings::default();
@@ -37,7 +38,7 @@ pub fn audit_history(workload: &str, history: &History, settings: &Settings) -> 
     warnings.into_list(&settings.nodes)
 }
 
-/// A warning of the audit.
+/// A problem that the audit found. It is reported as a warning.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Finding {
     pub kind: WarningKind,
@@ -48,7 +49,7 @@ pub(super) struct Finding {
     pub text: String,
 }
 
-/// The two ends of a message. Nodes are given by number, and clients by endpoint.
+/// The sender and receiver of a message. Nodes are identified by node index, and clients by endpoint index.
 #[derive(Clone, Copy)]
 pub(super) enum Route {
     Peers { from: usize, to: usize },
@@ -57,7 +58,7 @@ pub(super) enum Route {
 }
 
 impl Route {
-    /// Returns the route of a message; `None` if a service is one of its ends.
+    /// Returns the route of a message, or `None` if the sender or the receiver is a service.
     pub fn of(net: &Net, src: EndpointId, dest: EndpointId) -> Option<Route> {
         let (from, to) = (src.index(), dest.index());
         match (net.role(src), net.role(dest)) {
@@ -130,15 +131,15 @@ impl Audit {
         self.side_channels = side_channel::SideChannels::new(workload);
     }
 
-    /// Observes the last entry of the history, which invokes an operation on `node`.
+    /// Records that an operation was invoked on `node`. The invocation must be the last entry of the history.
     pub fn invoked(&mut self, node: usize, history: &History) {
         if let Some(invocation) = history.iter().next_back() {
             self.side_channels.invoked(node, invocation);
         }
     }
 
-    /// Observes the last entry of the history, which completes an operation on `node`. `past` is the causal past of the
-    /// operation's client.
+    /// Records that an operation completed on `node`. The completion must be the last entry of the history. `past` is
+    /// the causal past of the operation's client.
     pub fn completed(&mut self, node: usize, history: &History, past: &CausalPast) {
         if let Some(completion) = history.iter().next_back() {
             self.side_channels
@@ -146,7 +147,7 @@ impl Audit {
         }
     }
 
-    /// Observes a message that enters the network.
+    /// Records that a message was sent.
     pub fn sent(&mut self, at: Duration, route: Route, body: &Body) {
         match route {
             Route::Peers { from, to } if from != to => {
@@ -169,7 +170,7 @@ impl Audit {
         }
     }
 
-    /// Observes a message that is delivered.
+    /// Records that a message was delivered.
     pub fn delivered(&mut self, at: Duration, route: Route, body: &Body) {
         if let Route::Peers { from, to } = route
             && from != to
@@ -185,7 +186,7 @@ impl Audit {
         }
     }
 
-    /// Observes a node's `state` line.
+    /// Records a state that a node reported on stderr.
     pub fn state(&mut self, at: Duration, node: usize, state: &str) {
         self.consensus.reported(at, node, state);
     }
@@ -196,7 +197,7 @@ impl Audit {
         self.waits.forget(node);
     }
 
-    /// Returns the findings that hold even if the run did not complete.
+    /// Returns the safety violations. They hold even if the run did not complete.
     pub fn violations(
         &self,
         workload: &str,
@@ -212,21 +213,21 @@ impl Audit {
             .collect()
     }
 
-    /// Returns the messages that the nodes were still retrying at the end.
+    /// Returns findings for the messages that nodes were still retrying when the run ended.
     pub fn endless_retries(&self, run: &CompletedRun<'_>) -> Vec<Finding> {
         self.retries.findings(run)
     }
 
-    /// Returns the findings about events that never happened, which only a complete run can show.
+    /// Returns findings about expected events that never happened. They are only meaningful if the run completed.
     pub fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Finding> {
         let mut findings = writes::findings(run);
         match self.waits.finding(run) {
-            // Deadlocked nodes also retry endlessly, which does not need a second warning.
+            // Deadlocked nodes also retry endlessly. Report only the deadlock.
             Some(deadlock) => findings.push(deadlock),
             None => findings.extend(self.endless_retries(run)),
         }
-        // Report untested faults only if the nodes talk to each other. Otherwise no seed would make a network fault
-        // affect them.
+        // Report untested faults only if the nodes exchange messages. Without such messages, network faults have no
+        // effect for any seed.
         if self.has_peer_traffic {
             findings.extend(faults::findings(run));
         }
@@ -234,13 +235,13 @@ impl Audit {
     }
 }
 
-/// The sender and the receiver of a request, by node number.
+/// The node indices of the sender and the receiver of a request.
 type Link = [usize; 2];
 
 static MSG_ID: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"msg_id\""));
 static IN_REPLY_TO: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"in_reply_to\""));
 
-/// Returns whether a body has a field, at any depth.
+/// Returns whether a body contains the given field name, at any depth.
 fn has_field(body: &str, name: &Finder<'_>) -> bool {
     name.find(body.as_bytes()).is_some()
 }
@@ -251,7 +252,7 @@ fn answers_request(body: &str) -> bool {
         && Id::find(body, &IN_REPLY_TO).map_or_else(|| is_reply(body), |id| id.value != 0)
 }
 
-/// The number in a field such as `msg_id`, and the text of the body around it.
+/// The value of a numeric field such as `msg_id`, and the body text before and after the field.
 struct Id<'a> {
     value: u64,
     around: [&'a str; 2],
@@ -278,7 +279,7 @@ fn seconds(at: Duration) -> String {
     format!("{:.3} s", at.as_secs_f64())
 }
 
-/// Returns the start of a message body or a log entry, short enough for a one-line warning.
+/// Truncates a message body or a log entry so that it fits in a one-line warning.
 pub(super) fn quoted(text: &str) -> String {
     crate::text::shortened(text, 70)
 }

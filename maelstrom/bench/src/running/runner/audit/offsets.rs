@@ -1,5 +1,5 @@
-//! Detects committed offsets in the Kafka workload that decrease or disappear. Maelstrom's client ignores the listed
-//! offsets, so they are not in the history.
+//! Detects committed offsets that decrease or disappear in the Kafka workload. The check parses messages, because
+//! Maelstrom's client ignores the offsets that `list_committed_offsets` returns, so they are not in the history.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,13 +11,13 @@ use crate::net::Body;
 use crate::trace::FaultInterval;
 use crate::workload::Settings;
 
-/// The time allowed, in addition to two round trips, for a node to pass an acknowledged commit to the key's owner. At
-/// the official rate, the workload stops using a key after about a second, so a much longer time would leave nothing to
-/// check.
+/// The time allowed, in addition to two round trips, for a node to forward an acknowledged commit to the key's owner.
+/// At the official request rate, the workload stops using a key after about a second, so a much longer time would leave
+/// nothing to check.
 const HANDOVER: Duration = Duration::from_millis(100);
 
-/// A commit on one node may overwrite a commit on another node that is up to this much newer, because replication
-/// takes time.
+/// The time allowed for replicating a commit. Because of this delay, an older commit on one node may overwrite a newer
+/// commit on another node.
 const REPLICATION: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
@@ -68,7 +68,7 @@ struct Commit {
     acknowledged: Option<Duration>,
 }
 
-/// A listed offset that contradicts a commit.
+/// A `list_committed_offsets` reply that contradicts an acknowledged commit.
 struct Regression {
     key: String,
     commit: Commit,
@@ -77,13 +77,13 @@ struct Regression {
 }
 
 pub(super) struct Offsets {
-    /// The grace period after a commit is acknowledged. After this period, the node must list the commit.
+    /// The time after an acknowledgement at which a node must start listing the committed offset.
     grace: Duration,
-    /// How much older a commit may be than the commit that it overwrites.
+    /// The maximum time by which an overwriting commit may be older than the overwritten commit.
     reordering: Duration,
     pending: BTreeMap<Call, Pending>,
     commits: BTreeMap<String, Vec<Commit>>,
-    /// Each node's number of regressions and its first regression.
+    /// For each node, the number of regressions and the first regression.
     regressions: BTreeMap<usize, (u64, Regression)>,
 }
 
@@ -153,14 +153,16 @@ impl Offsets {
         }
     }
 
-    /// Compares a listed offset with the last commit that the same node had acknowledged.
+    /// Compares a listed offset with the last commit that the same node had acknowledged, and returns the regression,
+    /// if any.
     fn regression(&self, list: &Pending, key: &str, listed: Option<i64>) -> Option<Regression> {
         let commits = self.commits.get(key)?;
         let commit = commits.iter().rfind(|commit| {
             let is_due = |at: Duration| at.saturating_add(self.grace) < list.at;
             commit.node == Some(list.node) && commit.acknowledged.is_some_and(is_due)
         })?;
-        // Clients may commit a lower offset, and a node may keep either the highest or the latest offset.
+        // A lower offset is not always a bug: clients may commit a lower offset, and a node may keep either the highest
+        // or the latest offset.
         let may_be_last = |other: &Commit| {
             let is_recent = |at: Duration| at.saturating_add(self.reordering) >= commit.requested;
             Some(other.offset) == listed && other.acknowledged.is_none_or(is_recent)
@@ -180,8 +182,9 @@ impl Offsets {
         }
     }
 
-    /// Returns a finding for each node whose first regression no fault can explain. During a fault, a node of a cluster
-    /// may ask a replica or a deposed leader that lacks the commit. That only makes consumers read messages again.
+    /// Returns a finding for each node with a regression, unless a fault can explain the node's first regression.
+    /// During a fault, a node may query a replica or a deposed leader that lacks the commit. The only consequence is
+    /// that consumers read some messages again.
     pub fn findings(
         &self,
         nodes: &[String],

@@ -1,5 +1,5 @@
-//! Detects impossible reads that Maelstrom's checkers accept: a read of a value that nobody wrote, and a transaction
-//! that misses its own write.
+//! Detects two kinds of impossible reads that Maelstrom's checkers accept: a read of a value that nobody wrote, and a
+//! read that misses an earlier write of its own transaction.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,7 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 use crate::workload::Settings;
 
-/// Returns a finding for each kind of impossible read in a history of this workload.
+/// Returns a finding for each kind of impossible read that occurs in the history.
 pub(super) fn findings(workload: &str, history: &History, settings: &Settings) -> Vec<Finding> {
     let mut reads = Reads {
         history,
@@ -32,7 +32,8 @@ struct Reads<'a> {
 }
 
 impl<'a> Reads<'a> {
-    /// Checks the last read of each client. Sets only grow, and checking every read would take quadratic time.
+    /// Checks only the last read of each client. That is enough because sets only grow, and checking every read would
+    /// take quadratic time.
     fn check_set(&mut self) {
         let clients = || self.history.clients();
         let added: BTreeSet<Cow<'_, Value>> = clients()
@@ -117,8 +118,8 @@ impl<'a> Reads<'a> {
         }
     }
 
-    /// Returns whether a write that `other` requested may have been applied between two steps of `txn`, as the
-    /// read-uncommitted level allows. A write from another node can arrive at any time.
+    /// Returns whether a write of transaction `other` may have been applied between two micro-operations of `txn`,
+    /// which read uncommitted allows. A write from another node can arrive at any time.
     fn may_interleave(&self, other: &Operation, txn: &Operation) -> bool {
         let began = self.history.invocation(txn).unwrap_or(txn).index;
         let had_ended = self
@@ -135,8 +136,8 @@ impl<'a> Reads<'a> {
         }
     }
 
-    /// Counts a wrong read. `describe` returns a description of the operation, and is called only for the first read of
-    /// each kind.
+    /// Records an impossible read. `describe` returns a description of the operation, and is called only for the first
+    /// read of each kind.
     fn report(
         &mut self,
         kind: WarningKind,
@@ -160,7 +161,7 @@ impl<'a> Reads<'a> {
     }
 }
 
-/// Converts a float without a fractional part to an integer, because some JSON libraries write 7 back as `7.0`.
+/// Converts a float without a fractional part to an integer, because some JSON libraries turn `7` into `7.0`.
 fn normalized(value: &Value) -> Cow<'_, Value> {
     match (value, value.as_number()) {
         (Value::Float(_), Some(number)) if number.fract() == 0.0 => {
@@ -170,7 +171,7 @@ fn normalized(value: &Value) -> Cow<'_, Value> {
     }
 }
 
-/// Returns a value as the node wrote it, so that `"7"` and `7` differ.
+/// Formats a value as truncated JSON, so that `"7"` can be distinguished from `7`.
 fn json_excerpt(value: &Value) -> String {
     quoted(&value.to_plain_json().to_string())
 }

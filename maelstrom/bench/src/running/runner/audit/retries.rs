@@ -1,8 +1,9 @@
-//! Detects messages that a node keeps resending until the run ends, even though they are delivered.
+//! Detects messages that a node keeps resending until the run ends, even though the messages are delivered.
 //!
-//! Heartbeats and periodic gossip also repeat. A retry differs from them in one of two ways. Either it requests a reply
-//! that never comes, or it piles up with other retries, whereas each gossip message supersedes the previous one.
-//! Identical messages do not count as retries if each forwards a separate client request.
+//! Heartbeats and periodic gossip also repeat, so a repeated message counts as a retry only in two cases. In the first
+//! case, the message expects a reply that never comes. In the second, many different messages repeat on one link, which
+//! gossip does not cause because each gossip message supersedes the previous one. Identical messages do not count as
+//! retries if each forwards a separate client request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
@@ -18,15 +19,15 @@ use crate::trace::scalars;
 /// The minimum number of deliveries of an endless retry. Duplication and slow replies can explain two or three.
 const DELIVERIES_MIN: u32 = 5;
 
-/// The minimum time between the first and last delivery of an endless retry. A burst of identical messages, such as the
-/// same increment from several clients, is shorter.
+/// The minimum time between the first and last delivery of an endless retry. This excludes short bursts of identical
+/// messages, such as the same increment from several clients.
 const DURATION_MIN: Duration = Duration::from_secs(3);
 
-/// A message that is not delivered again for this long counts as abandoned.
+/// If a message is not delivered again within this time, its sender is assumed to have stopped retrying.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
-/// The minimum number of distinct messages on one link that counts as a pile-up. Heartbeats for a handful of shards
-/// stay below it.
+/// If at least this many distinct messages repeat on one link, they all count as retries. Heartbeats for a handful of
+/// shards stay below this number.
 const PILE_UP_MIN: usize = 16;
 
 /// The table of deliveries is pruned only when it has more entries than this.
@@ -43,7 +44,7 @@ struct Deliveries {
     count: u32,
     first: Duration,
     last: Duration,
-    /// The body, kept from the second delivery on.
+    /// The message body. It is stored only after the second delivery.
     body: Option<Body>,
     has_id: bool,
     is_answered: bool,
@@ -55,18 +56,18 @@ pub(super) struct Retries {
     /// The repeated requests that may still get a reply, by link and `msg_id`.
     open: foldhash::HashMap<(Link, u64), MessageKey>,
     size_after_pruning: usize,
-    /// The nodes that put a `msg_id` even in their replies. A `msg_id` from such a node does not imply that it expects
-    /// a reply.
+    /// The nodes that include a `msg_id` even in their replies. For such a node, a `msg_id` does not imply that the
+    /// node expects a reply.
     nodes_with_ids_in_replies: BTreeSet<usize>,
 }
 
 impl Retries {
-    /// Counts the request of a client.
+    /// Records a client request.
     pub fn requested(&mut self, at: Duration, id: Option<&Id<'_>>, body: &Body) {
         self.delivered(at, FROM_CLIENTS, id, body);
     }
 
-    /// Counts a delivery, and returns how often the message has now arrived.
+    /// Records a delivery, and returns the number of times that the message has been delivered so far.
     pub fn delivered(&mut self, at: Duration, link: Link, id: Option<&Id<'_>>, body: &Body) -> u32 {
         let content = (
             link,
@@ -129,7 +130,7 @@ impl Retries {
             .filter_map(|(_, request)| Some((request.json()?, request.count)))
             .collect();
         for ((link, _), deliveries) in messages {
-            // A paused node receives messages and cannot answer them.
+            // Messages to a paused node are delivered, but the node cannot reply.
             let was_paused = run.faults.iter().any(|fault| {
                 fault.name == "pause" && fault.hits(&nodes[link[1]]) && fault.to >= deliveries.last
             });
@@ -170,8 +171,8 @@ impl Deliveries {
         serde_json::from_str(self.body.as_deref()?).ok()
     }
 
-    /// Returns whether identical client requests account for at least half of the deliveries. Each request is paired
-    /// with its count.
+    /// Returns whether forwarding of identical client requests explains at least half of the deliveries. `requests`
+    /// holds each client request with the number of times that it was sent.
     fn forwards(&self, requests: &[(Json, u32)]) -> bool {
         let message = self.json().unwrap_or_default();
         let content = payload(&message, &["msg_id"]);

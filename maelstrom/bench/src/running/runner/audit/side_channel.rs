@@ -1,7 +1,7 @@
 //! Detects values that reached a node although no message could have carried them, for example through a shared file.
 //!
-//! The proof uses only the [causal past](CausalPast) of a reply and never the content of messages, so it holds for any
-//! encoding. As a consequence, nodes that exchange messages often enough can share state undetected.
+//! The check uses only the [causal past](CausalPast) of a reply and never the content of messages, so it works for any
+//! encoding. The drawback is that nodes can share state undetected if they also exchange messages often enough.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -12,7 +12,7 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::net::{CausalPast, Request};
 
-/// How the operations of a workload write and return values.
+/// The data model of a workload, which determines how operations write and return values.
 #[derive(Clone, Copy, PartialEq)]
 enum Model {
     Set,
@@ -25,14 +25,14 @@ enum Model {
 /// Compares each operation's result with the writes in its client's causal past.
 #[derive(Default)]
 pub(super) struct SideChannels {
-    /// `None` if nothing can be proved in this run.
+    /// `None` if the check is disabled for this run.
     model: Option<Model>,
-    /// The requests that wrote each value, by key and value. Sets have the key `nil`.
+    /// The requests that wrote each value, by key and value. Set elements are stored under the key `nil`.
     writers: foldhash::HashMap<Value, foldhash::HashMap<Value, Vec<Request>>>,
     /// The requests that added to a counter.
     additions: Vec<Request>,
-    /// The causal-past entries of the final counter reads that have been checked. Only the first read per entry is
-    /// checked, because each check scans all additions.
+    /// The vector clock entries (see `Request::entry`) of the nodes whose final counter read has been checked. Only the
+    /// first read per entry is checked, because each check scans all additions.
     checked: BTreeSet<usize>,
     count: u64,
     first: Option<Leak>,
@@ -43,13 +43,13 @@ struct Leak {
     node: usize,
     /// The index of the read's completion in the history.
     read: usize,
-    /// What the read returned, such as `value 7 of key 2`.
+    /// A description of the returned value, such as `value 7 of key 2`.
     returned: String,
     write: Request,
 }
 
 impl SideChannels {
-    /// Creates a check for the workload of this name. It finds nothing in workloads that store no values.
+    /// Creates the check for the named workload. The check is disabled for workloads that store no values.
     pub fn new(workload: &str) -> SideChannels {
         let model = match workload {
             "broadcast" | "g-set" => Some(Model::Set),
@@ -93,20 +93,21 @@ impl SideChannels {
     }
 
     fn add_writer(&mut self, key: &Value, value: &Value, request: Request) {
-        // Many languages return 0 for a missing entry, so reading it does not suggest a side channel.
+        // Ignore the value 0. Many languages return 0 for a missing entry, so a read of 0 does not suggest a side
+        // channel.
         if value.as_int() == Some(0) {
             return;
         }
         let writers_by_value = self.writers.entry(key.clone()).or_default();
         let writers = writers_by_value.entry(value.clone()).or_default();
-        // Keep only the first write to each node, because a causal past that includes a later write also includes the
-        // first.
+        // Keep only the first write on each node. A causal past that includes a later write also includes the first.
         if writers.iter().all(|first| first.entry() != request.entry()) {
             writers.push(request);
         }
     }
 
-    /// Checks the result of an operation on `node`. `past` is the causal past of its client, including the reply.
+    /// Checks the result of an operation on `node`. `past` is the causal past of the client after it received the
+    /// reply.
     pub fn completed(&mut self, node: usize, op: &Operation, past: &CausalPast, history: &History) {
         let Some(model) = self.model.filter(|_| op.kind == Kind::Ok) else {
             return;
@@ -141,8 +142,8 @@ impl SideChannels {
         }
     }
 
-    /// Returns the first of `values` whose writes are all outside `past`, together with one of those writes. Values
-    /// that nobody wrote are skipped, because they are a different bug.
+    /// Finds the first of `values` that was written only outside `past`. Returns a description of the value and one of
+    /// its writes. Values that nobody wrote are skipped, because they indicate a different bug.
     fn leaked_value<'a>(
         &self,
         key: &Value,
@@ -161,8 +162,9 @@ impl SideChannels {
         Some((description, writers[0]))
     }
 
-    /// Checks whether a final counter read is correct even though the additions in `past` cannot produce its sum. If
-    /// so, returns the sum's description and an addition outside `past`. Incorrect reads are left to the checker.
+    /// Checks whether a final counter read returned a correct sum that the additions in `past` cannot explain. If so,
+    /// returns a description of the sum and an addition outside `past`. Incorrect sums are left to the workload's
+    /// checker.
     fn leaked_sum(
         &mut self,
         node: usize,
@@ -189,8 +191,8 @@ impl SideChannels {
             let is_acknowledged = outcome == Some(Kind::Ok);
             add(&mut correct, delta, is_acknowledged);
             if past.includes(addition) {
-                // An addition on another node is uncertain, because the messages from that node may not have carried
-                // it.
+                // The reader may not know about an addition on another node, because the messages from that node need
+                // not have included the addition.
                 add(
                     &mut explainable,
                     delta,
@@ -228,7 +230,7 @@ impl SideChannels {
     }
 }
 
-/// Adds a delta to a range of possible sums. An uncertain delta may also be left out.
+/// Adds a delta to a range of possible sums. If `is_certain` is false, the range also keeps the sums without the delta.
 fn add(sums: &mut RangeInclusive<i128>, delta: i128, is_certain: bool) {
     let (low, high) = if is_certain {
         (delta, delta)

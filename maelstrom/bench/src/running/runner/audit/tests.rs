@@ -1,4 +1,4 @@
-//! Tests each warning with a small run that triggers it and a similar run that does not.
+//! Tests each warning with one small run that triggers the warning and a similar run that does not.
 
 use eddy_judge::notation::history;
 
@@ -24,7 +24,8 @@ fn texts(findings: Vec<Finding>) -> Vec<String> {
         .collect()
 }
 
-/// Returns the omissions of a run on two nodes whose history has an entry every `step`.
+/// Returns the result of `Audit::omissions` for a two-node run. The history is parsed from `text`, and its entries are
+/// spaced `step` apart.
 fn omissions(audit: &Audit, text: &str, step: Duration, end: Duration) -> Vec<String> {
     let entries = history(text);
     let history = History::new(entries.iter().cloned().map(|mut entry| {
@@ -164,7 +165,8 @@ fn committed_offset_must_be_the_highest_or_the_last() {
     assert_eq!(offset_warnings(&[5, 3], r#"{"k":5}"#), [""; 0]);
 }
 
-/// Delivers a message from n0 to n1 every second for 10 s.
+/// Delivers a message from n0 to n1 every second for 10 s, and returns the warnings of a run that ends after `end`
+/// seconds.
 fn repetition_warnings(body: impl Fn(u64) -> String, is_answered: bool, end: u64) -> Vec<String> {
     let mut audit = Audit::new(&settings(2));
     for id in 0..10 {

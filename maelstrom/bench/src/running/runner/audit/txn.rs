@@ -1,4 +1,4 @@
-//! The reads and writes of a transaction in the history.
+//! Extracts the micro-operations (reads and writes) from a transaction in the history.
 
 use crate::edn::Value;
 use crate::history::Operation;
@@ -22,7 +22,7 @@ pub fn steps(transaction: &Operation) -> impl Iterator<Item = Step<'_>> + Clone 
     })
 }
 
-/// Returns the values that a read returned: the elements of a list, or the value of a register.
+/// Returns the result of a read as a slice: the elements of a list, or the single value of a register.
 pub(super) fn returned(value: &Value) -> &[Value] {
     match value {
         Value::Nil => &[],

@@ -1,5 +1,5 @@
 //! Detects transactional writes that never become readable. Weak consistency models allow a read to return nothing, so
-//! even a node that stores or replicates nothing satisfies them.
+//! the checker accepts even a node that stores or replicates nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -11,15 +11,15 @@ use crate::edn::Value;
 use crate::history::{Kind, Process};
 use crate::trace::FaultInterval;
 
-/// The minimum number of missed reads before a node is reported as never returning writes. With fewer reads, concurrent
-/// writes may explain the misses.
+/// The minimum number of stale reads needed to report that a node never returns written values. With fewer stale reads,
+/// concurrent writes may be the explanation.
 const READS_MIN: u64 = 10;
 
 /// The fault-free time after which a write should be readable on other nodes. It is twice the gossip interval of
 /// typical solutions.
 const REPLICATION: Duration = Duration::from_secs(2);
 
-/// The fault-free time after which a single empty read of a written key is reported.
+/// The fault-free time after a write beyond which even one empty read of the key is reported.
 const CONVERGENCE: Duration = Duration::from_secs(10);
 
 /// An acknowledged write.
@@ -30,7 +30,7 @@ struct Write<'a> {
     at: Duration,
 }
 
-/// The reads that missed a write, with the first as an example.
+/// The number of reads that missed a write, and a description of the first such read.
 #[derive(Default)]
 struct Misses {
     count: u64,
@@ -53,16 +53,16 @@ impl Misses {
     }
 }
 
-/// What the reads on one node returned.
+/// A summary of the reads on one node.
 #[derive(Default)]
 struct Reader {
     saw_any_write: bool,
     saw_remote_write: bool,
-    /// Reads of keys that were written on this node.
+    /// Reads of keys that had been written on this node.
     local: Misses,
-    /// Reads of keys that were written on another node long enough ago.
+    /// Reads of keys that had been written on another node at least `REPLICATION` earlier.
     remote: Misses,
-    /// Reads that found a key empty long after it was written.
+    /// Reads that returned nothing at least `CONVERGENCE` after a write to the key.
     overdue: Misses,
 }
 
@@ -167,8 +167,8 @@ fn readers<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, Reader> {
     readers
 }
 
-/// Returns the intervals in which no fault keeps a write from spreading, in order. Partitions that cut no link are
-/// ignored.
+/// Returns the intervals in which no fault prevents replication, in chronological order. Partitions that cut no link
+/// are ignored.
 fn fault_free_intervals(run: &CompletedRun<'_>) -> Vec<Range<Duration>> {
     let mut obstacles: Vec<&FaultInterval> = run
         .faults
@@ -189,8 +189,8 @@ fn fault_free_intervals(run: &CompletedRun<'_>) -> Vec<Range<Duration>> {
     intervals
 }
 
-/// Returns whether a write had `age` plus two round trips to spread, within one fault-free interval before the read.
-/// Returns false if a kill may have erased the write.
+/// Returns whether a write had enough time to propagate before a read. That requires one fault-free interval of `age`
+/// plus two round trips between the write and the read. Returns `false` if a kill may have erased the write.
 fn has_settled(
     run: &CompletedRun<'_>,
     fault_free: &[Range<Duration>],
@@ -206,7 +206,7 @@ fn has_settled(
             .iter()
             .any(|fault| fault.name == "kill" && fault.is_between(written, read))
     };
-    // Only a kill keeps a node from reading its own writes, which need no time to spread.
+    // An `age` of zero means a read on the writing node. That needs no replication, so only a kill can hide the write.
     suffices(written, read)
         && (age.is_zero()
             || fault_free

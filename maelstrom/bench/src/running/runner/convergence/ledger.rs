@@ -1,4 +1,5 @@
-//! Tracks the writes made during the run and the check, and builds the queries that read them back.
+//! Tracks the writes made during the run and during the convergence check, and builds the queries that read those
+//! writes back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,29 +11,29 @@ use crate::generator::Access;
 use crate::history::{History, Kind, Operation};
 use crate::runner::audit::txn::steps;
 
-/// The first key and value that the check writes if it cannot determine which ones the run used.
+/// The first key and value for the check's own writes, if the keys and values that the run used are unknown.
 const FIRST_UNUSED: u64 = 1_000_000;
 
-/// The number of registers in one request. It is small enough that a node that calls a service once per key does not
-/// time out.
+/// The number of registers per read request. It is small enough to avoid a timeout even if the node calls a service
+/// once per key.
 const REGISTERS_PER_REQUEST: usize = 20;
 
 /// The maximum number of registers that are compared. The official tests write about 2,000.
 const REGISTERS_MAX: usize = 4_000;
 
-/// The number of lists in one request, which is the length of the workload's longest transaction.
+/// The number of lists per read request. It equals the maximum length of the workload's transactions.
 const LISTS_PER_REQUEST: usize = 4;
 
-/// The number of most recent lists that are read. The workload uses ten lists at a time.
+/// The maximum number of lists to read, taken from the most recent keys. The workload uses ten lists at a time.
 const LISTS_MAX: usize = 12;
 
-/// The number of most recent lin-kv keys that are read. The adversary uses two keys.
+/// The maximum number of `lin-kv` keys to read, taken from the most recent keys. The adversary uses two keys.
 const KEYS_MAX: usize = 2;
 
 /// The writes that have been made so far.
 pub(super) struct Ledger {
     store: Store,
-    /// Every write that may have taken effect, by key. A set has only key 0.
+    /// Every write that may have taken effect, by key. Set elements are stored under key 0.
     writes: BTreeMap<i64, Vec<Write>>,
     /// The possible values of a counter, as closed ranges. Empty if there are too many to list.
     sums: Vec<(i128, i128)>,
@@ -104,7 +105,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the key, the offset in a log, and the value of each write of an operation.
+    /// Returns the writes of an operation as `(key, log offset, value)` tuples.
     fn written_by(&self, operation: &Operation) -> Vec<(i64, Option<i64>, i64)> {
         let without_offset = |key: Option<i64>, value: &Value| Some((key?, None, value.as_int()?));
         match (self.store, &*operation.f, operation.value.as_seq()) {
@@ -131,7 +132,7 @@ impl Ledger {
         }
     }
 
-    /// Discards the writes so far, for cases in which the cluster was allowed to lose them.
+    /// Discards all recorded writes. Call this if the cluster was allowed to lose them.
     pub fn forget(&mut self) {
         self.writes.clear();
     }
@@ -147,13 +148,14 @@ impl Ledger {
         self.next_key - 1
     }
 
-    /// Returns a write of a new value. Values stay small, because a node may keep its set as a bitmap.
+    /// Creates a write of a previously unused value. Values are kept small, because a node may store its set as a
+    /// bitmap.
     pub fn new_write(&mut self, key: u64) -> Access {
         self.next_value += 1;
         Access::Write(key, self.next_value - 1)
     }
 
-    /// Returns the queries that read back the acknowledged writes to `first_key` and later keys. Sets and counters are
+    /// Returns queries that read back the acknowledged writes to keys from `first_key` upward. Sets and counters are
     /// always read in full.
     pub fn queries(&self, first_key: u64) -> Vec<Box<dyn Query>> {
         let keys: Vec<(i64, &[Write])> = self
@@ -177,8 +179,8 @@ impl Ledger {
             Store::Keys => recent(KEYS_MAX)
                 .iter()
                 .map(|(key, writes)| {
-                    // Only the last write is checked, since a later write or compare-and-set may have replaced the
-                    // earlier ones.
+                    // Check only the last write, because it or a compare-and-set may have overwritten the earlier
+                    // values.
                     let last = writes.iter().rposition(|write| write.is_acknowledged);
                     let last = last.expect("only keys with an acknowledged write are read");
                     values(Shape::Key, &[(*key, &writes[last..=last])])

@@ -1,16 +1,15 @@
-//! The convergence check, which determines after a run whether the cluster recovered, is slow, is stuck, or lost a
-//! value.
+//! The convergence check. After a run, it determines whether the cluster recovered, is slow, is stuck, or lost a value.
 //!
 //! A history can show that nothing bad happened, but not that the cluster still works. The check therefore heals all
-//! faults and then waits for three conditions in turn, and keeps waiting for each as long as the cluster makes
-//! progress:
+//! faults and then waits for three conditions in order. It keeps waiting for each condition as long as the cluster
+//! makes progress:
 //!
 //! 1. Every node returns the acknowledged writes. This comes first, because a new write often triggers a repair.
 //! 2. The cluster accepts new writes.
 //! 3. Every node returns the new writes too.
 //!
-//! The same steps follow each [`Outage`] in the plan. The outcome of the run is complete before the check begins. The
-//! check's requests do not appear in any history, metric or record, and it can only add warnings.
+//! The check repeats these steps after each [`Outage`] in the plan. It starts only after the run's outcome is complete.
+//! The check's requests do not appear in any history, metric or log, and the check can only add warnings.
 
 mod ledger;
 mod outage;
@@ -52,11 +51,11 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// How long the cluster may go without progress in real time. This is shorter because a person is waiting.
 const REAL_TIME_PATIENCE: Duration = Duration::from_secs(15);
 
-/// How long new set elements may propagate before the first read. Reading large sets is the main cost of the check, and
-/// most solutions propagate a value within this time.
+/// The time allowed for new set elements to propagate before the first read. Reading large sets is the main cost of the
+/// check, and most solutions propagate a value within this time.
 const SPREAD_TIME: Duration = Duration::from_secs(1);
 
-/// The number of seconds before a final phase in which a cluster must be silent to count as caught up.
+/// A cluster counts as caught up if its nodes sent no messages for this many seconds before the final phase.
 const IDLE_SECONDS: u64 = 8;
 
 /// The state of the check.
@@ -67,11 +66,12 @@ struct Check<'h, 'a> {
     ledger: Ledger,
     /// The nodes that had clients in the run.
     nodes: Vec<usize>,
-    /// When the run's last fault ended, or `None` if there were no faults.
+    /// The time at which the run's last fault ended, or `None` if there were no faults.
     faults_ended: Option<Duration>,
-    /// The time without progress after which the cluster is stuck.
+    /// The time without progress after which the cluster is considered stuck.
     patience: Duration,
-    /// Whether all nodes have accepted writes during the same period, which shows that the program does not redirect.
+    /// Whether all nodes have accepted writes during the same period. If so, the program does not redirect clients to a
+    /// leader or an owner.
     serves_everywhere: bool,
     had_endless_retries: bool,
     has_lowered_latency: bool,
@@ -85,7 +85,7 @@ struct Check<'h, 'a> {
 struct Phase {
     /// The time from which recovery is measured.
     began: Duration,
-    /// A description of that time, such as `after n1 was restarted`.
+    /// A description of the start time, such as `after n1 was restarted`.
     when: String,
 }
 
@@ -96,7 +96,7 @@ impl Phase {
     }
 }
 
-/// The error with which the check ends early if it cannot add anything to the run's result.
+/// An error that ends the check early, because the check would not add anything to the run's result.
 #[derive(Debug)]
 struct NothingToAdd(&'static str);
 
@@ -130,8 +130,8 @@ impl Run<'_> {
         } = check;
         let warnings = warnings.into_list(&self.plan.settings.nodes);
         if warnings.iter().any(|it| it.kind == WarningKind::LateValues) {
-            // The check has now read the writes that no read in the history returned, so drop the warning that they are
-            // unreadable.
+            // The writes that seemed unreadable during the run have now been read, so drop the `UnreadableWrites`
+            // warning.
             let is_refuted = |it: &Warning| it.kind == WarningKind::UnreadableWrites;
             outcome.warnings.retain(|it| !is_refuted(it));
         }
@@ -154,11 +154,11 @@ impl<'h, 'a> Check<'h, 'a> {
         let store = Store::of(workload)
             .with_context(|| format!("the check does not know the workload {workload}"))?;
         let is_real_time = run.host.is_real_time();
-        // Register writes that the run never read back may just be late.
+        // A register write that was never read during the run may only be late, and the check can find out.
         let can_refute = store == Store::Registers && !is_real_time;
         let allows_check = |kind: WarningKind| match kind {
             WarningKind::UnreadableWrites => can_refute,
-            // Nodes that share their state can still stop serving.
+            // Nodes that use a side channel can still get stuck, so check them too.
             WarningKind::SideChannel => true,
             _ => !kind.proves_bug(),
         };
@@ -188,7 +188,7 @@ impl<'h, 'a> Check<'h, 'a> {
 
         let settings = &run.plan.settings;
         let mut ledger = Ledger::new(store, history, |it| node_of(settings, it));
-        // No challenge requires the writes of transactions to survive a kill.
+        // No challenge requires transactional writes to survive a kill.
         if outcome.kills > 0 && matches!(store, Store::Lists | Store::Registers) {
             ledger.forget();
         }
@@ -232,7 +232,8 @@ impl<'h, 'a> Check<'h, 'a> {
         self.inject_outages().await
     }
 
-    /// Returns how long after the last fault nodes kept failing requests before they first served one.
+    /// Returns the recovery time that the history shows: how long nodes kept failing requests after the last fault,
+    /// before their first success.
     fn outage_in_history(&self) -> Duration {
         let Some(healed) = self.faults_ended else {
             return Duration::ZERO;
@@ -250,8 +251,8 @@ impl<'h, 'a> Check<'h, 'a> {
                 outages.entry(node).or_default();
             }
         }
-        // If nodes redirect, use the shortest outage, because followers keep refusing requests as long as another node
-        // is the leader.
+        // If nodes may redirect clients, use the shortest time, because followers keep refusing requests as long as
+        // another node is the leader.
         let outages = outages.into_values();
         let outage = if self.store.allows_redirects() && !self.serves_everywhere {
             outages.min()
@@ -302,7 +303,7 @@ impl<'h, 'a> Check<'h, 'a> {
         self.recover(&phase, queries).await
     }
 
-    /// Passes the run's final reads to the queries, so that their values need not be read again.
+    /// Passes the run's final reads to the queries, so that the check does not have to read the same values again.
     fn observe_final_reads(&self, queries: &mut [Box<dyn Query>]) {
         let from = self.run.final_wait_began.unwrap_or_default();
         let reads = self.history.clients();
@@ -315,7 +316,7 @@ impl<'h, 'a> Check<'h, 'a> {
         }
     }
 
-    /// Returns whether a node's answer was missing a value, or no node answered at all.
+    /// Returns whether a value was missing from any node's reply, or no node replied at all.
     fn lacks_values(&self, queries: &[Box<dyn Query>]) -> bool {
         queries.iter().any(|query| {
             let deficits = self.nodes.iter().filter_map(|node| query.deficit(*node));
@@ -323,9 +324,9 @@ impl<'h, 'a> Check<'h, 'a> {
         })
     }
 
-    /// Returns whether the final reads were stale rather than too early: the cluster was idle before them, and sent
-    /// messages to serve them. Reads from seq-kv can be stale in this way. A later correct read then does not show that
-    /// the values were late.
+    /// Returns whether the final reads missed values because they were stale, and not because replication was slow.
+    /// That is the case if the cluster was idle before the reads and sent messages to serve them, for example to
+    /// `seq-kv`. A later correct read then does not show that the values arrived late.
     fn has_stale_reads(&self, outcome: &Outcome) -> bool {
         let Some(began) = self.run.final_wait_began else {
             return false;
@@ -339,7 +340,8 @@ impl<'h, 'a> Check<'h, 'a> {
             && activity.count(second_of_reads, u64::MAX) > 0
     }
 
-    /// Waits for values that the run's own reads missed, and reports if they were only late.
+    /// Waits for the values that were missing from the reads during the run. Adds a warning if the values arrive late
+    /// or never.
     async fn await_late_values(
         &mut self,
         phase: &Phase,
@@ -379,10 +381,11 @@ impl<'h, 'a> Check<'h, 'a> {
             .await
     }
 
-    /// Waits until every node answers the queries, accepts a write, and returns the new writes.
+    /// Waits until every node returns the values that `queries` expect, accepts a new write, and returns the new
+    /// writes.
     async fn recover(&mut self, phase: &Phase, queries: Vec<Box<dyn Query>>) -> Result<()> {
-        // Ignore the time of a success on the first attempt, unless the fault has just ended. The cluster may have
-        // recovered much earlier.
+        // If the first attempt succeeds, its time is only meaningful if the fault has just ended. Otherwise the cluster
+        // may have recovered much earlier.
         let is_informative = |wait_outcome: &WaitOutcome| !matches!(wait_outcome, WaitOutcome::Done(done) if done.is_first_round && done.at > phase.began);
         let reads = self.await_values(queries).await?;
         if is_informative(&reads) && !self.conclude(phase, reads) {
@@ -396,7 +399,7 @@ impl<'h, 'a> Check<'h, 'a> {
             return Ok(());
         }
 
-        // In real time, waiting for a second round of gossip would take too long.
+        // Stop here in a real-time run, where waiting for a second round of gossip would take too long.
         if self.run.host.is_real_time() && matches!(self.store, Store::Set(_) | Store::Counter) {
             return Ok(());
         }
@@ -409,7 +412,8 @@ impl<'h, 'a> Check<'h, 'a> {
         if is_replicated && matches!(self.store, Store::Set(_)) {
             self.run.idle_until(self.run.now() + SPREAD_TIME).await?;
         }
-        // Report only a failure here. The time that a new write takes to spread is latency, not recovery time.
+        // Record the outcome only if the wait failed. The time that a new write takes to propagate is latency, not
+        // recovery time.
         let spread = self.await_values(queries).await?;
         if !matches!(spread, WaitOutcome::Done(_)) {
             let when = format!("after new writes, made {}", phase.when);
@@ -418,7 +422,7 @@ impl<'h, 'a> Check<'h, 'a> {
         Ok(())
     }
 
-    /// Records how a wait ended, and returns whether it succeeded.
+    /// Records the outcome of a wait, and returns whether the wait succeeded.
     fn conclude(&mut self, phase: &Phase, wait_outcome: WaitOutcome) -> bool {
         match wait_outcome {
             WaitOutcome::Done(done) => {
@@ -463,14 +467,14 @@ impl<'h, 'a> Check<'h, 'a> {
         }
     }
 
-    /// Returns whether the cluster is in full service without the check having lowered the latency.
+    /// Returns whether the cluster fully recovered under its original network latency.
     fn is_healthy(&self) -> bool {
         self.recovery.status <= RecoveryStatus::Slow
             && !self.is_unfinished
             && !self.has_lowered_latency
     }
 
-    /// Adds a warning, and worsens the recovery status if the warning calls for it.
+    /// Adds a warning, and updates the recovery status if the warning implies a worse status.
     fn report(&mut self, kind: WarningKind, count: u64, text: &str) {
         self.warnings.add_many(kind, None, count, text);
         if let Some(status) = kind
@@ -491,7 +495,7 @@ impl<'h, 'a> Check<'h, 'a> {
     }
 }
 
-/// Returns the number of the node to which a client sent an operation.
+/// Returns the index of the node that received a client's operation.
 fn node_of(settings: &Settings, operation: &Operation) -> Option<usize> {
     let Process::Client(process) = operation.process else {
         return None;
@@ -504,8 +508,8 @@ fn has_warning(outcome: &Outcome, kind: WarningKind) -> bool {
     outcome.warnings.iter().any(|warning| warning.kind == kind)
 }
 
-/// Returns whether the check stopped for a reason that needs no note: it had nothing to add, the user interrupted it, or
-/// the run reached its message limit.
+/// Returns whether the check stopped for a reason that needs no warning: the check would not have added anything, the
+/// user interrupted it, or the run reached its message limit.
 fn is_expected_stop(error: &anyhow::Error) -> bool {
     #[cfg(unix)]
     if error.is::<crate::host::TooManyMessages>() {

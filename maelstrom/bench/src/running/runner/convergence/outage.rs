@@ -1,7 +1,9 @@
-//! Faults that hit a quiet cluster after it has recovered from its run.
+//! Injects outages. An outage is a fault that is applied to an idle cluster after the cluster has recovered from the
+//! run.
 //!
-//! The faults during a run are short and always heal, and the surrounding requests trigger repairs. An outage instead
-//! lasts until the majority serves requests. After it ends, nothing is written until every node has caught up.
+//! The faults during a run are short and always heal, and concurrent client requests trigger repairs. In contrast, an
+//! outage lasts until the majority serves requests. After the outage ends, nothing is written until every node has
+//! caught up.
 
 use std::time::Duration;
 
@@ -19,10 +21,11 @@ use crate::runner::audit::CompletedRun;
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::text::list;
 
-/// How long the majority may take to serve. Election timeouts of 2 to 4 s are common, and split votes multiply them.
+/// The time allowed for the majority to resume serving requests. Election timeouts of 2 to 4 s are common, and a split
+/// vote costs another timeout.
 const FAILOVER_PATIENCE: Duration = Duration::from_secs(20);
 
-/// The time that each message between nodes takes during [`Outage::Lag`].
+/// The latency between nodes during [`Outage::Lag`].
 const LAG: Duration = Duration::from_millis(600);
 
 /// The number of writes during [`Outage::Lag`], and the time between them. The audit needs 16 different messages on a
@@ -30,24 +33,24 @@ const LAG: Duration = Duration::from_millis(600);
 const LAGGING_WRITES: usize = 20;
 const LAGGING_WRITE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// How long after the last write during [`Outage::Lag`] the nodes may keep retrying.
+/// The time for which nodes may keep retrying after the last write of [`Outage::Lag`].
 const LAG_SILENCE: Duration = Duration::from_secs(10);
 
-/// Only one in this many seeds of a swarm has outages, because outages make a run up to twice as long.
+/// In swarm testing, only one in this many seeds has outages, because outages make a run up to twice as long.
 const SEEDS_PER_OUTAGE: u64 = 4;
 
-/// The partition lengths to sample from, repeated according to their weight. A 30 s partition outlasts most retry
-/// limits.
+/// The partition durations to sample from. A duration is listed several times to make it more likely. A 30 s partition
+/// outlasts most retry limits.
 const PARTITION_SECONDS: [u64; 3] = [2, 2, 30];
 
-/// A fault that hits a quiet cluster after its run.
+/// A fault that is applied to an idle cluster after the run.
 ///
-/// The seed chooses the minority, which often includes the node that sends the most messages. A cluster of two has no
-/// minority, so one node is hit and the other need not serve.
+/// The seed determines the affected minority, which often includes the node that sends the most messages. A two-node
+/// cluster has no minority, so one node is affected and the other is not required to serve requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Outage {
-    /// A minority is cut off until the majority serves, and for at least this long.
+    /// A minority is partitioned away until the majority serves requests, and for at least the given duration.
     Partition(Duration),
     /// A one-way partition in which the minority receives nothing from the majority.
     Deaf(Duration),
@@ -55,16 +58,17 @@ pub enum Outage {
     Mute(Duration),
     /// Every round trip between nodes takes more than a second, while clients write and for 10 s afterwards.
     Lag,
-    /// The largest minority is killed and restarted at once. Its nodes must get every value back without a new write.
+    /// The largest possible minority is killed and immediately restarted. The restarted nodes must recover every value
+    /// without any new write.
     Restart,
     /// A minority is killed permanently. No other outage can follow.
     Crash,
 }
 
 impl Outage {
-    /// Returns the outages for a swarm's seed. Most seeds have none. The flags indicate whether the nodes claim to
-    /// survive partitions and kills. Surviving partitions is enough to include a crash, because the crashed nodes need
-    /// not recover.
+    /// Samples the outages for one seed of a swarm test. Most seeds have no outages. The flags indicate whether the
+    /// nodes are expected to survive partitions and kills. Either flag enables [`Outage::Crash`], because the crashed
+    /// nodes do not have to recover.
     pub fn sample(seed: Seed, survives_partitions: bool, survives_kills: bool) -> Vec<Outage> {
         if seed.0 % SEEDS_PER_OUTAGE != SEEDS_PER_OUTAGE - 1 {
             return Vec::new();
@@ -87,7 +91,7 @@ impl Outage {
         [first].into_iter().chain(crash).collect()
     }
 
-    /// Describes what happened to these nodes.
+    /// Describes the effect of this outage on the nodes in `minority`.
     fn describe(self, minority: &[String]) -> String {
         let names = list(minority.iter().cloned());
         let was = if minority.len() == 1 { "was" } else { "were" };
@@ -121,7 +125,7 @@ impl Outage {
 }
 
 impl Check<'_, '_> {
-    /// Injects the plan's outages one after the other, until the cluster fails to recover from one.
+    /// Injects the plan's outages in order. Stops early if the cluster fails to recover from an outage.
     pub(super) async fn inject_outages(&mut self) -> Result<()> {
         let mut rng = self.run.plan.seed.stream("victims");
         for outage in self.run.plan.outages.clone() {
@@ -146,8 +150,8 @@ impl Check<'_, '_> {
         Ok(())
     }
 
-    /// Chooses the nodes that an outage hits. They are consecutive, because replicas and fallbacks usually follow the
-    /// order of the nodes.
+    /// Chooses the nodes that an outage affects. Their indices are consecutive, because programs usually choose
+    /// replicas and fallbacks in node order.
     fn choose_minority(&mut self, outage: Outage, rng: &mut ChaCha8Rng) -> Vec<usize> {
         let count = self.nodes.len();
         let largest = ((count - 1) / 2).max(1);
@@ -194,7 +198,7 @@ impl Check<'_, '_> {
         self.run.idle_until(began + length).await?;
         drop(cut);
         let now = self.run.now();
-        // As with the run's own faults, exponential backoff can delay the next retry by the length of the fault.
+        // Allow extra time, because exponential backoff can delay the next retry by the duration of the fault.
         self.patience = self.patience.max(PATIENCE + (now - began));
         let when = format!(
             "after a partition in which {} for {} s",
@@ -205,7 +209,7 @@ impl Check<'_, '_> {
             .await
     }
 
-    /// Measures how long the majority takes to accept writes, and reports if it never does.
+    /// Measures how long the majority takes to accept writes, and adds a warning if the majority never accepts any.
     async fn await_failover(&mut self, outage: Outage, minority: &[usize]) -> Result<()> {
         let (began, majority) = (self.run.now(), self.others(minority));
         if majority.len() <= minority.len() {
@@ -274,8 +278,8 @@ impl Check<'_, '_> {
             Outage::Restart.describe(&self.names_of(minority))
         );
         let phase = Phase::new(self.run.now(), when);
-        // Commit the offsets right after the restarted nodes have answered `init`. Unlike new messages, commits do not
-        // trigger the repair of a log.
+        // Commit the offsets right after the restarted nodes have replied to `init`. Unlike a `send`, a commit does not
+        // trigger log repair.
         let mut queries = self.commit(offsets).await?;
         queries.extend(self.ledger.queries(0));
         self.recover(&phase, queries).await

@@ -9,12 +9,12 @@ use super::query::{Gap, Query};
 use super::wait::{Done, Exchange, Failure, Wait, WaitOutcome};
 use super::{Check, NothingToAdd};
 
-/// A query, and how the nodes have answered it.
+/// A query, and each node's progress toward answering it completely.
 struct QueryState {
     query: Box<dyn Query>,
-    /// The lowest deficit of each node.
+    /// The lowest deficit seen so far for each node. The deficit measures how much is missing from a node's replies.
     lowest_deficit: BTreeMap<usize, u64>,
-    /// For each node, the last request that the node failed to answer.
+    /// The last request to each node, if that request failed.
     failed: BTreeMap<usize, Exchange>,
 }
 
@@ -23,8 +23,8 @@ impl QueryState {
         self.query.deficit(node) == Some(0)
     }
 
-    /// Returns the nodes that have not given a complete answer. If redirects are allowed, a node that refuses is
-    /// excluded once another node's answer is complete.
+    /// Returns the nodes that still have to be queried because their answer is incomplete. If redirects are allowed, a
+    /// node that refuses the query is skipped once another node has answered completely.
     fn pending(&self, nodes: &[usize], allows_redirects: bool) -> Vec<usize> {
         let is_served = nodes.iter().any(|node| self.query.deficit(*node).is_some());
         let redirects = |node: usize| {
@@ -36,8 +36,8 @@ impl QueryState {
         nodes
             .iter()
             .copied()
-            // Keep asking a node that refused until some node has answered completely, because it may have become the
-            // leader.
+            // Keep querying a node that refused until some node has answered completely, because the refusing node may
+            // have become the leader.
             .filter(|node| !(is_complete && redirects(*node)))
             .filter(|node| !self.is_complete_on(*node))
             .collect()
@@ -72,7 +72,7 @@ impl QueryState {
 }
 
 impl Check<'_, '_> {
-    /// Repeats the queries until every node's answers are complete. It writes nothing.
+    /// Repeats the queries until every node has answered them completely. Sends no writes.
     pub(super) async fn await_values(
         &mut self,
         queries: Vec<Box<dyn Query>>,
@@ -138,8 +138,8 @@ impl Check<'_, '_> {
         Ok(duration.unwrap_or_default())
     }
 
-    /// Explains why the remaining queries never completed. Unresponsive nodes are reported before missing values,
-    /// because such a node may hold the values that the others lack.
+    /// Explains why the remaining queries never completed. Unresponsive nodes take precedence over missing values,
+    /// because an unresponsive node may hold the values that the other nodes lack.
     fn failure_of(&self, mut states: Vec<QueryState>) -> Result<Failure> {
         let mut gaps: Vec<Gap> = Vec::new();
         for state in &mut states {

@@ -7,7 +7,8 @@ use super::Outage;
 /// Whether a cluster recovered from its faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecoveryStatus {
-    /// Every node served requests and returned all acknowledged values within the 10 s that Maelstrom waits.
+    /// Every node served requests and returned all acknowledged values within 10 s, the time that Maelstrom allows for
+    /// recovery.
     Recovered,
     /// The cluster took longer to recover, or was still making progress when Eddy stopped waiting.
     Slow,
@@ -29,24 +30,25 @@ impl RecoveryStatus {
     }
 }
 
-/// How a cluster recovered from the faults of its run, and from each later [`Outage`].
+/// Describes how a cluster recovered from the faults during the run, and from each later [`Outage`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Recovery {
-    /// The worst status.
+    /// The worst status after any fault.
     pub status: RecoveryStatus,
-    /// The longest time from the end of a fault to full service. A wait that ended without service does not count.
+    /// The longest time from the end of a fault until the cluster fully recovered. Faults after which the cluster got
+    /// stuck are not included.
     ///
-    /// Because Eddy polls, the time can be too high by 100 ms or 25%, whichever is more, plus one request timeout. The
-    /// run's own faults count only to the extent that a client noticed them.
+    /// Because Eddy polls, the time can be too high by 100 ms or 25%, whichever is more, plus one request timeout. For
+    /// faults during the run, the time includes only the downtime that a client noticed.
     pub time: Duration,
-    /// The evidence for the status, unless the status is [`RecoveryStatus::Recovered`].
+    /// An explanation of the status, or `None` if the status is [`RecoveryStatus::Recovered`].
     pub evidence: Option<String>,
     /// The failover result of each outage that left a majority intact.
     pub failovers: Vec<Failover>,
 }
 
-/// Whether the majority served while a minority was dead or cut off.
+/// Records whether the majority served requests while a minority was down or partitioned away.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Failover {
@@ -59,7 +61,7 @@ pub struct Failover {
 }
 
 impl Recovery {
-    /// Returns the recovery of a cluster in which nothing has gone wrong yet.
+    /// Returns the initial result: the cluster recovered, and took no time to do so.
     pub(super) fn immediate() -> Recovery {
         Recovery {
             status: RecoveryStatus::Recovered,
@@ -69,7 +71,7 @@ impl Recovery {
         }
     }
 
-    /// Checks that the cluster returned to full service within `bound` of the end of every fault.
+    /// Asserts that the cluster fully recovered within `bound` after the end of every fault.
     ///
     /// # Panics
     ///
@@ -89,7 +91,7 @@ impl Recovery {
         );
     }
 
-    /// Checks that the majority accepted writes within `bound` of the start of every outage.
+    /// Asserts that the majority accepted writes within `bound` after the start of every outage.
     ///
     /// # Panics
     ///

@@ -1,4 +1,4 @@
-//! Detects nodes that serve occasionally, but refuse or ignore most requests although there are no faults.
+//! Detects nodes that serve some requests, but refuse or ignore most requests although there are no faults.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,27 +13,27 @@ use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::runner::phases::RECOVERY;
 
-/// The minimum number of requests to a node for computing a failure rate. In challenge 3b, a node gets about ten
-/// requests of each kind in the relevant part of a run.
+/// The minimum number of requests to a node that is needed to compute a failure rate. In challenge 3b, a node gets
+/// about ten requests of each kind in the examined part of a run.
 const REQUESTS_MIN: u64 = 8;
 
-/// The minimum number of requests per node for a history alone to prove refusals, in a workload where nodes may
-/// redirect. With this many requests, the sum of a sharded cluster's success rates is three standard deviations above
-/// the threshold.
+/// If nodes may redirect clients, the history must contain at least this many requests per node to prove excessive
+/// refusals. With this many requests, the summed success rates of a correct sharded cluster are three standard
+/// deviations above the threshold.
 const REQUESTS_FOR_PROOF: u64 = 32;
 
-/// The minimum length of history that proves refusals by itself. A swarm's runs are shorter, so admission control under
-/// a swarm's load and latency is not reported.
+/// The minimum time span that a history must cover to prove excessive refusals. Swarm test runs are shorter, so a node
+/// that sheds load under their request rate and latency is not reported.
 const WINDOW_MIN: Duration = Duration::from_secs(8);
 
-/// The number of requests of each kind that are sent to each node of the idle cluster to confirm suspected refusals.
+/// The number of requests of each kind that are sent to each node of the idle cluster to confirm a high refusal rate.
 const SAMPLES: usize = 16;
 
-/// The number of writes in a row that each node must accept to show that the program does not redirect. Leadership
+/// If every node accepts this many writes with no refusal in between, the program does not redirect clients. Leadership
 /// would not move among all nodes that often without causing a refusal.
 const ACCEPTED_MIN: usize = 3;
 
-/// The errors with which a node reports the result of an operation that it has executed.
+/// The errors that are the regular result of an executed operation, as opposed to a refusal.
 const RESULT_ERRORS: [&str; 5] = [
     "key-does-not-exist",
     "key-already-exists",
@@ -56,13 +56,13 @@ struct RequestCounts {
 }
 
 impl RequestCounts {
-    /// Returns the fraction that was served, which is 0 without requests.
+    /// Returns the fraction of requests that were served, or 0 if there were no requests.
     fn served(self) -> f64 {
         (self.total - self.failed) as f64 / self.total.max(1) as f64
     }
 }
 
-/// Counts of failed and total requests, by node and function.
+/// Counts of failed and total requests, by node and operation type.
 #[derive(Default)]
 struct Tally(BTreeMap<(usize, String), RequestCounts>);
 
@@ -73,7 +73,7 @@ impl Tally {
         request_counts.total += 1;
     }
 
-    /// Describes the failures if they are too many.
+    /// Returns a description of the failures if their rate is too high.
     fn excess(&self, store: Store, names: &[String]) -> Option<String> {
         if !store.allows_redirects() {
             let mostly_failed = |request_counts: &RequestCounts| {
@@ -89,8 +89,9 @@ impl Tally {
                 names[*node], request_counts.failed, request_counts.total
             ));
         }
-        // Clients do not follow redirects. With one leader, or one owner for each key, the nodes' success rates
-        // add up to 1. The overall success rate is unsuitable, because lin-kv can send most requests to one node.
+        // Clients do not follow redirects. With one leader, or one owner per key, the per-node success rates therefore
+        // add up to 1. The overall success rate would be misleading, because `lin-kv` can send most requests to one
+        // node.
         let served: f64 = (0..names.len())
             .map(|node| self.counts_for(|it| it == node).served())
             .sum();
@@ -99,7 +100,7 @@ impl Tally {
             .then(|| format!("the cluster refused or ignored {failed} of {total} requests"))
     }
 
-    /// Adds up the requests to the nodes that `includes` selects.
+    /// Sums the counts of all nodes for which `includes` returns true.
     fn counts_for(&self, includes: impl Fn(usize) -> bool) -> RequestCounts {
         let mut sum = RequestCounts::default();
         for (_, request_counts) in self.0.iter().filter(|((node, _), _)| includes(*node)) {
@@ -111,7 +112,7 @@ impl Tally {
 }
 
 impl<'h> Check<'h, '_> {
-    /// Returns each request of the main phase with its node, its invocation and its completion.
+    /// Returns the node, the invocation and the completion of each request in the main phase.
     pub(super) fn requests(&self) -> impl Iterator<Item = (usize, &'h Operation, &'h Operation)> {
         let end = self.run.final_wait_began.unwrap_or(Duration::MAX);
         self.history
@@ -123,7 +124,7 @@ impl<'h> Check<'h, '_> {
             })
     }
 
-    /// Returns whether the history has a stretch without refusals in which every node accepted writes.
+    /// Returns whether the history contains a period in which every node accepted writes and no request was refused.
     pub(super) fn has_served_everywhere(&self) -> bool {
         let mut accepted = vec![0; self.nodes.len()];
         self.requests().any(|(node, invocation, completion)| {
@@ -136,7 +137,8 @@ impl<'h> Check<'h, '_> {
         })
     }
 
-    /// Counts the requests in the history that began at or after `from` and whose completions satisfy `is_counted`.
+    /// Counts the requests in the history that were invoked at or after `from`, and whose completion satisfies
+    /// `is_counted`.
     fn tally_from(&self, from: Duration, is_counted: impl Fn(&Operation) -> bool) -> Tally {
         let mut tally = Tally::default();
         for (node, invocation, completion) in self.requests() {
@@ -147,8 +149,9 @@ impl<'h> Check<'h, '_> {
         tally
     }
 
-    /// Describes the refusals in a run without faults. The first seconds are excluded, because an election may be in
-    /// progress. Timeouts are excluded if any reply was late, because the nodes may just be slow.
+    /// Returns a description if too many requests were refused in a run without faults. The first seconds are excluded,
+    /// because an election may be in progress. Timeouts are excluded if any reply was late, because the nodes may just
+    /// be slow.
     pub(super) fn refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
         let is_long = self.run.plan.settings.time_limit >= RECOVERY + WINDOW_MIN;
         if self.faults_ended.is_some() || !is_long {
@@ -166,7 +169,8 @@ impl<'h> Check<'h, '_> {
         ))
     }
 
-    /// If most requests failed after the run's last fault, tests whether they also fail without load and latency.
+    /// If most requests failed after the run's last fault, tests whether requests also fail on an idle cluster with low
+    /// latency. Returns a description if they do.
     pub(super) async fn refusals_when_idle(&mut self) -> Result<Option<String>> {
         let recent = self.tally_from(self.faults_ended.unwrap_or_default(), |_| true);
         if recent.excess(self.store, self.names()).is_none() {

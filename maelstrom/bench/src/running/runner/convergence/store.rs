@@ -1,27 +1,29 @@
-//! The kind of data that each workload stores, and how nodes are allowed to serve it.
+//! Classifies workloads by the kind of data that they store, which determines how nodes may serve requests.
 
 /// The kind of data that clients write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Store {
-    /// A set, which a read returns in this field.
+    /// A set. The string names the field of a read reply that holds the elements.
     Set(&'static str),
     Counter,
-    /// The logs of kafka.
+    /// The logs of the `kafka` workload.
     Logs,
-    /// The registers of lin-kv.
+    /// The registers of the `lin-kv` workload.
     Keys,
-    /// The lists of transactions.
+    /// The lists of the `txn-list-append` workload.
     Lists,
-    /// The registers of transactions.
+    /// The registers of the `txn-rw-register` workload.
     Registers,
     /// Unique IDs, which cannot be read back.
     Ids,
-    /// The state of a shop or an election, which the workload's final phase reads. Only availability is checked.
+    /// The state of the `orders` or `leader-election` workload. The workload's final phase already reads this state, so
+    /// only availability is checked.
     Coordinated,
 }
 
 impl Store {
-    /// Returns the store of a workload, or `None` if the check does not support the workload.
+    /// Returns the kind of data that a workload stores, or `None` if the convergence check does not support the
+    /// workload.
     pub fn of(workload: &str) -> Option<Store> {
         Some(match workload {
             "broadcast" => Store::Set("messages"),
@@ -37,17 +39,18 @@ impl Store {
         })
     }
 
-    /// Returns whether a node may refuse a request that another node serves, as a follower or the wrong shard does.
+    /// Returns whether a node may refuse a request because another node is responsible for it, such as the leader or
+    /// the owner of a shard.
     pub fn allows_redirects(self) -> bool {
         !matches!(self, Store::Set(_) | Store::Counter | Store::Ids)
     }
 
-    /// Returns whether concurrent reads can abort each other, as transactions and rounds of Paxos can.
+    /// Returns whether concurrent reads can abort each other, as happens with transactions and Paxos rounds.
     pub fn has_conflicting_reads(self) -> bool {
         matches!(self, Store::Keys | Store::Lists | Store::Registers)
     }
 
-    /// Returns whether the workload's final phase reads everything, so that the verdict counts missing values.
+    /// Returns whether the workload's final phase reads all data, so that the verdict already reflects missing values.
     pub fn has_final_reads(self) -> bool {
         matches!(self, Store::Set(_) | Store::Counter | Store::Logs)
     }

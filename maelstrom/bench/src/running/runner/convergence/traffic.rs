@@ -7,22 +7,23 @@ use anyhow::Result;
 use super::Check;
 use crate::runner::WarningKind;
 
-/// The length of the three windows in which growth is first suspected. They fit into the wait before a final phase.
+/// The window length, in seconds, for the first test for growth. Three such windows fit into the wait before the final
+/// phase.
 const SHORT_WINDOW_S: u64 = 3;
 
-/// The length of the three windows that confirm growth. They are long enough to average out gossip that is sent every
-/// few seconds.
+/// The window length, in seconds, for confirming growth. It is long enough to average out gossip that is sent every few
+/// seconds.
 const LONG_WINDOW_S: u64 = 10;
 
-/// The factor by which the traffic in each window must exceed the traffic in the previous window. Traffic that has
-/// grown linearly for half a minute still grows by a tenth in a short window.
+/// The factor by which the traffic in each window must exceed the traffic in the previous window. After 30 s of linear
+/// growth, traffic still grows by 10% per short window.
 const GROWTH_MIN: f64 = 1.05;
 
-/// The minimum number of messages per second worth reporting. At lower rates, randomized elections alone vary by more
-/// than the growth factor.
+/// The minimum number of messages per second that is reported. At lower rates, randomized elections alone can change
+/// the traffic by more than `GROWTH_MIN`.
 const RATE_MIN: u64 = 50;
 
-/// Counts of the messages that nodes have sent to nodes and services.
+/// Counts the messages that nodes send to other nodes and to services.
 pub(in super::super) struct Activity {
     by_second: Vec<u64>,
     by_node: Vec<u64>,
@@ -45,13 +46,14 @@ impl Activity {
         self.by_node[node] += 1;
     }
 
-    /// Returns the number of messages sent in the `seconds` seconds that start at `first_second`.
+    /// Returns the number of messages sent in the interval that starts at `first_second` and is `seconds` long.
     pub(super) fn count(&self, first_second: u64, seconds: u64) -> u64 {
         let from_first = self.by_second.iter().skip(first_second as usize);
         from_first.take(seconds as usize).sum()
     }
 
-    /// Returns the node that has sent the most since the last call, which is usually the leader or the hub.
+    /// Returns the node that has sent the most messages since the last call, and resets the per-node counts. That node
+    /// is usually the leader, or the hub of a star topology.
     pub(super) fn take_busiest(&mut self) -> usize {
         let nodes = (0..self.by_node.len()).rev();
         let busiest = nodes.max_by_key(|node| self.by_node[*node]);
@@ -59,7 +61,8 @@ impl Activity {
         busiest.unwrap_or_default()
     }
 
-    /// Returns the messages per second in the first and the last of three windows, if traffic grew in each window.
+    /// Compares three consecutive windows. If traffic grew from each window to the next, returns the messages per
+    /// second in the first and the last window.
     fn growth(&self, first_second: u64, window_s: u64) -> Option<[u64; 2]> {
         let counts = [0, 1, 2].map(|window| self.count(first_second + window * window_s, window_s));
         let grows = counts
@@ -71,8 +74,8 @@ impl Activity {
 }
 
 impl Check<'_, '_> {
-    /// Reports growing traffic. A workload without a final phase has no idle period to examine, so it is checked only
-    /// in runs with outages, which take extra time anyway.
+    /// Adds a warning if traffic keeps growing while the cluster is idle. A workload without a final phase has no idle
+    /// period to examine. Such a workload is checked only in runs with outages, which take extra time anyway.
     pub(super) async fn check_traffic(&mut self) -> Result<()> {
         let first_second = match self.run.final_wait_began {
             Some(began) => began.as_secs() + 1,
@@ -98,7 +101,7 @@ impl Check<'_, '_> {
         Ok(())
     }
 
-    /// Lets three windows pass without a request, and returns their first second.
+    /// Leaves the cluster idle for three windows, and returns the start of the first window in seconds.
     async fn idle_for_windows(&mut self, window_s: u64) -> Result<u64> {
         let first_second = self.run.now().as_secs() + 1;
         let end = Duration::from_secs(first_second + 3 * window_s);

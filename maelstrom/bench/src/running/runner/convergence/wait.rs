@@ -1,4 +1,5 @@
-//! Sends the check's requests, and tracks how long to wait. A wait continues as long as the cluster makes progress.
+//! Sends the requests of the convergence check, and decides how long to keep retrying. The check keeps waiting as long
+//! as the cluster makes progress.
 
 use std::sync::mpsc::channel;
 use std::time::Duration;
@@ -17,34 +18,36 @@ use crate::steering::Response;
 use crate::text::list;
 
 /// The minimum and maximum pause between two rounds of requests. Within these bounds, the pause is a quarter of the
-/// time without progress, so a one-minute wait takes about 30 rounds.
+/// time since the last progress, so a one-minute wait takes about 30 rounds.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
-/// The timeout of the first requests. With a longer timeout, a request that a node drops during an election would
-/// dominate the recovery time.
+/// The initial request timeout. With a longer timeout, a single request dropped during an election would dominate the
+/// measured recovery time.
 const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
-/// Late replies double the timeout up to this limit, so that a slow node is not mistaken for an unresponsive one.
+/// The maximum request timeout. The timeout doubles after each late reply, so that a slow node is not mistaken for an
+/// unresponsive one.
 const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
-/// The maximum length of a wait as a multiple of `patience`, even if the cluster keeps making progress.
+/// Limits the total duration of a wait to this multiple of `patience`, even if the cluster keeps making progress.
 const WAIT_LIMIT_FACTOR: u32 = 5;
 
-/// After this long without progress, or after half of `patience` if that is shorter, the network latency drops to
-/// [`LOW_LATENCY`]. A program whose timeouts are too short for the run's latency then counts as slow, not stuck.
+/// After this long without progress, or after half of `patience` if that is shorter, the check lowers the network
+/// latency to [`LOW_LATENCY`]. If a program's timeouts are too short for the original latency, the program is then
+/// reported as slow instead of stuck.
 const LOWER_LATENCY_AFTER: Duration = Duration::from_secs(30);
 
-/// The network latency after the check has lowered it. It is not zero, because two nodes that answer each other
-/// immediately would then stop the virtual clock.
+/// The network latency after the check has lowered it. With zero latency, two nodes that keep replying to each other
+/// would prevent virtual time from advancing.
 const LOW_LATENCY: Duration = Duration::from_millis(5);
 
-/// A completed request.
+/// The result of one request to a node.
 pub(super) struct Exchange {
     pub node: usize,
-    /// The reply, which may be an error; `None` after a timeout.
+    /// The reply, which may be an error, or `None` after a timeout.
     pub reply: Option<Json>,
-    /// The time until this request and the rest of its batch had completed.
+    /// The time that it took to complete all requests in this request's batch.
     pub duration: Duration,
 }
 
@@ -54,8 +57,8 @@ impl Exchange {
         self.reply.as_ref().is_some_and(|it| it["type"] == "error")
     }
 
-    /// Returns whether a failure may be a redirect, which means that the node replied with something other than a
-    /// timeout.
+    /// Returns whether a failed request may have been redirected to another node. That is possible for any reply other
+    /// than a timeout error.
     pub fn may_redirect(&self) -> bool {
         self.reply.as_ref().is_some_and(|reply| {
             reply["code"].as_i64().map(ErrorCode::from) != Some(ErrorCode::Timeout)
@@ -69,14 +72,14 @@ pub(super) enum WaitOutcome {
     Done(Done),
     /// The cluster was still making progress when the wait reached its limit.
     Unfinished,
-    /// The cluster made no progress for this long.
+    /// The cluster made no progress for the given duration.
     Failed(Duration, Failure),
 }
 
-/// When a wait succeeded.
+/// The timing of a successful wait.
 #[derive(Clone, Copy)]
 pub(super) struct Done {
-    /// The start of the round of requests that succeeded.
+    /// The start time of the successful round of requests.
     pub at: Duration,
     /// The latency of the slowest request in that round.
     pub duration: Duration,
@@ -85,14 +88,15 @@ pub(super) struct Done {
 
 /// The reason why a wait failed.
 pub(super) enum Failure {
-    /// Nodes failed every request of one kind, `read` or `write`. These are the last attempts.
+    /// Some nodes failed every request of one kind. The fields are the kind (`read` or `write`) and each node's last
+    /// attempt.
     Unserved(&'static str, Vec<Exchange>),
-    /// Nodes answered, but not with what the cluster had acknowledged.
+    /// The nodes replied, but their replies lacked acknowledged writes.
     Behind(Gap),
 }
 
 impl Failure {
-    /// Describes a failure that lasted this long. `when` is a phrase such as `after the faults ended`.
+    /// Describes a failure that persisted for `waited`. `when` is a phrase such as `after the faults ended`.
     pub fn describe(self, waited: Duration, when: &str, names: &[String]) -> Gap {
         let waited = waited.as_secs();
         match self {
@@ -120,7 +124,7 @@ impl Failure {
     }
 }
 
-/// Quotes the reply to a failed request, in parentheses.
+/// Formats the reply to a failed request as a remark in parentheses.
 fn reason(reply: &Json) -> String {
     match (reply.get("code"), reply["text"].as_str()) {
         (Some(code), None | Some("")) => format!(" (error {code})"),
@@ -140,7 +144,7 @@ pub(super) struct Wait {
 }
 
 impl Wait {
-    /// Sets the timeout of the first requests.
+    /// Sets the initial request timeout.
     pub fn with_timeout(self, timeout: Duration) -> Wait {
         Wait { timeout, ..self }
     }
@@ -149,7 +153,7 @@ impl Wait {
         self.progress_at = now;
     }
 
-    /// Returns the time without progress, if it has reached `patience`.
+    /// Returns the time since the last progress if it is at least `patience`, and `None` otherwise.
     pub fn stalled_for(&self, now: Duration) -> Option<Duration> {
         Some(now - self.progress_at).filter(|stalled| *stalled >= self.patience)
     }
@@ -171,13 +175,13 @@ impl Check<'_, '_> {
         }
     }
 
-    /// Returns the number of replies since the end of the run that came after their client had given up.
+    /// Returns the number of replies that arrived after their client had timed out, counted from the end of the run.
     fn late_replies(&self) -> u64 {
         let kinds = [WarningKind::LateReply, WarningKind::ReplyToGoneClient];
         kinds.map(|kind| self.run.warnings.count(kind)).iter().sum()
     }
 
-    /// Sends each node its request, concurrently or sequentially, and waits until all requests have completed.
+    /// Sends each request to its node, concurrently or sequentially, and waits until all requests have completed.
     pub(super) async fn ask(
         &mut self,
         wait: &mut Wait,
@@ -206,7 +210,7 @@ impl Check<'_, '_> {
                 duration: self.run.now() - began,
             }));
         }
-        // A node that answers late is slow, or is working through a backlog.
+        // A late reply counts as progress: the node is slow, or is working through a backlog.
         let late_replies = self.late_replies();
         if std::mem::replace(&mut wait.late_replies, late_replies) < late_replies {
             wait.timeout = (wait.timeout * 2).min(TIMEOUT_MAX);
@@ -215,7 +219,7 @@ impl Check<'_, '_> {
         Ok(exchanges)
     }
 
-    /// Lets time pass before the next round of requests.
+    /// Pauses before the next round of requests, and lowers the latency if there has been no progress for a long time.
     pub(super) async fn pause(&mut self, wait: &Wait) -> Result<()> {
         let now = self.run.now();
         let stalled = now - wait.progress_at;
@@ -227,7 +231,7 @@ impl Check<'_, '_> {
         self.run.idle_until(now + pause).await
     }
 
-    /// Makes the network fast for the rest of the check.
+    /// Lowers the network latency for the rest of the check.
     pub(super) fn lower_latency(&mut self) {
         if self.run.plan.latency.mean() > LOW_LATENCY {
             self.run.net.set_latency(Latency::constant(LOW_LATENCY));

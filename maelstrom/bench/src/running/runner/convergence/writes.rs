@@ -13,24 +13,25 @@ use crate::history::{Kind, Operation, Process};
 use crate::runner::entry;
 use crate::workload::Step;
 
-/// The number of new kafka keys that are committed on each node. With several keys, some probably have different
-/// owners.
+/// The number of new Kafka keys for which each node commits an offset. With several keys, it is likely that they have
+/// different owners.
 const COMMITS_PER_NODE: usize = 4;
 
-/// The number of committed offsets in one request. It is small enough that a node that calls a service once per key
-/// does not time out.
+/// The number of committed offsets to list per request. It is small enough to avoid a timeout even if the node calls a
+/// service once per key.
 const OFFSETS_PER_REQUEST: usize = 20;
 
 /// The outcome of writing to the same new key on several nodes.
 pub(super) struct Round {
     pub served: Vec<usize>,
     pub failed: Vec<Exchange>,
-    /// The time that the slowest write took.
+    /// The latency of the slowest write.
     duration: Duration,
 }
 
 impl Check<'_, '_> {
-    /// Writes to these nodes until each one has either accepted a write or redirected it to a node that does.
+    /// Keeps writing to `nodes` until each node has either accepted a write or redirected it to a node that accepts
+    /// writes.
     pub(super) async fn await_service(
         &mut self,
         nodes: &[usize],
@@ -42,7 +43,8 @@ impl Check<'_, '_> {
         let mut is_first_round = true;
         loop {
             let at = self.run.now();
-            // A redirect can be recognized only if the serving node is asked again.
+            // If redirects are allowed, also write to nodes that already accepted a write. A refusal counts as a
+            // redirect only if another node accepts a write in the same round.
             let mut targets = nodes.to_vec();
             targets.retain(|node| self.store.allows_redirects() || !served_nodes.contains(node));
             let mut round = self.write_on(&targets, &mut wait).await?;
@@ -62,8 +64,8 @@ impl Check<'_, '_> {
             if round.failed.is_empty() {
                 return Ok(WaitOutcome::Done(done));
             }
-            // Require two rounds of redirects in a row, because an election may have ended while the nodes were being
-            // asked in turn.
+            // Require two consecutive rounds with redirects. The writes are sequential, so an election may have ended
+            // in the middle of a round.
             if !self.is_redirected(&round) {
                 first_redirected = None;
             } else if let Some(first) = first_redirected.replace(done) {
@@ -81,8 +83,9 @@ impl Check<'_, '_> {
         }
     }
 
-    /// Returns whether the failures may be redirects to the node that served the write. If the program normally serves
-    /// on every node and several nodes served this key, the failing nodes count as stuck instead.
+    /// Returns whether the failures in a round may be redirects to the node that accepted the write. The failing nodes
+    /// count as stuck instead if the program normally accepts writes on every node and several nodes accepted this
+    /// write.
     fn is_redirected(&self, round: &Round) -> bool {
         let is_plausible = match round.served.len() {
             0 => false,
@@ -94,8 +97,8 @@ impl Check<'_, '_> {
             && round.failed.iter().all(Exchange::may_redirect)
     }
 
-    /// Writes a new value on each of these nodes. Writes to one key may conflict, so they are sent one at a time if
-    /// nodes may redirect.
+    /// Writes a new value to the same new key on each of `nodes`. If nodes may redirect, the writes may conflict, so
+    /// they are sent one at a time.
     pub(super) async fn write_on(&mut self, nodes: &[usize], wait: &mut Wait) -> Result<Round> {
         let workload = self.run.plan.workload.clone();
         let key = self.ledger.new_key();
@@ -147,7 +150,7 @@ impl Check<'_, '_> {
         Ok(round)
     }
 
-    /// Sends messages to new kafka keys through each node, and returns the last offset of each key.
+    /// Appends messages to new Kafka keys through each node, and returns the last offset of each key.
     pub(super) async fn send_to_new_keys(&mut self) -> Result<Vec<AckedWrite>> {
         let mut wait = self.begin_wait(self.patience);
         let mut offsets = Vec::new();
@@ -173,7 +176,8 @@ impl Check<'_, '_> {
         Ok(offsets)
     }
 
-    /// Commits each offset on its node, and returns the queries that look for the acknowledged commits.
+    /// Commits each offset on the node that returned it. Returns queries that check whether the acknowledged commits
+    /// are visible.
     pub(super) async fn commit(&mut self, offsets: Vec<AckedWrite>) -> Result<Vec<Box<dyn Query>>> {
         let request = |offset: &AckedWrite| -> (usize, Json) {
             let offsets = json!({ offset.key.to_string(): offset.value });

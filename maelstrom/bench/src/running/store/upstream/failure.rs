@@ -9,10 +9,10 @@ use crate::text::cut_off;
 /// The maximum number of characters quoted from an exception's message, which may contain a whole history.
 const MESSAGE_CHARS_MAX: usize = 300;
 
-/// The number of final lines shown when the output contains no exception.
+/// The number of trailing output lines to show if Maelstrom's output contains no exception.
 const OUTPUT_LINES: usize = 5;
 
-/// The checkers that only produce plots. Their failure cannot be a node's fault.
+/// The checkers that only produce plots. A node cannot cause them to fail.
 const PLOT_CHECKERS: [&str; 2] = ["perf", "timeline"];
 
 /// The reason why a Maelstrom run has no verdict. The first line of the text names the cause.
@@ -20,7 +20,7 @@ const PLOT_CHECKERS: [&str; 2] = ["perf", "timeline"];
 pub enum MaelstromFailure {
     /// A node crashed, did not start, or did not answer a setup request.
     Node(String),
-    /// Maelstrom itself failed, or lacks a program that it runs.
+    /// Maelstrom itself failed, or a program that it needs is not installed.
     Harness(String),
 }
 
@@ -35,8 +35,8 @@ impl MaelstromFailure {
             let log = node_log(crash.node);
             return Some(MaelstromFailure::Node(crash.describe(log.as_deref())));
         }
-        // Maelstrom throws `ExceptionInfo` when a node violates the protocol. An error that mentions a directory also
-        // concerns a node, because only nodes are started in their own directory.
+        // Maelstrom throws `ExceptionInfo` when a node violates the protocol. An error that mentions a working
+        // directory is also about a node, because Maelstrom sets a working directory only for node processes.
         let is_node_at_fault = exception.starts_with("clojure.lang.ExceptionInfo")
             || exception.contains("(in directory ")
             || without_class(exception) == exception;
@@ -52,7 +52,8 @@ impl MaelstromFailure {
         ))
     }
 
-    /// Returns the checker error that made a verdict unknown, unless a node may have caused that error.
+    /// If the verdict is unknown because a checker threw an exception, returns that failure. Returns `None` if a node
+    /// may have caused the exception.
     pub(super) fn of_results(results: &Value) -> Option<MaelstromFailure> {
         if Verdict::of_results(results) != Verdict::Unknown {
             return None;
@@ -79,14 +80,16 @@ impl MaelstromFailure {
         Some(MaelstromFailure::of_exception(exception))
     }
 
-    /// Finds the cause in Maelstrom's output when it exited before starting a test or without finishing its log.
+    /// Determines the cause from Maelstrom's console output. Use this if Maelstrom exited before starting a test or
+    /// without finishing its log.
     pub fn of_output(output: &str) -> MaelstromFailure {
         let is_exception = |line: &&str| {
             line.starts_with("Caused by: ")
                 || line.starts_with("Exception in thread ")
                 || line.starts_with("java.")
         };
-        // The last exception in a chain is the root cause, but only an earlier one names a missing program.
+        // The last exception in a chain is the root cause, but the name of a missing program appears only in an earlier
+        // exception.
         let exceptions: Vec<&str> = output.lines().filter(is_exception).collect();
         let exception = exceptions
             .iter()
@@ -175,7 +178,7 @@ fn cause_in_log(_: &str) -> Option<String> {
     None
 }
 
-/// Returns the exceptions of the checkers in a section of a results map, each as `class: message`.
+/// Returns the exceptions that checkers threw in one section of a results map, each formatted as `class: message`.
 pub fn exceptions(section: &Value) -> Vec<String> {
     let Some(error) = section.get("error") else {
         let parts = section.as_map().into_iter().flatten();

@@ -1,4 +1,5 @@
-//! A query for transactional registers. Any write may win, but all nodes must agree on the winner.
+//! A query that checks that all nodes agree on the values of transactional registers. Any write may win, as long as the
+//! same write wins on every node.
 
 use std::collections::BTreeMap;
 
@@ -9,9 +10,9 @@ use crate::runner::WarningKind;
 use crate::runner::audit::quoted;
 
 pub(in super::super) struct Agreement {
-    /// The keys, each with every write that a client requested. Each key has at least one acknowledged write.
+    /// Each key with all writes that clients requested for it. Each key has at least one acknowledged write.
     keys: Vec<(i64, Vec<Write>)>,
-    /// The values in each node's last answer, in the order of the keys.
+    /// The values in each node's last reply, in the same order as `keys`.
     values: BTreeMap<usize, Vec<Json>>,
 }
 
@@ -23,13 +24,13 @@ impl Agreement {
         }
     }
 
-    /// Returns each node that has answered, with its value of the key at this position.
+    /// Returns the value of `keys[position]` on each node that has replied.
     fn values_at(&self, position: usize) -> impl Iterator<Item = (usize, &Json)> {
         let answers = self.values.iter();
         answers.map(move |(node, values)| (*node, &values[position]))
     }
 
-    /// Returns the positions of the keys that a node lacks, or on which two nodes differ.
+    /// Returns the positions of the keys that are missing on some node or have different values on different nodes.
     fn disputed(&self) -> impl Iterator<Item = usize> {
         (0..self.keys.len()).filter(|position| {
             let first = self.values_at(*position).next().map(|(_, value)| value);

@@ -1,4 +1,4 @@
-//! A query for the messages of one kafka key, which a node may return over several polls.
+//! A query that reads the messages of one Kafka key. A node may need several polls to return them all.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use super::{Gap, Query, holder_clause, integer, items};
 use crate::edn::Value;
 use crate::history::Operation;
 
-/// An offset and its message.
+/// An `(offset, message)` pair.
 type Message = (i64, i64);
 
 pub(in super::super) struct Log {
@@ -20,7 +20,8 @@ pub(in super::super) struct Log {
 /// The progress of the polls on one node.
 struct Reader {
     missing: BTreeSet<Message>,
-    /// The offset of the next poll. As in the workload's client, it is 0 or follows a message.
+    /// The offset at which the next poll starts. As in the workload's client, it is either 0 or the offset just after a
+    /// returned message.
     position: i64,
 }
 

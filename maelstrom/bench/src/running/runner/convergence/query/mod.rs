@@ -1,4 +1,5 @@
-//! Queries, which read from each node and measure how far its answer is from the acknowledged writes.
+//! The queries of the convergence check. A query reads from each node, and measures how much of the acknowledged data
+//! is missing from the node's replies.
 
 mod agreement;
 mod log;
@@ -25,7 +26,7 @@ pub(super) struct Write {
     pub is_acknowledged: bool,
 }
 
-/// A description of what is missing from the answers to a query.
+/// Describes the data that is missing from the replies to a query.
 pub(super) struct Gap {
     pub kind: WarningKind,
     /// The number of affected values or keys.
@@ -38,28 +39,28 @@ pub(super) trait Query {
     /// Returns the body of the next request to a node.
     fn request(&self, node: usize) -> Json;
 
-    /// Records a node's reply, and returns whether it is a well-formed answer. Most error replies are not.
+    /// Records a node's reply. Returns `false` if the reply is malformed, and for most error replies.
     fn observe(&mut self, node: usize, reply: &Json) -> bool;
 
     /// Records a successful read from the run's history.
     fn observe_history(&mut self, _node: usize, _read: &Operation) {}
 
-    /// Returns how far a node's answers are from complete, or `None` if it has not answered. Zero means complete, and a
-    /// new minimum counts as progress.
+    /// Returns a measure of how much is missing from a node's replies, or `None` if the node has not replied. Zero
+    /// means that nothing is missing. A new minimum counts as progress.
     fn deficit(&self, node: usize) -> Option<u64>;
 
-    /// Describes what a node with a deficit is missing. Returns `None` if only the checker can explain the wrong
-    /// answer.
+    /// Describes the data that is missing on `node`. Returns `None` if the reply is wrong in a way that only the
+    /// workload's checker can explain.
     fn gap(&self, node: usize, names: &[String]) -> Option<Gap>;
 }
 
-/// Reads an integer. Some JSON libraries write 7 back as `7.0`.
+/// Parses an integer. Also accepts `7.0`, because some JSON libraries turn `7` into a float.
 fn integer(json: &Json) -> Option<i64> {
     let whole = || json.as_f64().filter(|it| it.fract() == 0.0);
     json.as_i64().or_else(|| whole().map(|it| it as i64))
 }
 
-/// Reads a list. Go encodes an empty list as `null`.
+/// Parses an array. Also accepts `null`, because Go encodes an empty slice that way.
 fn items(json: &Json) -> Option<&[Json]> {
     match json {
         Json::Null => Some(&[]),
@@ -67,7 +68,7 @@ fn items(json: &Json) -> Option<&[Json]> {
     }
 }
 
-/// Returns a transaction that reads these keys.
+/// Returns the request body of a transaction that reads these keys.
 fn read_keys(keys: impl Iterator<Item = i64>) -> Json {
     let reads: Json = keys
         .map(|key| serde_json::json!(["r", key, null]))
@@ -75,14 +76,15 @@ fn read_keys(keys: impl Iterator<Item = i64>) -> Json {
     serde_json::json!({ "type": "txn", "txn": reads })
 }
 
-/// Returns the value that a transaction's reply contains for a key.
+/// Returns the value that a transaction read for `key`, according to its reply.
 fn value_of(reply: &Json, key: i64) -> Option<&Json> {
     let reads = reply["txn"].as_array()?;
     let read = reads.iter().find(|read| integer(&read[1]) == Some(key))?;
     Some(&read[2])
 }
 
-/// Returns the warning kind for a missing value, and a clause that states which node has it, if any.
+/// Returns the warning kind for a missing value, and a phrase for the warning text. `holder` is a node that has the
+/// value, if there is one.
 fn holder_clause(holder: Option<&String>) -> (WarningKind, String) {
     match holder {
         Some(holder) => (WarningKind::Stuck, format!("{holder} had it")),

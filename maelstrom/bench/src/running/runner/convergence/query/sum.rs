@@ -11,7 +11,7 @@ use crate::runner::WarningKind;
 pub(in super::super) struct Sum {
     /// The values that the counter may have, as closed ranges in ascending order.
     acceptable: Vec<(i128, i128)>,
-    /// Whether the counter only grows, so that a low value proves a missing addition.
+    /// Whether the counter only grows. If so, a value that is too low proves that an addition is missing.
     only_grows: bool,
     /// The last value that each node returned.
     values: BTreeMap<usize, i128>,

@@ -1,4 +1,4 @@
-//! A query for values that must all appear in a single reply.
+//! A query that expects a single reply to contain all of a given set of acknowledged writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,23 +17,23 @@ pub(in super::super) struct AckedWrite {
     pub writer: usize,
 }
 
-/// The kind of data that is read, which determines when a write counts as visible.
+/// The kind of data that a query reads. Each kind has its own rule for when a write counts as visible.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum Shape {
-    /// A set in this field, which must contain the value.
+    /// A set, returned in the named field. A write is visible if the set contains its value.
     Set(&'static str),
-    /// One register of lin-kv, which must exist.
+    /// One `lin-kv` register. A write is visible if the key exists.
     Key,
-    /// Lists, which must contain the value.
+    /// Transactional lists. A write is visible if the key's list contains its value.
     Lists,
-    /// Committed offsets, which must have reached the value.
+    /// Committed Kafka offsets. A commit is visible if the listed offset is at least as high.
     Offsets,
 }
 
 pub(in super::super) struct Values {
     shape: Shape,
     acked_writes: Vec<AckedWrite>,
-    /// The indexes of the writes that were missing from each node's last answer.
+    /// For each node, the indices of the writes that were missing from its last reply.
     missing: BTreeMap<usize, Vec<usize>>,
 }
 
@@ -113,8 +113,7 @@ impl Query for Values {
     }
 
     fn observe_history(&mut self, node: usize, read: &Operation) {
-        // Keep a final read that lacks a value even if a later read has it, because the checker counts every final
-        // read.
+        // Keep an incomplete final read even if a later read is complete, because the checker counts every final read.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             let values = read.value.as_seq().unwrap_or_default().iter();
             let returned = values.filter_map(|value| Some(value.as_number()? as i64));
