@@ -64,9 +64,10 @@ impl Metric {
 
     /// Returns whether a value meets a target.
     pub fn is_within(&self, value: f64, target: f64) -> bool {
-        match self.is_least() {
-            true => value >= target,
-            false => value <= target,
+        if self.is_least() {
+            value >= target
+        } else {
+            value <= target
         }
     }
 
@@ -114,28 +115,31 @@ impl Metrics {
     /// Reads the metrics from a results map with Maelstrom's keys, and from the corresponding history.
     pub fn read(results: &Value, history: &History) -> Metrics {
         let mut values = BTreeMap::new();
-        let number = |path: &str| value_at(results, path).and_then(Value::as_number);
-        let mut record = |metric, value: Option<f64>| {
+        let number_at = |path: &str| value_at(results, path).and_then(Value::as_number);
+        let mut set_metric = |metric, value: Option<f64>| {
             values.extend(value.map(|value| (metric, value)));
         };
-        record(Metric::Ok, number("availability ok-fraction"));
-        record(Metric::MsgsPerOp, number("net servers msgs-per-op"));
-        let seconds = number("workload worst-realtime-lag lag");
-        record(Metric::Lag, seconds.map(|seconds| seconds * 1000.0));
+        set_metric(Metric::Ok, number_at("availability ok-fraction"));
+        set_metric(Metric::MsgsPerOp, number_at("net servers msgs-per-op"));
+        let lag_secs = number_at("workload worst-realtime-lag lag");
+        set_metric(Metric::Lag, lag_secs.map(|secs| secs * 1000.0));
         // A run in which no value became stable has no stable latency. Do not fall back to request latencies in that
         // case, because the run would look better than it was.
         let reports_stable_latency = ["workload stable-count", "workload stable-latencies"]
             .iter()
             .any(|path| value_at(results, path).is_some());
         let latencies = history.ok_latencies(None);
-        let quantile = |quantile| match reports_stable_latency {
-            true => stable_latency(results, quantile),
-            false => latencies.quantile_ms(quantile),
+        let quantile = |quantile| {
+            if reports_stable_latency {
+                stable_latency(results, quantile)
+            } else {
+                latencies.quantile_ms(quantile)
+            }
         };
-        record(Metric::Median, quantile(0.5));
-        record(Metric::P95, quantile(0.95));
-        record(Metric::P99, quantile(0.99));
-        record(Metric::Max, quantile(1.0));
+        set_metric(Metric::Median, quantile(0.5));
+        set_metric(Metric::P95, quantile(0.95));
+        set_metric(Metric::P99, quantile(0.99));
+        set_metric(Metric::Max, quantile(1.0));
         let mut unmeasured = BTreeSet::new();
         let workload_results = results.get("workload").and_then(Value::as_map);
         for (key, value) in workload_results.into_iter().flatten() {

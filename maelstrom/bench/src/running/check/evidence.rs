@@ -30,15 +30,15 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     }
     let workload_functions = workload.functions();
     let functions = history.clients().map(|op| &*op.f);
-    let foreign: BTreeSet<&str> = functions
+    let unknown_functions: BTreeSet<&str> = functions
         .filter(|f| !workload_functions.contains(f))
         .collect();
-    if !foreign.is_empty() {
+    if !unknown_functions.is_empty() {
         problems.push(format!(
             "the history has operations called {}, but those of {name} are {}: was another workload \
              recorded?",
-            list(foreign),
-            list(workload_functions.iter().copied())
+            join_names(unknown_functions),
+            join_names(workload_functions.iter().copied())
         ));
     }
     let expects_answer = |op: &Operation| op.extra.iter().all(|(key, _)| key != TO_ISOLATED_NODE);
@@ -47,12 +47,12 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
         let completions = history
             .clients()
             .filter(|op| op.kind == Kind::Info && expects_answer(op));
-        let unusable = completions.filter(|op| op.error.is_some() && is_answered(op));
-        let reason = match unusable.count() {
+        let unusable_replies = completions.filter(|op| op.error.is_some() && is_answered(op));
+        let reason = match unusable_replies.count() {
             0 => "no reply came".to_owned(),
-            all if all >= counts.info => "the replies were errors, or malformed".to_owned(),
-            some => {
-                format!("{some} replies were errors or malformed, and the others never arrived")
+            count if count >= counts.info => "the replies were errors, or malformed".to_owned(),
+            count => {
+                format!("{count} replies were errors or malformed, and the others never arrived")
             }
         };
         problems.push(format!(
@@ -85,15 +85,16 @@ fn count_outcomes(history: &History, is_counted: impl Fn(&Operation) -> bool) ->
     counts
 }
 
-fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
+fn join_names<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     names.into_iter().collect::<Vec<_>>().join(", ")
 }
 
 impl Analysis for EvidenceAnalysis {
     fn verdict(&self) -> Verdict {
-        match self.problems.is_empty() {
-            true => Verdict::Valid,
-            false => Verdict::Unknown,
+        if self.problems.is_empty() {
+            Verdict::Valid
+        } else {
+            Verdict::Unknown
         }
     }
 
@@ -126,25 +127,31 @@ mod tests {
     }
 
     #[test]
-    fn operations_of_another_workload_are_named() {
-        let found = problems("0 invoke txn []\n0 ok txn []", &GSet);
+    fn foreign_operations_are_reported() {
+        let report = problems("0 invoke txn []\n0 ok txn []", &GSet);
         assert!(
-            found.contains("called txn") && found.contains("add, read"),
-            "{found}"
+            report.contains("called txn") && report.contains("add, read"),
+            "{report}"
         );
     }
 
     #[test]
     fn history_with_mostly_unanswered_requests_is_insufficient() {
-        let answered = "0 invoke read nil\n0 ok read []\n";
-        let lost = "0 invoke add 1\n0 info add 1\n";
-        assert_eq!(problems(&[answered, lost].concat(), &GSet), "");
-        let found = problems(&[answered, lost, lost].concat(), &GSet);
-        assert!(found.starts_with("2 of 3 requests"), "{found}");
-        assert!(found.contains("outcome: no reply came."), "{found}");
-        let crashed = "0 invoke add 1\n0 info add 1 :error [:crash \"KeyError\"]\n";
-        let found = problems(&[answered, crashed, crashed].concat(), &GSet);
-        assert!(found.contains("the replies were errors"), "{found}");
+        let answered_read = "0 invoke read nil\n0 ok read []\n";
+        let unanswered_add = "0 invoke add 1\n0 info add 1\n";
+        assert_eq!(
+            problems(&[answered_read, unanswered_add].concat(), &GSet),
+            ""
+        );
+        let report = problems(
+            &[answered_read, unanswered_add, unanswered_add].concat(),
+            &GSet,
+        );
+        assert!(report.starts_with("2 of 3 requests"), "{report}");
+        assert!(report.contains("outcome: no reply came."), "{report}");
+        let crashed_add = "0 invoke add 1\n0 info add 1 :error [:crash \"KeyError\"]\n";
+        let report = problems(&[answered_read, crashed_add, crashed_add].concat(), &GSet);
+        assert!(report.contains("the replies were errors"), "{report}");
     }
 
     #[test]
@@ -152,18 +159,18 @@ mod tests {
         let add = "0 invoke add 1\n0 ok add 1\n";
         let read = |end| format!("0 invoke read nil :final? true\n0 {end} :final? true\n");
         assert_eq!(problems(&[add, &read("ok read 1")].concat(), &GCounter), "");
-        let silent = [add, add, &read("fail read nil")].concat();
-        let found = problems(&silent, &GCounter);
+        let failed_final_read = [add, add, &read("fail read nil")].concat();
+        let report = problems(&failed_final_read, &GCounter);
         assert!(
-            found.starts_with("none of the 1 requests of the final"),
-            "{found}"
+            report.starts_with("none of the 1 requests of the final"),
+            "{report}"
         );
-        let one_of_two = silent + &read("ok read 2");
+        let one_of_two = failed_final_read + &read("ok read 2");
         assert_eq!(problems(&one_of_two, &GCounter), "");
     }
 
     #[test]
-    fn crashes_do_not_count_as_unanswered_requests() {
+    fn crash_operations_are_not_unanswered_requests() {
         let crash = "0 invoke crash nil\n0 info crash nil\n";
         let poll = "0 invoke poll [[:poll]]\n0 ok poll [[:poll {}]]\n";
         assert_eq!(problems(&[crash, crash, poll].concat(), &Kafka), "");

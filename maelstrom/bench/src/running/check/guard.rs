@@ -10,14 +10,14 @@ use super::CheckerError;
 
 /// Runs a checker, and turns a panic into an error with the panic's message. The panic hook still prints the source
 /// location to stderr.
-pub(super) fn guarded<T>(checker: impl FnOnce() -> T) -> Result<T, CheckerError> {
+pub(super) fn catch_panic<T>(checker: impl FnOnce() -> T) -> Result<T, CheckerError> {
     // Asserting unwind safety is fine: a checker only reads the history, so a panic cannot leave anything
     // half-modified.
     panic::catch_unwind(AssertUnwindSafe(checker))
-        .map_err(|payload| CheckerError::new(message_of(&*payload)))
+        .map_err(|payload| CheckerError::new(panic_message(&*payload)))
 }
 
-fn message_of(payload: &(dyn Any + Send)) -> String {
+fn panic_message(payload: &(dyn Any + Send)) -> String {
     let text = payload.downcast_ref::<String>().map(String::as_str);
     let text = text.or_else(|| payload.downcast_ref::<&str>().copied());
     text.unwrap_or("a panic without a message").to_owned()
@@ -29,9 +29,9 @@ mod tests {
 
     #[test]
     fn panic_becomes_an_error_with_its_message() {
-        let error = guarded(|| -> u32 { panic!("element {} is missing", 7) }).unwrap_err();
+        let error = catch_panic(|| -> u32 { panic!("element {} is missing", 7) }).unwrap_err();
         assert_eq!(error.message, "element 7 is missing");
         assert!(!error.fatal);
-        assert_eq!(guarded(|| 3), Ok(3));
+        assert_eq!(catch_panic(|| 3), Ok(3));
     }
 }

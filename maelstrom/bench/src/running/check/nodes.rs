@@ -6,22 +6,22 @@ use super::references::{Part, parts};
 use crate::workload::Settings;
 
 /// Maps process numbers to client names.
-pub(super) type Clients = BTreeMap<u64, String>;
+pub(super) type ClientNames = BTreeMap<u64, String>;
 
 /// Replaces the word "process" with "client", which is the term that the diagrams use. The first mention of a client in
 /// each line also gets the client's node: `client 3 on n3`. The node is omitted if the text already names it, or if the
 /// nodes are unknown.
 ///
 /// If `clients` has a name for a process, such as `c7`, that name replaces the process number.
-pub(super) fn name_nodes(text: &str, settings: &Settings, clients: &Clients) -> String {
+pub(super) fn add_node_names(text: &str, settings: &Settings, clients: &ClientNames) -> String {
     let lines = text
         .lines()
-        .map(|line| name_nodes_in_line(line, settings, clients));
+        .map(|line| add_node_names_to_line(line, settings, clients));
     lines.collect::<Vec<_>>().join("\n")
 }
 
-fn name_nodes_in_line(line: &str, settings: &Settings, clients: &Clients) -> String {
-    let mut mentioned = Vec::new();
+fn add_node_names_to_line(line: &str, settings: &Settings, clients: &ClientNames) -> String {
+    let mut mentioned_processes = Vec::new();
     let mut text = String::with_capacity(line.len());
     let (mut consumed_bytes, mut is_singular) = (0, false);
     for part in parts(line) {
@@ -43,13 +43,13 @@ fn name_nodes_in_line(line: &str, settings: &Settings, clients: &Clients) -> Str
         let node = number.and_then(|process| settings.node_of(process));
         let node = node.filter(|node| {
             let is_already_named = line[consumed_bytes..].starts_with(&format!(" on {node}"));
-            is_singular && !is_already_named && !mentioned.contains(&process)
+            is_singular && !is_already_named && !mentioned_processes.contains(&process)
         });
         if let Some(node) = node {
             text.push_str(" on ");
             text.push_str(node);
         }
-        mentioned.push(process);
+        mentioned_processes.push(process);
     }
     text
 }
@@ -60,7 +60,7 @@ mod tests {
     use crate::workload::Echo;
 
     #[test]
-    fn first_mention_of_a_process_gets_its_node() {
+    fn first_process_mention_includes_node() {
         let nodes = ["n0", "n1"].map(str::to_owned).to_vec();
         let settings = Settings::new(&Echo, nodes);
         for (text, expected) in [
@@ -74,11 +74,18 @@ mod tests {
             ("every process failed", "every process failed"),
             ("processes 3 and 4", "clients 3 and 4"),
         ] {
-            assert_eq!(name_nodes(text, &settings, &Clients::new()), expected);
+            assert_eq!(
+                add_node_names(text, &settings, &ClientNames::new()),
+                expected
+            );
         }
-        let unknown = Settings::of_history(&Echo);
+        let settings_without_nodes = Settings::of_history(&Echo);
         assert_eq!(
-            name_nodes("process 3", &unknown, &[(3, "c7".to_owned())].into()),
+            add_node_names(
+                "process 3",
+                &settings_without_nodes,
+                &[(3, "c7".to_owned())].into()
+            ),
             "client c7"
         );
     }

@@ -12,8 +12,8 @@ use super::availability::{self, AvailabilityAnalysis};
 use super::evidence::{self, EvidenceAnalysis};
 use super::exceptions::{self, ExceptionsAnalysis};
 use super::explanation::Explanation;
-use super::guard::guarded;
-use super::nodes::{Clients, name_nodes};
+use super::guard::catch_panic;
+use super::nodes::{ClientNames, add_node_names};
 use super::stats::{self, StatsAnalysis};
 use super::{Analysis, Contradiction, Finding, Verdict};
 use crate::edn::{InOrder, Value};
@@ -23,7 +23,7 @@ use crate::trace::{LogLine, adversary_moves};
 use crate::workload::{Settings, Workload};
 
 /// The keys of the results map, in Maelstrom's order. Unlisted keys come next, followed by `workload` and the verdict.
-const ORDER: &str = "perf timeline exceptions stats availability net evidence";
+const KEY_ORDER: &str = "perf timeline exceptions stats availability net evidence";
 
 /// The results of a run.
 #[derive(Clone, Debug)]
@@ -44,7 +44,7 @@ pub struct Results {
     /// The last log lines before the failure, from the nodes involved.
     pub(crate) log_excerpt: Vec<LogLine>,
     /// The client name of each process, if the message log provides the names.
-    clients: Clients,
+    clients: ClientNames,
     /// Lines that compare the metrics with the targets set for this test.
     targets: Vec<String>,
     /// The settings of the run, which map processes to nodes.
@@ -52,7 +52,7 @@ pub struct Results {
     /// Additional results that are not derived from the history, by key.
     attached: Vec<(String, Value)>,
     /// The time at which the run was interrupted, if it was.
-    interrupted: Option<Duration>,
+    interrupted_at: Option<Duration>,
 }
 
 /// Checks a finished history. `net` holds the network's statistics, if there are any.
@@ -71,9 +71,9 @@ pub fn check(
     }
     let mut results = Results {
         workload: match history.well_formed() {
-            Ok(()) => guarded(|| workload.check(history, settings))
+            Ok(()) => catch_panic(|| workload.check(history, settings))
                 .map_or_else(|error| Rc::new(error) as Rc<dyn Analysis>, Rc::from),
-            Err(not_well_formed) => Rc::new(not_well_formed),
+            Err(error) => Rc::new(error),
         },
         stats,
         availability: availability::check(history, settings.availability),
@@ -83,11 +83,11 @@ pub fn check(
         explained: None,
         is_explanation_tested: false,
         log_excerpt: Vec::new(),
-        clients: Clients::new(),
+        clients: ClientNames::new(),
         targets: Vec::new(),
         settings: settings.clone(),
         attached: Vec::new(),
-        interrupted: None,
+        interrupted_at: None,
     };
     if let Some(net) = net {
         results.attach("net", net);
@@ -106,36 +106,36 @@ impl Results {
     /// Records that the run was interrupted at time `at`. The verdict is then `unknown`, unless a checker [proves an
     /// anomaly](Analysis::proves_anomaly) from the partial history.
     pub fn interrupt(&mut self, at: Duration) {
-        self.interrupted = Some(at);
+        self.interrupted_at = Some(at);
     }
 
     /// Returns whether the run was [interrupted](Results::interrupt).
     pub fn is_interrupted(&self) -> bool {
-        self.interrupted.is_some()
+        self.interrupted_at.is_some()
     }
 
     /// Appends sentences to the explanation, for information that does not come from a checker, such as the route of a
     /// missing value. The sentences are ignored if the run was interrupted and no anomaly was proven.
     pub fn explain_further(&mut self, sentences: Option<String>) {
-        if self.counts(&*self.workload) {
+        if self.uses_findings_of(&*self.workload) {
             self.extra_sentences.extend(sentences);
         }
     }
 
     /// Returns whether a checker's verdict and findings are used. In an interrupted run, they are used only if they
     /// prove an anomaly.
-    fn counts(&self, analysis: &dyn Analysis) -> bool {
+    fn uses_findings_of(&self, analysis: &dyn Analysis) -> bool {
         !self.is_interrupted() || analysis.proves_anomaly()
     }
 
     /// Returns whether the findings of the workload's checker are used. In an interrupted run, they are used only if
     /// they prove an anomaly.
     pub(crate) fn workload_counts(&self) -> bool {
-        self.counts(&*self.workload)
+        self.uses_findings_of(&*self.workload)
     }
 
     /// Sets the client name of each process, as it appears in the messages.
-    pub(crate) fn name_clients(&mut self, clients: Clients) {
+    pub(crate) fn name_clients(&mut self, clients: ClientNames) {
         self.clients = clients;
     }
 
@@ -170,15 +170,16 @@ impl Results {
         }
         if self.is_interrupted() {
             let mut sections = self.sections().into_iter();
-            return match sections.any(|(_, analysis)| analysis.proves_anomaly()) {
-                true => Verdict::Invalid,
-                false => Verdict::Unknown,
+            return if sections.any(|(_, analysis)| analysis.proves_anomaly()) {
+                Verdict::Invalid
+            } else {
+                Verdict::Unknown
             };
         }
         let attached = self.attached.iter();
         let attached = attached.map(|(_, results)| Verdict::of_results(results));
-        let checked = self.sections().map(|(_, analysis)| analysis.verdict());
-        attached.chain(checked).max().unwrap_or_default()
+        let checker_verdicts = self.sections().map(|(_, analysis)| analysis.verdict());
+        attached.chain(checker_verdicts).max().unwrap_or_default()
     }
 
     /// Returns the settings of the run.
@@ -214,8 +215,8 @@ impl Results {
 
     /// Returns the results map attached under a key, such as `net`.
     pub fn attached(&self, key: &str) -> Option<&Value> {
-        let found = self.attached.iter().find(|(name, _)| name == key);
-        found.map(|(_, results)| results)
+        let entry = self.attached.iter().find(|(name, _)| name == key);
+        entry.map(|(_, results)| results)
     }
 
     fn sections(&self) -> [(&'static str, &dyn Analysis); 5] {
@@ -236,9 +237,9 @@ impl Results {
 
     /// Returns the entries of the results map, in Maelstrom's order.
     fn entries(&self) -> Vec<(&str, Value)> {
-        let checked = self.sections().map(|(key, analysis)| {
+        let checker_entries = self.sections().map(|(key, analysis)| {
             let mut results = analysis.to_edn();
-            if !self.counts(analysis)
+            if !self.uses_findings_of(analysis)
                 && analysis.verdict() == Verdict::Invalid
                 && let Value::Map(entries) = &mut results
             {
@@ -248,9 +249,9 @@ impl Results {
         });
         let attached = self.attached.iter();
         let attached = attached.map(|(key, results)| (key.as_str(), results.clone()));
-        let mut entries: Vec<_> = checked.into_iter().chain(attached).collect();
-        let rank = |key: &str| ORDER.split(' ').position(|name| name == key);
-        let last_rank = ORDER.len();
+        let mut entries: Vec<_> = checker_entries.into_iter().chain(attached).collect();
+        let rank = |key: &str| KEY_ORDER.split(' ').position(|name| name == key);
+        let last_rank = KEY_ORDER.len();
         entries.sort_by_key(|(key, _)| (*key == "workload", rank(key).unwrap_or(last_rank)));
         if self.is_interrupted() {
             entries.push(("interrupted", true.into()));
@@ -275,7 +276,7 @@ impl Results {
     /// Returns the checkers' reports, with the most likely cause first. The text gives each client's node.
     #[doc(hidden)]
     pub fn reasons(&self) -> Option<String> {
-        let interruption = self.interrupted.map(|at| {
+        let interruption = self.interrupted_at.map(|at| {
             let at = at.as_secs_f64();
             match self.verdict() {
                 Verdict::Invalid => format!("interrupted after {at:.1} s"),
@@ -302,7 +303,7 @@ impl Results {
         }
         let parts = sections
             .into_iter()
-            .filter(|(_, analysis)| self.counts(*analysis))
+            .filter(|(_, analysis)| self.uses_findings_of(*analysis))
             .filter_map(|(key, analysis)| Some(format!("{key}: {}", analysis.explanation()?)));
         // State that the workload is valid, so that another checker's failure is not mistaken for an anomaly.
         let is_not_valid =
@@ -316,7 +317,8 @@ impl Results {
             .chain(workload_note)
             .chain(self.extra_sentences.iter().cloned())
             .collect();
-        (!parts.is_empty()).then(|| name_nodes(&parts.join("\n"), &self.settings, &self.clients))
+        (!parts.is_empty())
+            .then(|| add_node_names(&parts.join("\n"), &self.settings, &self.clients))
     }
 
     /// Returns the remarks of the workload's checker, which are relevant regardless of the verdict.
@@ -332,46 +334,49 @@ impl Results {
             return failures;
         }
         let sections = self.sections().into_iter();
-        let invalid = sections.filter(|(_, analysis)| {
-            analysis.verdict() == Verdict::Invalid && self.counts(*analysis)
+        let invalid_sections = sections.filter(|(_, analysis)| {
+            analysis.verdict() == Verdict::Invalid && self.uses_findings_of(*analysis)
         });
-        invalid.map(|(key, _)| key.to_owned()).collect()
+        invalid_sections.map(|(key, _)| key.to_owned()).collect()
     }
 
     /// Returns the names of the anomalies that the workload's checker found, or `invalid` if they have no names. Empty
     /// if the checker's verdict is not `invalid`.
     pub fn workload_failures(&self) -> BTreeSet<String> {
         let analysis = self.workload();
-        if analysis.verdict() != Verdict::Invalid || !self.counts(analysis) {
+        if analysis.verdict() != Verdict::Invalid || !self.uses_findings_of(analysis) {
             return BTreeSet::new();
         }
         let findings = analysis.findings().into_iter();
         let mut names: BTreeSet<String> = findings.map(|finding| finding.anomaly).collect();
         names.extend(anomalies(&analysis.to_edn()));
-        match names.is_empty() {
-            true => ["invalid".to_owned()].into(),
-            false => names,
+        if names.is_empty() {
+            ["invalid".to_owned()].into()
+        } else {
+            names
         }
     }
 
     /// Returns the findings of the workload's checker, in order of importance. Their texts give each client's node.
     pub fn findings(&self) -> Vec<Finding> {
-        self.with_node_names(self.workload.findings(), |found| &mut found.text)
+        self.with_node_names(self.workload.findings(), |finding| &mut finding.text)
     }
 
     /// Returns the workload checker's counterexamples as structured data.
     pub fn contradictions(&self) -> Vec<Contradiction> {
-        self.with_node_names(self.workload.contradictions(), |found| &mut found.text)
+        self.with_node_names(self.workload.contradictions(), |contradiction| {
+            &mut contradiction.text
+        })
     }
 
-    /// Adds node names to the text of each item in `found`. Returns an empty list if the run was interrupted and the
+    /// Adds node names to the text of each item in `items`. Returns an empty list if the run was interrupted and the
     /// workload's checker proved no anomaly.
-    fn with_node_names<T>(&self, mut found: Vec<T>, text: fn(&mut T) -> &mut String) -> Vec<T> {
-        found.retain(|_| self.counts(&*self.workload));
-        for text in found.iter_mut().map(text) {
-            *text = name_nodes(text, &self.settings, &self.clients);
+    fn with_node_names<T>(&self, mut items: Vec<T>, text_of: fn(&mut T) -> &mut String) -> Vec<T> {
+        items.retain(|_| self.uses_findings_of(&*self.workload));
+        for text in items.iter_mut().map(text_of) {
+            *text = add_node_names(text, &self.settings, &self.clients);
         }
-        found
+        items
     }
 
     /// Returns the names of the entries in Eddy's anomaly reference that explain this run's problems.

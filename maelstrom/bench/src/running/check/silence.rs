@@ -10,7 +10,7 @@ use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
 /// The minimum number of unanswered requests needed to report a node as silent, if the run has no final phase.
-const UNANSWERED_MIN: u64 = 3;
+const MIN_UNANSWERED: u64 = 3;
 
 /// A node that stopped answering.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,23 +18,23 @@ pub(crate) struct Silence {
     /// The index of the node.
     pub(crate) node: usize,
     /// The time of the node's last reply, or `None` if it never replied.
-    since: Option<Duration>,
+    last_reply_at: Option<Duration>,
     /// The number of unanswered requests since the last reply.
-    pub(crate) unanswered: u64,
+    pub(crate) unanswered_count: u64,
     /// Whether any unanswered request belongs to the final phase, which starts after the cluster has had time to
     /// recover.
-    is_final: bool,
+    includes_final_phase: bool,
 }
 
 /// Returns the nodes that had stopped answering by the end of a history. A node counts as silent if it left a request
 /// of the final phase unanswered. Without a final phase, the node must have been silent for at least half of the run,
 /// because shorter silences are expected under faults. Time during which a node was killed or paused does not count.
 pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
-    let new_silence = |node, since| Silence {
+    let new_silence = |node, last_reply_at| Silence {
         node,
-        since,
-        unanswered: 0,
-        is_final: false,
+        last_reply_at,
+        unanswered_count: 0,
+        includes_final_phase: false,
     };
     let faults = fault_intervals(history);
     let outages = |node: usize| outages(&faults, &settings.nodes[node]);
@@ -53,15 +53,15 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         };
         let ended_at = completion.map_or(end, |completion| completion.time);
         match completion.filter(|completion| is_answered(completion)) {
-            Some(answer) if node.since <= Some(answer.time) => {
+            Some(answer) if node.last_reply_at <= Some(answer.time) => {
                 *node = new_silence(node.node, Some(answer.time));
             }
             Some(_) => {}
             None if outages(node.node)
                 .any(|outage| outage.is_between(invocation.time, ended_at)) => {}
-            None if node.since <= Some(invocation.time) => {
-                node.unanswered += 1;
-                node.is_final |= invocation.is_final();
+            None if node.last_reply_at <= Some(invocation.time) => {
+                node.unanswered_count += 1;
+                node.includes_final_phase |= invocation.is_final();
             }
             None => {}
         }
@@ -71,12 +71,13 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         end.saturating_sub(since + downtime.sum())
     };
     let has_final_phase = history.clients().any(Operation::is_final);
-    nodes.retain(|node| match has_final_phase {
-        true => node.is_final,
-        false => {
-            let silent_for = uptime_since(node.node, node.since.unwrap_or_default());
+    nodes.retain(|node| {
+        if has_final_phase {
+            node.includes_final_phase
+        } else {
+            let silent_for = uptime_since(node.node, node.last_reply_at.unwrap_or_default());
             let is_long = silent_for * 2 >= uptime_since(node.node, Duration::ZERO);
-            is_long && node.unanswered >= UNANSWERED_MIN
+            is_long && node.unanswered_count >= MIN_UNANSWERED
         }
     });
     nodes
@@ -104,8 +105,8 @@ pub(crate) fn is_answered(completion: &Operation) -> bool {
 impl Silence {
     /// Returns the warning text for this silence. `name` is the name of the node.
     pub(crate) fn describe(&self, name: &str) -> String {
-        let requests = counted(self.unanswered as usize, "request");
-        match self.since {
+        let requests = counted(self.unanswered_count as usize, "request");
+        match self.last_reply_at {
             None => format!("{name} never answered ({requests})"),
             Some(since) => {
                 let since = since.as_secs_f64();
@@ -124,48 +125,62 @@ mod tests {
 
     fn silence_reports(text: &str) -> Vec<String> {
         let names = vec!["n0".to_owned(), "n1".to_owned()];
-        let silent = find(&history(text), &Settings::new(&GSet, names.clone()));
-        silent
+        let silences = find(&history(text), &Settings::new(&GSet, names.clone()));
+        silences
             .iter()
             .map(|silence| silence.describe(&names[silence.node]))
             .collect()
     }
 
-    const ANSWERED: &str = "0 invoke add 1\n1 invoke add 2\n0 ok add 1\n1 ok add 2\n";
+    const ANSWERED_ADDS: &str = "0 invoke add 1\n1 invoke add 2\n0 ok add 1\n1 ok add 2\n";
 
     #[test]
-    fn node_that_misses_the_final_phase_is_silent_since_its_last_answer() {
-        let lost = "0 invoke add 3\n0 info add 3 :error :net-timeout\n";
+    fn unanswered_final_read_marks_node_as_silent() {
+        let timeouts = "0 invoke add 3\n0 info add 3 :error :net-timeout\n";
         let read = "2 invoke read nil :final? true\n1 invoke read nil :final? true\n";
-        let ends = "2 info read nil :error :net-timeout :final? true\n1 ok read [1 2] :final? true";
+        let completions =
+            "2 info read nil :error :net-timeout :final? true\n1 ok read [1 2] :final? true";
         assert_eq!(
-            silence_reports(&[ANSWERED, lost, read, ends].concat()),
+            silence_reports(&[ANSWERED_ADDS, timeouts, read, completions].concat()),
             ["n0 has not answered since 0.020 s (2 requests)"]
         );
         let answers = "2 ok read [1 2] :final? true\n1 ok read [1 2] :final? true";
-        assert!(silence_reports(&[ANSWERED, lost, read, answers].concat()).is_empty());
+        assert!(silence_reports(&[ANSWERED_ADDS, timeouts, read, answers].concat()).is_empty());
     }
 
     #[test]
-    fn without_a_final_phase_half_of_the_run_must_be_silent() {
-        let lost = "0 invoke add 3\n0 info add 3 :error :net-timeout\n\
+    fn silence_must_last_half_the_run_without_final_phase() {
+        let timeouts = "0 invoke add 3\n0 info add 3 :error :net-timeout\n\
                     2 invoke add 4\n2 info add 4 :error :net-timeout\n\
                     4 invoke add 5\n4 info add 5 :error :net-timeout\n";
-        assert_eq!(silence_reports(&[ANSWERED, lost].concat()).len(), 1);
-        let long = "1 invoke add 6\n1 ok add 6\n".repeat(20);
-        let late = "0 invoke add 7\n0 ok add 7\n";
-        assert!(silence_reports(&[ANSWERED, &long, late, lost].concat()).is_empty());
+        assert_eq!(
+            silence_reports(&[ANSWERED_ADDS, timeouts].concat()).len(),
+            1
+        );
+        let other_node_ops = "1 invoke add 6\n1 ok add 6\n".repeat(20);
+        let late_success = "0 invoke add 7\n0 ok add 7\n";
+        assert!(
+            silence_reports(&[ANSWERED_ADDS, &other_node_ops, late_success, timeouts].concat())
+                .is_empty()
+        );
     }
 
     #[test]
-    fn node_is_not_silent_while_it_is_killed_or_paused() {
-        let lost = "0 invoke add 3\n0 fail add 3 :error :net-timeout\n".repeat(9);
+    fn killed_or_paused_node_is_not_silent() {
+        let timeouts = "0 invoke add 3\n0 fail add 3 :error :net-timeout\n".repeat(9);
         for (fault, repair) in [("kill", "start"), ("pause", "resume")] {
             let entry = |f: &str, node: &str| {
                 format!("nemesis info {f} nil\nnemesis info {f} {{\"{node}\" :done}}\n")
             };
-            let run =
-                |node: &str| [ANSWERED, &entry(fault, node), &lost, &entry(repair, node)].concat();
+            let run = |node: &str| {
+                [
+                    ANSWERED_ADDS,
+                    &entry(fault, node),
+                    &timeouts,
+                    &entry(repair, node),
+                ]
+                .concat()
+            };
             assert!(silence_reports(&run("n0")).is_empty(), "{fault}");
             assert_eq!(
                 silence_reports(&run("n1")).len(),
@@ -173,7 +188,7 @@ mod tests {
                 "{fault} of another node"
             );
             assert_eq!(
-                silence_reports(&(run("n0") + &lost)).len(),
+                silence_reports(&(run("n0") + &timeouts)).len(),
                 1,
                 "after the {fault}"
             );
@@ -181,11 +196,14 @@ mod tests {
     }
 
     #[test]
-    fn error_is_an_answer() {
+    fn error_reply_is_not_silence() {
         let error =
             "0 invoke add 3\n0 info add 3 :error \"indeterminate: error 13: no\"\n".repeat(9);
         assert!(silence_reports(&error).is_empty());
-        let silent = "0 invoke add 3\n0 fail add 3 :error :net-timeout\n".repeat(9);
-        assert_eq!(silence_reports(&silent), ["n0 never answered (9 requests)"]);
+        let timeouts = "0 invoke add 3\n0 fail add 3 :error :net-timeout\n".repeat(9);
+        assert_eq!(
+            silence_reports(&timeouts),
+            ["n0 never answered (9 requests)"]
+        );
     }
 }

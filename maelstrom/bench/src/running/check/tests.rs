@@ -11,7 +11,7 @@ use crate::history::{History, Kind, Process};
 use crate::workload::{Settings, built_in};
 
 /// Returns a configuration that generates the same cases in every run.
-fn deterministic() -> ProptestConfig {
+fn deterministic_config() -> ProptestConfig {
     ProptestConfig {
         rng_seed: RngSeed::Fixed(7319),
         failure_persistence: None,
@@ -41,17 +41,17 @@ fn values() -> impl Strategy<Value = Value> {
 /// Generates histories with arbitrary values and outcomes. Each process has at most one pending operation.
 fn histories() -> impl Strategy<Value = History> {
     let f = prop::sample::select(vec!["add", "broadcast", "read", "echo", "generate"]);
-    let ending = prop::sample::select(vec![Kind::Ok, Kind::Ok, Kind::Fail, Kind::Info]);
-    let entry = (0..3u64, ending, f, values(), any::<bool>());
+    let completion_kind = prop::sample::select(vec![Kind::Ok, Kind::Ok, Kind::Fail, Kind::Info]);
+    let entry = (0..3u64, completion_kind, f, values(), any::<bool>());
     prop::collection::vec(entry, 0..40).prop_map(|entries| {
         let mut history = History::default();
-        let mut open = [None; 3];
-        for (process, ending, f, value, is_final) in entries {
+        let mut pending = [None; 3];
+        for (process, completion_kind, f, value, is_final) in entries {
             let mut op = operation("0 invoke read nil");
-            let (kind, f) = match open[process as usize].take() {
-                Some(f) => (ending, f),
+            let (kind, f) = match pending[process as usize].take() {
+                Some(f) => (completion_kind, f),
                 None => {
-                    open[process as usize] = Some(f);
+                    pending[process as usize] = Some(f);
                     (Kind::Invoke, f)
                 }
             };
@@ -65,19 +65,19 @@ fn histories() -> impl Strategy<Value = History> {
 }
 
 proptest! {
-    #![proptest_config(deterministic())]
+    #![proptest_config(deterministic_config())]
     #[test]
-    fn no_history_makes_these_checkers_fail(history in histories()) {
+    fn checkers_do_not_panic_on_arbitrary_histories(history in histories()) {
         // Kafka and the transactional workloads have their own property tests, with their own operations.
         let workload_names = ["broadcast", "echo", "g-counter", "g-set", "unique-ids"];
         for workload in built_in().iter().filter(|workload| workload_names.contains(&workload.name())) {
             let settings = Settings::of_history(&**workload);
             let results = check(&history, &**workload, &settings, None);
-            let failed = results.workload_as::<CheckerError>().is_some();
-            prop_assert!(!failed, "{workload:?}: {results}");
+            let has_panicked = results.workload_as::<CheckerError>().is_some();
+            prop_assert!(!has_panicked, "{workload:?}: {results}");
             // Every verdict other than valid has an explanation.
-            let valid = results.verdict() == Verdict::Valid;
-            prop_assert_eq!(valid, results.explanation().is_none());
+            let is_valid = results.verdict() == Verdict::Valid;
+            prop_assert_eq!(is_valid, results.explanation().is_none());
         }
     }
 }

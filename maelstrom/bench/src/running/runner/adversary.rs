@@ -14,13 +14,13 @@ use crate::nemesis::{Adversary, Attack, Request};
 
 /// The timeout for the adversary's requests. A deposed leader sends its incorrect replies only after it is reconnected,
 /// which can be several attack rounds later.
-pub(super) const PATIENCE: Duration = Duration::from_secs(30);
+pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A read or write that the adversary requested and that is still in progress. It may consist of several operations.
 pub(super) struct Probe {
     request: Request,
     /// The operations to execute next, if the current operation succeeds.
-    rest: VecDeque<Invocation>,
+    remaining_operations: VecDeque<Invocation>,
 }
 
 impl Run<'_> {
@@ -51,7 +51,7 @@ impl Run<'_> {
         self.with_faults(|_, cx| attack.end(cx))?;
         self.plan.moves = attack.moves;
         self.net.intercept(false);
-        self.limit_operations_to(self.rules.timeout);
+        self.cap_operation_timeouts(self.rules.timeout);
         Ok(())
     }
 
@@ -59,61 +59,69 @@ impl Run<'_> {
     pub(super) fn run_adversary(&mut self, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = self.now();
-            let Some(due) = self.attack.as_ref().map(Attack::next_at) else {
+            let Some(next_step_at) = self.attack.as_ref().map(Attack::next_at) else {
                 return Ok(None);
             };
-            match due {
+            match next_step_at {
                 Some(at) if at > now && now < end => return Ok(Some(at.min(end))),
-                Some(_) if now < end => self.take_adversary_step(now)?,
+                Some(_) if now < end => self.run_adversary_step(now)?,
                 _ => self.stop_attack()?,
             }
         }
     }
 
-    fn take_adversary_step(&mut self, now: Duration) -> Result<()> {
+    fn run_adversary_step(&mut self, now: Duration) -> Result<()> {
         let mut attack = self.attack.take().expect("the adversary is active");
         let result = self.with_faults(|_, cx| attack.act(now, cx));
         let requests = attack.take_requests();
         self.attack = Some(attack);
         result?;
-        requests.into_iter().try_for_each(|it| self.probe(it))
+        requests
+            .into_iter()
+            .try_for_each(|request| self.start_probe(request))
     }
 
     /// Translates an adversary request into operations of the workload, and starts the first operation.
-    fn probe(&mut self, request: Request) -> Result<()> {
-        let first = self.first_probe_number();
+    fn start_probe(&mut self, request: Request) -> Result<()> {
+        let base = self.first_unused_number();
         let access = if request.is_write {
-            self.probe_writes += 1;
-            Access::Write(first + request.key, first + self.probe_writes)
+            self.probe_write_count += 1;
+            Access::Write(base + request.key, base + self.probe_write_count)
         } else {
-            Access::Read(first + request.key)
+            Access::Read(base + request.key)
         };
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
-        let rest = workload.probe(access, &settings.nodes[request.node], settings);
-        if rest.is_empty() {
+        let remaining_operations = workload.probe(access, &settings.nodes[request.node], settings);
+        if remaining_operations.is_empty() {
             // The workload cannot express this request. Report it as acknowledged anyway, so that the adversary still
             // ends some of its rounds early.
-            self.acknowledge(request);
+            self.acknowledge_write(request);
             return Ok(());
         }
-        let worker = self.idle_manual_worker(request.node);
-        let rest = rest.into();
-        self.continue_probe(worker, Probe { request, rest })
+        let worker = self.idle_extra_worker(request.node);
+        let remaining_operations = remaining_operations.into();
+        self.continue_probe(
+            worker,
+            Probe {
+                request,
+                remaining_operations,
+            },
+        )
     }
 
     /// Returns a number that is greater than every key and value that the workload itself uses.
-    fn first_probe_number(&self) -> u64 {
+    fn first_unused_number(&self) -> u64 {
         let settings = &self.plan.settings;
         if settings.rate == 0.0 && self.plan.steering.is_none() {
             return 0;
         }
         // Leave a margin: arrival times are random, so there can be more operations than the rate suggests.
-        let used = 100.0 + 2.0 * settings.rate * settings.time_limit.as_secs_f64();
-        10_u64.pow(used.log10().ceil().min(9.0) as u32)
+        let upper_bound = 100.0 + 2.0 * settings.rate * settings.time_limit.as_secs_f64();
+        10_u64.pow(upper_bound.log10().ceil().min(9.0) as u32)
     }
 
     fn continue_probe(&mut self, worker: usize, mut probe: Probe) -> Result<()> {
-        let Some(mut invocation) = probe.rest.pop_front() else {
+        let Some(mut invocation) = probe.remaining_operations.pop_front() else {
             return Ok(());
         };
         if probe.request.is_isolated {
@@ -124,7 +132,7 @@ impl Run<'_> {
             attack.moves.operations.insert(index, probe.request.cause);
         }
         self.workers[worker].probe = Some(probe);
-        self.begin(worker, self.now(), invocation)
+        self.begin_operation(worker, self.now(), invocation)
     }
 
     /// Continues a probe after one of its operations has completed. The completion is the last entry of the history.
@@ -133,13 +141,13 @@ impl Run<'_> {
         if completion.kind != Kind::Ok {
             return Ok(());
         }
-        if probe.rest.is_empty() && self.plan.workload.shows_progress(completion) {
-            self.acknowledge(probe.request);
+        if probe.remaining_operations.is_empty() && self.plan.workload.shows_progress(completion) {
+            self.acknowledge_write(probe.request);
         }
         self.continue_probe(worker, probe)
     }
 
-    fn acknowledge(&mut self, request: Request) {
+    fn acknowledge_write(&mut self, request: Request) {
         let now = self.now();
         if let Some(attack) = self.attack.as_mut().filter(|_| request.is_write) {
             attack.acknowledged(now, request);

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::Value as Json;
 
-use super::adversary::PATIENCE;
+use super::adversary::PROBE_TIMEOUT;
 use super::{Run, WarningKind};
 use crate::edn::{is_json_integer, json_text, parse_json};
 use crate::net::{Body, EndpointId, Message, Role, body_text};
@@ -34,7 +34,7 @@ pub(super) struct Calls {
     by_deadline: BTreeSet<(Duration, EndpointId)>,
     /// Maps each node that has not yet replied to `init` to the waiting client. This map is checked for every message
     /// from a node, so the lookup must be fast.
-    initializing: BTreeMap<usize, EndpointId>,
+    init_clients: BTreeMap<usize, EndpointId>,
     /// The client and `msg_id` of each call that timed out. They are used to recognize late replies.
     timed_out: BTreeSet<(EndpointId, u64)>,
 }
@@ -43,11 +43,11 @@ impl Calls {
     fn open(&mut self, client: EndpointId, call: Call) {
         self.by_deadline.insert((call.deadline, client));
         if matches!(call.purpose, Purpose::Init) {
-            self.initializing.insert(call.node, client);
+            self.init_clients.insert(call.node, client);
         }
-        let previous = self.by_client.insert(client, call);
+        let previous_call = self.by_client.insert(client, call);
         assert!(
-            previous.is_none(),
+            previous_call.is_none(),
             "a client waits for one answer at a time"
         );
     }
@@ -59,7 +59,7 @@ impl Calls {
             .expect("only a pending call ends");
         self.by_deadline.remove(&(call.deadline, client));
         if matches!(call.purpose, Purpose::Init) {
-            self.initializing.remove(&call.node);
+            self.init_clients.remove(&call.node);
         }
         call
     }
@@ -73,13 +73,13 @@ impl Calls {
     }
 
     /// Returns the earliest deadline, and the client whose call has that deadline.
-    fn first(&self) -> Option<(Duration, EndpointId)> {
+    fn next_to_expire(&self) -> Option<(Duration, EndpointId)> {
         self.by_deadline.first().copied()
     }
 
     /// Returns the client that is waiting for this node's reply to `init`.
-    pub(super) fn initializing(&self, node: usize) -> Option<EndpointId> {
-        self.initializing.get(&node).copied()
+    pub(super) fn init_client(&self, node: usize) -> Option<EndpointId> {
+        self.init_clients.get(&node).copied()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -94,7 +94,7 @@ pub(super) enum Purpose {
     /// Sends the workload's setup request. The field is the expected reply type.
     SetUp(Cow<'static, str>),
     /// Notifies the node. The reply is ignored.
-    Notice,
+    Notification,
     /// Sends a request for the current operation of the worker with this index.
     Operation(usize),
     /// Sends a request that does not come from the workload and is not recorded as an operation. The channel, if any,
@@ -103,7 +103,7 @@ pub(super) enum Purpose {
 }
 
 /// How a call ended.
-pub(super) enum Answer {
+pub(super) enum CallOutcome {
     /// A reply that is not an error, with its body.
     Reply(Json),
     /// An error reply, with its code and text.
@@ -113,7 +113,7 @@ pub(super) enum Answer {
 }
 
 /// Sets the `msg_id` of a request body, and encodes the body as JSON.
-pub(super) fn request_text(mut body: Json, msg_id: u64) -> Body {
+pub(super) fn encode_request(mut body: Json, msg_id: u64) -> Body {
     body["msg_id"] = msg_id.into();
     body_text(&body)
 }
@@ -141,12 +141,12 @@ impl Run<'_> {
         msg_id: u64,
         purpose: Purpose,
     ) {
-        let body = request_text(body, msg_id);
-        self.call_with(client, node, body, msg_id, purpose);
+        let body = encode_request(body, msg_id);
+        self.call_encoded(client, node, body, msg_id, purpose);
     }
 
     /// Sends a request that is already encoded. `body` must contain the given `msg_id`.
-    pub(super) fn call_with(
+    pub(super) fn call_encoded(
         &mut self,
         client: EndpointId,
         node: usize,
@@ -159,11 +159,11 @@ impl Run<'_> {
             Purpose::Operation(worker) => {
                 let worker = &self.workers[worker];
                 let timeout = if worker.probe.is_some() && self.attack.is_some() {
-                    self.rules.timeout.max(PATIENCE)
+                    self.rules.timeout.max(PROBE_TIMEOUT)
                 } else {
                     self.rules.timeout
                 };
-                (Some(worker.invoked_at), timeout)
+                (Some(worker.invocation_index), timeout)
             }
             Purpose::Init => (None, self.plan.init_timeout),
             _ => (None, self.rules.timeout),
@@ -176,14 +176,14 @@ impl Run<'_> {
         };
         self.calls.open(client, call);
         let dest = EndpointId::of_node(node);
-        self.send_for(operation, client, dest, body);
+        self.send_for_operation(operation, client, dest, body);
         // Enable receiving only after the call is registered, because enabling it delivers any messages that were
         // queued while the client was idle.
         self.net.set_receiving(now, client, true);
     }
 
     /// Returns whether any request from a user or the adversary is still waiting for its reply.
-    pub(super) fn awaits_answers(&self) -> bool {
+    pub(super) fn has_pending_manual_requests(&self) -> bool {
         let mut calls = self.calls.by_client.values();
         calls.any(|call| match call.purpose {
             Purpose::Operation(worker) => worker >= self.threads.len(),
@@ -194,16 +194,16 @@ impl Run<'_> {
 
     /// Returns the earliest deadline of any pending call, in host time.
     pub(super) fn next_expiry(&self) -> Option<Duration> {
-        self.calls.first().map(|(deadline, _)| deadline)
+        self.calls.next_to_expire().map(|(deadline, _)| deadline)
     }
 
     /// Times out the call with the earliest deadline, if that deadline has passed. Returns whether a call timed out.
     pub(super) fn expire_call(&mut self, now: Duration) -> Result<bool> {
-        match self.calls.first() {
+        match self.calls.next_to_expire() {
             Some((deadline, client)) if deadline <= now => {
                 let msg_id = self.calls.by_client[&client].msg_id;
                 self.calls.timed_out.insert((client, msg_id));
-                self.end_call(client, Answer::Timeout)?;
+                self.end_call(client, CallOutcome::Timeout)?;
                 Ok(true)
             }
             _ => Ok(false),
@@ -238,12 +238,12 @@ impl Run<'_> {
             let text = format!("the reply to a request that was sent to {requested_node}");
             self.warn_about(message.src, WarningKind::ForeignReply, &text);
         }
-        let answer = if body["type"] == "error" {
-            self.error_answer(message, &body)
+        let outcome = if body["type"] == "error" {
+            self.parse_error_reply(message, &body)
         } else {
-            Answer::Reply(body)
+            CallOutcome::Reply(body)
         };
-        self.end_call(client, answer)
+        self.end_call(client, outcome)
     }
 
     /// Checks whether `body` is the reply to the client's request `msg_id`. Returns `None` if it is, and otherwise the
@@ -290,7 +290,7 @@ impl Run<'_> {
 
     /// Parses an error reply. The `code` field must be an integer. The `text` field is only displayed, so any value is
     /// accepted.
-    fn error_answer(&mut self, message: &Message, body: &Json) -> Answer {
+    fn parse_error_reply(&mut self, message: &Message, body: &Json) -> CallOutcome {
         let code = body.get("code").cloned().unwrap_or_default();
         let mut text = match body.get("text") {
             None | Some(Json::Null) => String::new(),
@@ -306,27 +306,27 @@ impl Run<'_> {
             self.warn_about(message.src, WarningKind::MalformedReply, &warning);
             text = format!("{reason}: {text}");
         }
-        Answer::Error(code, text)
+        CallOutcome::Error(code, text)
     }
 
     /// Cancels the pending `init` of a killed node. The node gets a new `init` when it restarts.
-    pub(super) fn abandon_init(&mut self, node: usize) {
-        if let Some(client) = self.calls.initializing(node) {
+    pub(super) fn cancel_init(&mut self, node: usize) {
+        if let Some(client) = self.calls.init_client(node) {
             self.calls.close(client);
             self.net.unregister(client);
         }
     }
 
     /// Resets the deadline of a node's pending `init` to `timeout` from now.
-    pub(super) fn extend_init(&mut self, node: usize, timeout: Duration) {
-        if let Some(client) = self.calls.initializing(node) {
+    pub(super) fn reset_init_deadline(&mut self, node: usize, timeout: Duration) {
+        if let Some(client) = self.calls.init_client(node) {
             let deadline = self.host.now() + timeout;
             self.calls.set_deadline(client, deadline);
         }
     }
 
     /// Shortens the deadline of every pending operation to at most `timeout` from now.
-    pub(super) fn limit_operations_to(&mut self, timeout: Duration) {
+    pub(super) fn cap_operation_timeouts(&mut self, timeout: Duration) {
         let deadline = self.host.now() + timeout;
         let clients: Vec<EndpointId> = self
             .calls
@@ -341,37 +341,36 @@ impl Run<'_> {
         }
     }
 
-    fn end_call(&mut self, client: EndpointId, answer: Answer) -> Result<()> {
+    fn end_call(&mut self, client: EndpointId, outcome: CallOutcome) -> Result<()> {
         let Call { purpose, node, .. } = self.calls.close(client);
         self.net.set_receiving(self.host.now(), client, false);
         match purpose {
             Purpose::Init => {
                 self.net.unregister(client);
-                if let Err(problem) = self.check_init(node, answer) {
+                if let Err(problem) = self.check_init_reply(node, outcome) {
                     self.end_restart(node, client);
-                    return match self.is_interactive() {
-                        true => {
-                            self.observer.warning(&format!("{problem:#}"));
-                            Ok(())
-                        }
-                        false => Err(problem),
+                    return if self.is_interactive() {
+                        self.observer.warning(&format!("{problem:#}"));
+                        Ok(())
+                    } else {
+                        Err(problem)
                     };
                 }
-                if self.is_under_way {
-                    self.set_up_again(node);
+                if self.is_setup_complete {
+                    self.resend_setup_request(node);
                 }
                 Ok(())
             }
-            Purpose::Notice => {
+            Purpose::Notification => {
                 self.end_restart(node, client);
                 self.net.unregister(client);
                 Ok(())
             }
-            Purpose::SetUp(reply_type) => self.check_set_up(node, &reply_type, answer),
-            Purpose::Operation(worker) => self.proceed(worker, answer),
+            Purpose::SetUp(reply_type) => self.check_setup_reply(node, &reply_type, outcome),
+            Purpose::Operation(worker) => self.continue_operation(worker, outcome),
             Purpose::ManualRequest(response_sender) => {
                 self.net.unregister(client);
-                self.end_manual_request(node, response_sender, &answer);
+                self.end_manual_request(node, response_sender, &outcome);
                 Ok(())
             }
         }

@@ -3,7 +3,7 @@
 use anyhow::{Result, anyhow, bail};
 
 use super::Run;
-use super::calls::Answer;
+use super::calls::CallOutcome;
 use super::nodes::excerpt;
 use crate::edn::json_text;
 use crate::host::RecentOutput;
@@ -11,19 +11,24 @@ use crate::workload::Fields;
 
 impl Run<'_> {
     /// Returns an error unless the node replied correctly to `init`. As in Maelstrom, only the reply's type is checked.
-    pub(super) fn check_init(&self, node: usize, answer: Answer) -> Result<()> {
-        match answer {
-            Answer::Reply(body) if body["type"] == "init_ok" => Ok(()),
-            answer => Err(self.bad_answer_error(node, "init", "init_ok", answer)),
+    pub(super) fn check_init_reply(&self, node: usize, outcome: CallOutcome) -> Result<()> {
+        match outcome {
+            CallOutcome::Reply(body) if body["type"] == "init_ok" => Ok(()),
+            outcome => Err(self.bad_reply_error(node, "init", "init_ok", outcome)),
         }
     }
 
     /// Returns an error unless the node replied correctly to the workload's setup request. As in Maelstrom, the reply
     /// must not have any extra fields.
-    pub(super) fn check_set_up(&self, node: usize, reply_type: &str, answer: Answer) -> Result<()> {
+    pub(super) fn check_setup_reply(
+        &self,
+        node: usize,
+        reply_type: &str,
+        outcome: CallOutcome,
+    ) -> Result<()> {
         let request = reply_type.trim_end_matches("_ok");
-        match answer {
-            Answer::Reply(body) if body["type"] == reply_type => {
+        match outcome {
+            CallOutcome::Reply(body) if body["type"] == reply_type => {
                 let fields = Fields::of(&body, reply_type).and_then(Fields::end);
                 if let Err(problem) = fields {
                     let name = &self.plan.settings.nodes[node];
@@ -31,36 +36,36 @@ impl Run<'_> {
                 }
                 Ok(())
             }
-            answer => Err(self.bad_answer_error(node, request, reply_type, answer)),
+            outcome => Err(self.bad_reply_error(node, request, reply_type, outcome)),
         }
     }
 
-    fn bad_answer_error(
+    fn bad_reply_error(
         &self,
         node: usize,
         request: &str,
         reply_type: &str,
-        answer: Answer,
+        outcome: CallOutcome,
     ) -> anyhow::Error {
         let name = &self.plan.settings.nodes[node];
-        match answer {
-            Answer::Reply(body) => anyhow!(
+        match outcome {
+            CallOutcome::Reply(body) => anyhow!(
                 "Node {name} answered {request} with {}: expected a reply of type {reply_type}",
                 json_text(&body)
             ),
-            Answer::Error(code, text) => {
+            CallOutcome::Error(code, text) => {
                 anyhow!("Node {name} refused {request} with error {code}: {text}")
             }
-            Answer::Timeout => anyhow!(
+            CallOutcome::Timeout => anyhow!(
                 "Node {name} did not answer {request} in time: expected a line on its stdout with \
                  \"type\":\"{reply_type}\" and the request's msg_id as \"in_reply_to\".{}",
-                self.symptoms(node)
+                self.describe_symptoms(node)
             ),
         }
     }
 
     /// Describes the recent output of an unresponsive node, with one observation per line.
-    fn symptoms(&self, node: usize) -> String {
+    fn describe_symptoms(&self, node: usize) -> String {
         let name = &self.plan.settings.nodes[node];
         let RecentOutput {
             stdout,
@@ -68,7 +73,7 @@ impl Run<'_> {
             stderr,
         } = self.host.recent_output(node);
         let mut text = String::new();
-        for problem in &self.problems[node] {
+        for problem in &self.protocol_errors[node] {
             text += &format!("\n{name} wrote {problem}");
         }
         if !unfinished.is_empty() {
@@ -78,7 +83,7 @@ impl Run<'_> {
                 unfinished.len(),
                 excerpt(&unfinished)
             );
-        } else if stdout.is_empty() && self.problems[node].is_empty() {
+        } else if stdout.is_empty() && self.protocol_errors[node].is_empty() {
             text += &format!(
                 "\n{name} wrote nothing to stdout: does it read its stdin, and flush its stdout \
                  after each line?"
@@ -94,7 +99,7 @@ impl Run<'_> {
     }
 
     /// Returns the error for a node that exited on its own.
-    pub(super) fn node_ended(&self, node: usize, report: &str) -> anyhow::Error {
+    pub(super) fn node_exit_error(&self, node: usize, report: &str) -> anyhow::Error {
         match &self.last_delivered[node] {
             None => anyhow!("{report}\nIt had received no message."),
             Some(message) => {

@@ -6,11 +6,11 @@ use crate::net::{EndpointId, InFlight};
 
 /// The number of recent messages whose link positions are kept. It is larger than the number of messages that are in
 /// flight at any one time.
-const RECENT_MAX: usize = 1 << 16;
+const MAX_LINK_POSITIONS: usize = 1 << 16;
 
 /// The action that a command applies to a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Treatment {
+pub(super) enum MessageAction {
     Hold,
     Drop,
     Deliver,
@@ -21,39 +21,39 @@ pub(super) type LinkPosition = (EndpointId, EndpointId, u64);
 
 /// Tracks the messages between servers, so that commands can refer to them.
 #[derive(Default)]
-pub(super) struct Handling {
+pub(super) struct MessageControl {
     in_flight: InFlight,
     /// The number of messages sent so far, by sender and receiver.
-    counts: BTreeMap<(EndpointId, EndpointId), u64>,
+    sent_counts: BTreeMap<(EndpointId, EndpointId), u64>,
     /// The link positions of recent messages, by message ID.
     link_positions: BTreeMap<u64, LinkPosition>,
     /// The actions requested for messages that have not been sent yet.
-    pending_treatments: BTreeMap<LinkPosition, Treatment>,
+    pending_actions: BTreeMap<LinkPosition, MessageAction>,
     /// The IDs of the messages that are held by a `Hold` command.
-    held: Vec<u64>,
+    held_ids: Vec<u64>,
     /// Whether every message is held until a command delivers it.
     holds_all: bool,
 }
 
-impl Handling {
-    pub(super) fn new(in_flight: InFlight) -> Handling {
-        Handling {
+impl MessageControl {
+    pub(super) fn new(in_flight: InFlight) -> MessageControl {
+        MessageControl {
             in_flight,
-            ..Handling::default()
+            ..MessageControl::default()
         }
     }
 
     /// Assigns a link position to a sent message, and applies any action that was requested for that position.
-    pub(super) fn note_sent(&mut self, src: EndpointId, dest: EndpointId, id: u64) {
-        let count = self.counts.entry((src, dest)).or_default();
+    pub(super) fn record_sent(&mut self, src: EndpointId, dest: EndpointId, id: u64) {
+        let count = self.sent_counts.entry((src, dest)).or_default();
         *count += 1;
         let link_position = (src, dest, *count);
         self.link_positions.insert(id, link_position);
-        if self.link_positions.len() > RECENT_MAX {
+        if self.link_positions.len() > MAX_LINK_POSITIONS {
             self.link_positions.pop_first();
         }
-        if let Some(treatment) = self.pending_treatments.remove(&link_position) {
-            self.treat(id, treatment);
+        if let Some(action) = self.pending_actions.remove(&link_position) {
+            self.apply_action(id, action);
         }
     }
 
@@ -68,40 +68,48 @@ impl Handling {
     }
 
     /// Returns the link position of the oldest message in flight.
-    pub(super) fn first(&self) -> Option<LinkPosition> {
+    pub(super) fn oldest_in_flight(&self) -> Option<LinkPosition> {
         let messages = self.in_flight.list();
         self.link_positions.get(&messages.first()?.1.id).copied()
     }
 
     /// Applies an action to a message, either now or when the message is sent. Returns `false` if the message is no
     /// longer in flight.
-    pub(super) fn treat_at(&mut self, link_position: LinkPosition, treatment: Treatment) -> bool {
+    pub(super) fn apply_action_at(
+        &mut self,
+        link_position: LinkPosition,
+        action: MessageAction,
+    ) -> bool {
         let (src, dest, nth) = link_position;
-        if self.counts.get(&(src, dest)).is_none_or(|sent| *sent < nth) {
-            self.pending_treatments.insert(link_position, treatment);
+        if self
+            .sent_counts
+            .get(&(src, dest))
+            .is_none_or(|count| *count < nth)
+        {
+            self.pending_actions.insert(link_position, action);
             return true;
         }
-        let sent = self
+        let entry = self
             .link_positions
             .iter()
-            .find(|(_, sent)| **sent == link_position);
-        let id = sent.map(|(id, _)| *id);
-        id.is_some_and(|id| self.treat(id, treatment))
+            .find(|(_, position)| **position == link_position);
+        let id = entry.map(|(id, _)| *id);
+        id.is_some_and(|id| self.apply_action(id, action))
     }
 
-    fn treat(&mut self, id: u64, treatment: Treatment) -> bool {
-        self.held.retain(|&held| held != id);
-        if treatment == Treatment::Hold {
-            self.held.push(id);
+    fn apply_action(&mut self, id: u64, action: MessageAction) -> bool {
+        self.held_ids.retain(|&held_id| held_id != id);
+        if action == MessageAction::Hold {
+            self.held_ids.push(id);
         }
         let mut is_in_flight = false;
         // Apply the action to duplicates too, because users see them as the same message.
         for (number, message) in self.in_flight.list() {
             if message.id == id {
-                is_in_flight |= match treatment {
-                    Treatment::Hold => self.in_flight.hold(number),
-                    Treatment::Drop => self.in_flight.drop_message(number),
-                    Treatment::Deliver => self.in_flight.deliver(number),
+                is_in_flight |= match action {
+                    MessageAction::Hold => self.in_flight.hold(number),
+                    MessageAction::Drop => self.in_flight.drop_message(number),
+                    MessageAction::Deliver => self.in_flight.deliver(number),
                 };
             }
         }
@@ -110,14 +118,14 @@ impl Handling {
 
     /// Sets whether all new messages are held. Turning this off delivers the held messages, except messages held by a
     /// `Hold` command.
-    pub(super) fn hold_all(&mut self, holds: bool) {
-        self.in_flight.hold_new(holds);
-        let held = std::mem::replace(&mut self.holds_all, holds);
-        if holds || !held {
+    pub(super) fn set_hold_all(&mut self, should_hold: bool) {
+        self.in_flight.hold_new(should_hold);
+        let was_holding = std::mem::replace(&mut self.holds_all, should_hold);
+        if should_hold || !was_holding {
             return;
         }
         for (number, message) in self.in_flight.list() {
-            if !self.held.contains(&message.id) {
+            if !self.held_ids.contains(&message.id) {
                 self.in_flight.deliver(number);
             }
         }
@@ -125,10 +133,10 @@ impl Handling {
 
     /// Delivers all held messages. Called at the end of the main phase.
     pub(super) fn release_all(&mut self) {
-        self.pending_treatments.clear();
-        for id in std::mem::take(&mut self.held) {
-            self.treat(id, Treatment::Deliver);
+        self.pending_actions.clear();
+        for id in std::mem::take(&mut self.held_ids) {
+            self.apply_action(id, MessageAction::Deliver);
         }
-        self.hold_all(false);
+        self.set_hold_all(false);
     }
 }

@@ -55,10 +55,10 @@ use crate::workload::{FinalPhase, Phases, Rules};
 
 use audit::{Audit, CompletedRun, Route};
 use calls::Calls;
-use convergence::Activity;
-use handling::Handling;
-use stderr::Stderr;
-use steered::Steered;
+use convergence::TrafficCounts;
+use handling::MessageControl;
+use stderr::StderrRecorder;
+use steered::SteeringState;
 use warnings::Warnings;
 use workers::Worker;
 
@@ -87,8 +87,8 @@ pub(crate) async fn run_on(
     // leave nodes down, so replicas may never converge.
     let checks_convergence = plan.checks_convergence && plan.steering.is_none();
     let mut run = Run::new(plan, host, observer);
-    let failure = run.perform().await.err();
-    let mut outcome = run.finish(failure);
+    let failure = run.run_phases().await.err();
+    let mut outcome = run.take_outcome(failure);
     if checks_convergence && outcome.failure.is_none() {
         run.check_convergence(&mut outcome).await;
     }
@@ -123,22 +123,22 @@ struct Run<'a> {
     calls: Calls,
     rules: Rules,
     /// The restarted nodes that have not completed their setup yet.
-    restarting: BTreeMap<usize, restart::Restarting>,
+    pending_restarts: BTreeMap<usize, restart::PendingRestart>,
     /// Whether the initial setup is complete. After that, `init` is only sent to restarted nodes.
-    is_under_way: bool,
+    is_setup_complete: bool,
     /// The generator of the current phase.
     generator: Option<Box<dyn Generator>>,
     history: History,
-    stderr: Stderr,
+    stderr: StderrRecorder,
     /// The host time that corresponds to time zero in the history.
     origin: Duration,
     next_client: usize,
     warnings: Warnings,
     audit: Audit,
     /// The names of all nodes as JSON, cached on first use.
-    node_ids: Option<String>,
+    node_ids_json: Option<String>,
     /// The first few protocol errors of each node since the node was last started.
-    problems: Vec<Vec<String>>,
+    protocol_errors: Vec<Vec<String>>,
     /// The last message delivered to each node since it was last started.
     last_delivered: Vec<Option<Message>>,
     kills: usize,
@@ -147,18 +147,18 @@ struct Run<'a> {
     operations_generated: u64,
     is_final_phase: bool,
     /// The time at which all faults were healed and the wait for the final phase began.
-    final_wait_began: Option<Duration>,
-    activity: Activity,
+    final_wait_start: Option<Duration>,
+    traffic_counts: TrafficCounts,
     /// For each node, whether the node is down.
-    down: Vec<bool>,
-    steered: Steered,
+    is_down: Vec<bool>,
+    steering_state: SteeringState,
     /// Lets commands hold, drop and deliver messages. It is `None` if the run does not accept commands.
-    handling: Option<Handling>,
+    message_control: Option<MessageControl>,
     /// The attack in progress, if the adversary is active.
     attack: Option<Attack>,
     attack_count: u64,
     /// The number of writes that the adversary has sent.
-    probe_writes: u64,
+    probe_write_count: u64,
 }
 
 impl<'a> Run<'a> {
@@ -171,7 +171,7 @@ impl<'a> Run<'a> {
         {
             in_flight.get_or_insert_default();
         }
-        let handling = plan.steering.as_ref().and(in_flight.clone());
+        let message_control = plan.steering.as_ref().and(in_flight.clone());
         if let Some(in_flight) = in_flight {
             net = net.reordering(in_flight);
         }
@@ -191,7 +191,7 @@ impl<'a> Run<'a> {
         // Look for side channels only if the runner sees all communication between nodes. A user who sends commands can
         // copy a value from one node to another, and a resumed run lacks its earlier messages.
         if node_count > 1 && plan.steering.is_none() && plan.prefix.is_none() {
-            audit.look_for_side_channels(plan.workload.name());
+            audit.enable_side_channel_check(plan.workload.name());
         }
         Run {
             net,
@@ -205,37 +205,37 @@ impl<'a> Run<'a> {
                 .collect(),
             calls: Calls::default(),
             rules: plan.workload.rules(&plan.settings),
-            restarting: BTreeMap::new(),
-            is_under_way: false,
+            pending_restarts: BTreeMap::new(),
+            is_setup_complete: false,
             generator: None,
             history: History::default(),
-            stderr: Stderr::default(),
+            stderr: StderrRecorder::default(),
             origin: Duration::ZERO,
             next_client: 0,
             warnings: Warnings::default(),
             audit,
-            node_ids: None,
-            problems: vec![Vec::new(); node_count],
+            node_ids_json: None,
+            protocol_errors: vec![Vec::new(); node_count],
             last_delivered: vec![None; node_count],
             kills: 0,
             pauses: 0,
             operations_generated: 0,
             is_final_phase: false,
-            final_wait_began: None,
-            activity: Activity::new(node_count),
-            down: vec![false; node_count],
-            steered: Steered::default(),
-            handling: handling.map(Handling::new),
+            final_wait_start: None,
+            traffic_counts: TrafficCounts::new(node_count),
+            is_down: vec![false; node_count],
+            steering_state: SteeringState::default(),
+            message_control: message_control.map(MessageControl::new),
             attack: None,
             attack_count: 0,
-            probe_writes: 0,
+            probe_write_count: 0,
             plan,
             host,
             observer,
         }
     }
 
-    async fn perform(&mut self) -> Result<()> {
+    async fn run_phases(&mut self) -> Result<()> {
         let prefix = self.plan.prefix.take();
         let has_prefix = prefix.is_some();
         match prefix {
@@ -251,50 +251,57 @@ impl<'a> Run<'a> {
                 self.set_up_clients().await?;
             }
         }
-        self.is_under_way = true;
+        self.is_setup_complete = true;
         self.observer.milestone("Relative time begins now");
-        let Phases { mut main, last } = match self.plan.generator.take() {
+        let Phases {
+            mut main,
+            last: final_phase,
+        } = match self.plan.generator.take() {
             Some(main) => Phases { main, last: None },
-            None => self.phases(),
+            None => self.workload_phases(),
         };
         if !self.plan.pinned_operations.is_empty() {
             main = Box::new(Pinned::new(self.plan.pinned_operations.clone(), main));
         }
-        let mut begin = self.now();
+        let mut start = self.now();
         if has_prefix {
             self.skip_prefix(&mut *main);
-            begin = Duration::ZERO;
+            start = Duration::ZERO;
         }
-        self.main_phase(main, begin).await?;
+        self.run_main_phase(main, start).await?;
         // Drop the command source, so that anyone who sends another command finds out that the run is ending.
         if let Some(steering) = self.plan.steering.take() {
-            self.warn_of_late_commands(steering);
+            self.warn_about_late_commands(steering);
         }
-        let last = match self.plan.final_operation.take() {
+        let final_phase = match self.plan.final_operation.take() {
             Some(operation) => Some(FinalPhase::once_per_thread(operation)),
-            None => last,
+            None => final_phase,
         };
-        match last {
-            Some(phase) => self.final_phase(phase).await,
+        match final_phase {
+            Some(phase) => self.run_final_phase(phase).await,
             None => Ok(()),
         }
     }
 
     /// Adds the final warnings, and moves all recorded data into an [`Outcome`].
-    fn finish(&mut self, failure: Option<anyhow::Error>) -> Outcome {
+    fn take_outcome(&mut self, failure: Option<anyhow::Error>) -> Outcome {
         let ended_at = self.now();
-        self.take_stderr(true);
-        self.warn_of_truncation();
+        self.collect_stderr(true);
+        self.warn_if_truncated();
         let nodes = &self.plan.settings.nodes;
         for (node, name) in nodes.iter().enumerate() {
-            let dropped = self.host.unlogged_bytes(node);
-            if dropped > 0 {
+            let dropped_bytes = self.host.unlogged_bytes(node);
+            if dropped_bytes > 0 {
                 let text = format!("{name} wrote more to stderr than its log has room for");
-                self.warnings
-                    .add_many(WarningKind::UnloggedOutput, Some(node), dropped, &text);
+                self.warnings.add_many(
+                    WarningKind::UnloggedOutput,
+                    Some(node),
+                    dropped_bytes,
+                    &text,
+                );
             }
-            if let Some((count, first)) = self.host.stack_traces(node) {
-                let text = format!("{first} (more in the log of {name})");
+            if let Some((count, first_trace)) = self.host.stack_traces(node) {
+                let text = format!("{first_trace} (more in the log of {name})");
                 self.warnings
                     .add_many(WarningKind::StackTrace, Some(node), count, &text);
             }
@@ -354,7 +361,7 @@ impl<'a> Run<'a> {
     }
 
     /// Delivers the messages that have arrived, and times out the calls that have expired.
-    fn settle(&mut self) -> Result<()> {
+    fn process_due_events(&mut self) -> Result<()> {
         loop {
             let now = self.host.now();
             while let Some((receiver, message)) = self.net.next_delivery(now) {
@@ -364,8 +371,11 @@ impl<'a> Run<'a> {
                     self.observer.milestone(&text);
                 }
                 if let Some(route) = Route::of(&self.net, message.src, receiver) {
-                    self.audit
-                        .delivered(now.saturating_sub(self.origin), route, &message.body);
+                    self.audit.record_delivery(
+                        now.saturating_sub(self.origin),
+                        route,
+                        &message.body,
+                    );
                 }
                 self.deliver(receiver, message)?;
             }
@@ -377,12 +387,12 @@ impl<'a> Run<'a> {
 
     /// Waits for the next event and handles it. `until` is an optional deadline, measured from the start of the
     /// history.
-    async fn wait(&mut self, until: Option<Duration>) -> Result<()> {
+    async fn wait_for_event(&mut self, until: Option<Duration>) -> Result<()> {
         let until = until.map(|until| until.saturating_add(self.origin));
         let until = earliest(until, self.net.next_wake());
         let until = earliest(until, self.next_expiry());
         let event = poll_fn(|_| self.host.poll_wait(until)).await;
-        self.take_stderr(self.is_under_way);
+        self.collect_stderr(self.is_setup_complete);
         let event = match event {
             Err(error) if error.is::<Interrupted>() && self.is_interactive() => {
                 self.host.continue_after_interrupt();
@@ -404,21 +414,21 @@ impl<'a> Run<'a> {
                 self.handle_node_exit(node, &report);
                 Ok(())
             }
-            Event::Exited { node, report } => Err(self.node_ended(node, &report)),
+            Event::Exited { node, report } => Err(self.node_exit_error(node, &report)),
             Event::Crash { node } => self.with_faults(|_, cx| crash(node, cx)),
             Event::TimeReached | Event::Woken => Ok(()),
         }
     }
 
-    fn heal(&mut self) -> Result<()> {
+    fn heal_faults(&mut self) -> Result<()> {
         self.with_faults(Nemesis::heal)
     }
 
-    /// Calls `act` with the nemesis. Then adds the fault records that `act` returns to the history, and applies the
-    /// actions that it requested to the nodes.
+    /// Calls `callback` with the nemesis. Then adds the fault records that `callback` returns to the history, and
+    /// applies the actions that it requested to the nodes.
     fn with_faults(
         &mut self,
-        act: impl FnOnce(&mut Nemesis, &mut FaultContext<'_>) -> Vec<FaultRecord>,
+        callback: impl FnOnce(&mut Nemesis, &mut FaultContext<'_>) -> Vec<FaultRecord>,
     ) -> Result<()> {
         let nodes = self.plan.settings.nodes.clone();
         let faults = self.net.faults();
@@ -430,7 +440,7 @@ impl<'a> Run<'a> {
             actions: Vec::new(),
             warnings: Vec::new(),
         };
-        let records = act(&mut self.plan.nemesis, &mut cx);
+        let records = callback(&mut self.plan.nemesis, &mut cx);
         let FaultContext {
             actions, warnings, ..
         } = cx;
@@ -444,22 +454,22 @@ impl<'a> Run<'a> {
             }
         }
         for FaultRecord { f, request, result } in records {
-            self.note(f, request);
-            self.note(f, result);
+            self.record_nemesis_entry(f, request);
+            self.record_nemesis_entry(f, result);
         }
         actions
             .into_iter()
-            .try_for_each(|action| self.take_action(action))
+            .try_for_each(|action| self.apply_nemesis_action(action))
     }
 
     /// Puts a message into the network.
     fn send(&mut self, src: EndpointId, dest: EndpointId, body: Body) {
-        self.send_for(None, src, dest, body);
+        self.send_for_operation(None, src, dest, body);
     }
 
     /// Puts a message into the network. If a client operation sent the message, `operation` is that operation's index
     /// in the history.
-    fn send_for(
+    fn send_for_operation(
         &mut self,
         operation: Option<usize>,
         src: EndpointId,
@@ -474,10 +484,10 @@ impl<'a> Run<'a> {
         let now = self.host.now();
         let at = now.saturating_sub(self.origin);
         if self.net.role(src) == Role::Node && self.net.role(dest) != Role::Client {
-            self.activity.sent(at, src.index());
+            self.traffic_counts.record_sent(at, src.index());
         }
         if let Some(route) = Route::of(&self.net, src, dest) {
-            self.audit.sent(at, route, &body);
+            self.audit.record_sent(at, route, &body);
             if let (Some(attack), Route::Peers { from, to }) = (&mut self.attack, route)
                 && from != to
             {
@@ -488,26 +498,26 @@ impl<'a> Run<'a> {
             }
         }
         let id = self.net.send_for(operation, now, src, dest, body);
-        if let Some(handling) = &mut self.handling
+        if let Some(message_control) = &mut self.message_control
             && [src, dest]
                 .iter()
-                .all(|end| self.net.role(*end) != Role::Client)
+                .all(|endpoint| self.net.role(*endpoint) != Role::Client)
         {
-            handling.note_sent(src, dest, id);
+            message_control.record_sent(src, dest, id);
         }
     }
 
     /// Adds a nemesis entry to the history.
-    fn note(&mut self, f: &'static str, value: Value) {
-        self.record(Operation {
+    fn record_nemesis_entry(&mut self, f: &'static str, value: Value) {
+        self.record_entry(Operation {
             time: self.now(),
             value,
-            ..entry(Process::Nemesis, Kind::Info, f)
+            ..history_entry(Process::Nemesis, Kind::Info, f)
         });
     }
 
     /// Adds an entry to the history, and passes the entry to the observer and the generator.
-    fn record(&mut self, operation: Operation) {
+    fn record_entry(&mut self, operation: Operation) {
         let operation = self.history.push(operation);
         self.observer.operation(operation);
         if let Some(generator) = &mut self.generator {
@@ -517,7 +527,7 @@ impl<'a> Run<'a> {
 }
 
 /// Creates a history entry with time zero, a `nil` value and no error.
-fn entry(process: Process, kind: Kind, f: impl Into<Cow<'static, str>>) -> Operation {
+fn history_entry(process: Process, kind: Kind, f: impl Into<Cow<'static, str>>) -> Operation {
     Operation {
         index: 0,
         time: Duration::ZERO,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::{Value, json};
 
-use super::calls::{Purpose, request_text};
+use super::calls::{Purpose, encode_request};
 use super::{Run, WarningKind};
 use crate::edn::{json_text, parse_json};
 use crate::nemesis::Action;
@@ -17,83 +17,83 @@ use crate::net::{Body, EndpointId, Message, Role, SendError, body_text, parse_li
 pub(super) const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The `init` timeout while a node is paused. It is longer than any run.
-const FAR_FUTURE: Duration = Duration::from_secs(365 * 86_400);
+const PAUSED_INIT_TIMEOUT: Duration = Duration::from_secs(365 * 86_400);
 
 /// The number of warnings per kind and node that are printed immediately. Further warnings are only counted.
-const WARNINGS_SHOWN: u64 = 5;
+const MAX_PRINTED_WARNINGS: u64 = 5;
 
 /// The maximum number of protocol errors that are printed to explain why a node did not reply to `init`.
-const PROBLEMS_SHOWN: usize = 3;
+const MAX_PRINTED_PROTOCOL_ERRORS: usize = 3;
 
 /// The maximum number of characters that a warning or an error quotes from a line.
-const EXCERPT_CHARS: usize = 200;
+const MAX_EXCERPT_CHARS: usize = 200;
 
 impl Run<'_> {
     /// Starts and initializes every node.
     pub(super) async fn start_nodes(&mut self) -> Result<()> {
         for node in 0..self.plan.settings.nodes.len() {
             self.host.start(node)?;
-            self.init(node);
+            self.send_init(node);
         }
         self.await_calls().await
     }
 
     /// Opens a client for each node, and sends the workload's setup requests.
     pub(super) async fn set_up_clients(&mut self) -> Result<()> {
-        let is_common = self.plan.workload.has_common_set_up();
-        let mut set_up: Option<(Body, Cow<'static, str>)> = None;
+        let has_common_setup = self.plan.workload.has_common_set_up();
+        let mut setup: Option<(Body, Cow<'static, str>)> = None;
         for node in 0..self.plan.settings.nodes.len() {
             let client = self.open_client();
-            if set_up.is_none() || !is_common {
-                set_up = self.set_up_text(node);
+            if setup.is_none() || !has_common_setup {
+                setup = self.encode_setup_request(node);
             }
-            if let Some((request, reply_type)) = set_up.clone() {
-                self.call_with(client, node, request, 1, Purpose::SetUp(reply_type));
+            if let Some((request, reply_type)) = setup.clone() {
+                self.call_encoded(client, node, request, 1, Purpose::SetUp(reply_type));
             }
         }
         self.await_calls().await
     }
 
     /// Returns a node's setup request, encoded with `msg_id` 1, and the expected reply type.
-    fn set_up_text(&self, node: usize) -> Option<(Body, Cow<'static, str>)> {
+    fn encode_setup_request(&self, node: usize) -> Option<(Body, Cow<'static, str>)> {
         let name = &self.plan.settings.nodes[node];
-        let set_up = self.plan.workload.set_up(&self.plan.settings, name)?;
-        Some((request_text(set_up.request, 1), set_up.reply_type))
+        let setup = self.plan.workload.set_up(&self.plan.settings, name)?;
+        Some((encode_request(setup.request, 1), setup.reply_type))
     }
 
     /// Waits until every pending call has received a reply or timed out.
     pub(super) async fn await_calls(&mut self) -> Result<()> {
         loop {
-            self.settle()?;
+            self.process_due_events()?;
             if self.calls.is_empty() {
                 return Ok(());
             }
-            self.wait(None).await?;
+            self.wait_for_event(None).await?;
         }
     }
 
     /// Sends `init` to a node from a new client.
-    fn init(&mut self, node: usize) {
-        self.problems[node].clear();
+    fn send_init(&mut self, node: usize) {
+        self.protocol_errors[node].clear();
         self.last_delivered[node] = None;
         let nodes = &self.plan.settings.nodes;
         // The list of nodes is long in a large cluster, so encode it only once.
         let node_ids_json = self
-            .node_ids
+            .node_ids_json
             .get_or_insert_with(|| json_text(&json!(nodes)));
         let id = json!(nodes[node]);
         let body =
             format!(r#"{{"type":"init","node_id":{id},"node_ids":{node_ids_json},"msg_id":1}}"#);
         let client = self.open_client();
-        if self.is_under_way {
+        if self.is_setup_complete {
             self.begin_restart(node, client);
         }
-        self.call_with(client, node, body.into(), 1, Purpose::Init);
+        self.call_encoded(client, node, body.into(), 1, Purpose::Init);
     }
 
     /// Sends a request to a node, and ignores the reply.
     pub(super) fn notify(&mut self, node: usize, request: Value) {
-        self.call_once(node, request, Purpose::Notice);
+        self.call_once(node, request, Purpose::Notification);
     }
 
     /// Delivers a message to its receiver.
@@ -104,7 +104,7 @@ impl Run<'_> {
                 Ok(())
             }
             Role::Service => {
-                self.serve(receiver, &message);
+                self.handle_service_request(receiver, &message);
                 Ok(())
             }
             Role::Client => self.deliver_to_client(receiver, &message),
@@ -131,7 +131,7 @@ impl Run<'_> {
     }
 
     /// Passes a request to a service such as `lin-kv`, and sends the service's reply.
-    fn serve(&mut self, service: EndpointId, message: &Message) {
+    fn handle_service_request(&mut self, service: EndpointId, message: &Message) {
         let name = self.net.name(service).clone();
         let request = match parse_json(&message.body) {
             Ok(request) => request,
@@ -222,7 +222,7 @@ impl Run<'_> {
     /// Warns if a node sends a message to another node or client before it has replied to `init`. Messages to services
     /// are allowed, because services are available from the start.
     fn warn_if_before_init(&mut self, node: usize, dest: EndpointId, line: &str) {
-        if let Some(client) = self.calls.initializing(node)
+        if let Some(client) = self.calls.init_client(node)
             && dest != client
             && self.net.role(dest) != Role::Service
         {
@@ -246,23 +246,26 @@ impl Run<'_> {
     pub(super) fn warn_about(&mut self, src: EndpointId, kind: WarningKind, text: &str) {
         let name = self.net.name(src).clone();
         let node = (self.net.role(src) == Role::Node).then(|| src.index());
-        if let Some(problems) = node.and_then(|node| self.problems.get_mut(node))
-            && problems.len() < PROBLEMS_SHOWN
+        if let Some(protocol_errors) = node.and_then(|node| self.protocol_errors.get_mut(node))
+            && protocol_errors.len() < MAX_PRINTED_PROTOCOL_ERRORS
         {
-            problems.push(text.to_owned());
+            protocol_errors.push(text.to_owned());
         }
         let count = self.warnings.add(kind, node, text);
-        if count <= WARNINGS_SHOWN {
-            let more = match count {
-                WARNINGS_SHOWN => format!("\n  (more {} are counted, not shown)", kind.label()),
+        if count <= MAX_PRINTED_WARNINGS {
+            let suffix = match count {
+                MAX_PRINTED_WARNINGS => {
+                    format!("\n  (more {} are counted, not shown)", kind.label())
+                }
                 _ => String::new(),
             };
-            self.observer.warning(&format!("{name} wrote {text}{more}"));
+            self.observer
+                .warning(&format!("{name} wrote {text}{suffix}"));
         }
     }
 
     /// Applies an action of the nemesis.
-    pub(super) fn take_action(&mut self, action: Action) -> Result<()> {
+    pub(super) fn apply_nemesis_action(&mut self, action: Action) -> Result<()> {
         let is_repair = matches!(
             action,
             Action::Restart(_) | Action::Resume(_) | Action::SetClock(_, 0)
@@ -274,33 +277,33 @@ impl Run<'_> {
             return Ok(());
         }
         match action {
-            Action::Kill(node) if !self.down[node] => {
+            Action::Kill(node) if !self.is_down[node] => {
                 self.kills += 1;
-                self.take_down(node);
+                self.mark_node_down(node);
                 self.host.kill(node)
             }
-            Action::Restart(node) if self.down[node] => {
-                self.down[node] = false;
-                self.forget_state(node);
+            Action::Restart(node) if self.is_down[node] => {
+                self.is_down[node] = false;
+                self.clear_reported_state(node);
                 self.host.start(node)?;
                 let now = self.host.now();
                 self.net.bring_up(now, EndpointId::of_node(node));
                 // During the replay of a recorded run, the node gets its `init` from the recorded messages.
-                if self.is_under_way {
-                    self.init(node);
+                if self.is_setup_complete {
+                    self.send_init(node);
                 }
                 Ok(())
             }
-            Action::Pause(node) if !self.down[node] => {
+            Action::Pause(node) if !self.is_down[node] => {
                 self.pauses += 1;
-                self.extend_init(node, FAR_FUTURE);
+                self.reset_init_deadline(node, PAUSED_INIT_TIMEOUT);
                 self.host.pause(node)
             }
-            Action::Resume(node) if !self.down[node] => {
-                self.extend_init(node, self.plan.init_timeout);
+            Action::Resume(node) if !self.is_down[node] => {
+                self.reset_init_deadline(node, self.plan.init_timeout);
                 self.host.resume(node)
             }
-            Action::Request(node, request) if !self.down[node] => {
+            Action::Request(node, request) if !self.is_down[node] => {
                 self.notify(node, request);
                 Ok(())
             }
@@ -316,18 +319,18 @@ impl Run<'_> {
     }
 
     /// Marks a node as down.
-    pub(super) fn take_down(&mut self, node: usize) {
-        self.down[node] = true;
-        self.audit.killed(node);
-        self.abandon_init(node);
-        self.restarting.remove(&node);
+    pub(super) fn mark_node_down(&mut self, node: usize) {
+        self.is_down[node] = true;
+        self.audit.record_kill(node);
+        self.cancel_init(node);
+        self.pending_restarts.remove(&node);
         self.net.take_down(EndpointId::of_node(node));
     }
 }
 
 /// Truncates a long text and appends its full length.
 pub(super) fn excerpt(text: &str) -> String {
-    match text.char_indices().nth(EXCERPT_CHARS) {
+    match text.char_indices().nth(MAX_EXCERPT_CHARS) {
         None => text.to_owned(),
         Some((end, _)) => format!("{}… ({} bytes)", &text[..end], text.len()),
     }

@@ -49,7 +49,10 @@ impl Outcome {
 
     /// Returns the number of protocol violations by nodes.
     pub fn protocol_violations(&self) -> usize {
-        let violations = self.warnings.iter().filter(|it| it.kind.is_violation());
+        let violations = self
+            .warnings
+            .iter()
+            .filter(|warning| warning.kind.is_violation());
         violations.map(|warning| warning.count as usize).sum()
     }
 }

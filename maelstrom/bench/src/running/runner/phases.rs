@@ -10,10 +10,10 @@ use crate::generator::{Generator, Next, Pinned, Turn};
 use crate::workload::FinalPhase;
 
 /// The time that the cluster has to recover between the end of all faults and the final operations.
-pub const RECOVERY: Duration = Duration::from_secs(10);
+pub const RECOVERY_PERIOD: Duration = Duration::from_secs(10);
 
 /// The result of polling the generator.
-enum Polled {
+enum PollResult {
     /// An operation was invoked. The field is the time at which the operation was due.
     Invoked(Duration),
     /// No operation can start until the given time, or until another operation completes.
@@ -23,149 +23,150 @@ enum Polled {
 }
 
 impl Run<'_> {
-    /// Executes operations and injects faults until the time limit, which is measured from `begin`.
-    pub(super) async fn main_phase(
+    /// Executes operations and injects faults until the time limit, which is measured from `start`.
+    pub(super) async fn run_main_phase(
         &mut self,
         generator: Box<dyn Generator>,
-        begin: Duration,
+        start: Duration,
     ) -> Result<()> {
         let time_limit = self.plan.settings.time_limit;
         let fault_free_tail = self.plan.fault_free_tail;
         let has_traffic = self.plan.settings.rate > 0.0 || self.plan.steering.is_some();
         self.generator = Some(if has_traffic {
-            self.steerable(generator)
+            self.with_rate_control(generator)
         } else {
             // Generate no operations, but let the generator observe the adversary's operations, because the final phase
             // may depend on them.
             Box::new(Pinned::new(Vec::new(), generator))
         });
-        let faults_end = begin + time_limit.saturating_sub(fault_free_tail);
-        let mut cutoff = begin + time_limit;
-        let mut is_first = true;
+        let faults_end = start + time_limit.saturating_sub(fault_free_tail);
+        let mut cutoff = start + time_limit;
+        let mut is_first_operation = true;
         while self.now() < cutoff {
-            self.settle()?;
+            self.process_due_events()?;
             let next_command = self.execute_due_commands()?;
-            if self.steered.is_stopped {
+            if self.steering_state.is_stopped {
                 break;
             }
             let next_fault = self.run_nemesis(faults_end)?;
             let next_fault = earliest(next_fault, self.run_adversary(faults_end)?);
             let next_operation = match self.invoke_next(cutoff)? {
-                Polled::Invoked(at) => {
+                PollResult::Invoked(at) => {
                     // The time limit is measured from the first operation.
-                    if std::mem::take(&mut is_first) {
+                    if std::mem::take(&mut is_first_operation) {
                         cutoff = at + time_limit;
                     }
                     continue;
                 }
-                Polled::Wait(until) => until,
+                PollResult::Wait(until) => until,
                 // Keep running until the time limit, even though there are no more operations.
-                Polled::Done => Some(cutoff),
+                PollResult::Done => Some(cutoff),
             };
-            let next = earliest(earliest(next_fault, next_command), next_operation);
+            let next_event = earliest(earliest(next_fault, next_command), next_operation);
             // As in Maelstrom, end the phase early if nothing else is due before the time limit. An interactive run
             // continues, because the user may still send a command.
             if next_operation.is_some_and(|at| at >= cutoff)
-                && next.is_some_and(|at| at >= cutoff)
+                && next_event.is_some_and(|at| at >= cutoff)
                 && (has_traffic || self.attack_count > 0)
                 && !self.is_interactive()
             {
                 break;
             }
             self.observer
-                .progress(self.now().saturating_sub(begin), time_limit);
-            self.wait(earliest(next, Some(cutoff))).await?;
+                .progress(self.now().saturating_sub(start), time_limit);
+            self.wait_for_event(earliest(next_event, Some(cutoff)))
+                .await?;
         }
         self.stop_attack()?;
         // Keep the generator until all operations have completed, because the final phase may depend on their results.
-        self.drain().await?;
+        self.await_pending_operations().await?;
         self.generator = None;
         Ok(())
     }
 
     /// Ends all faults, lets the cluster recover, and executes the workload's final operations.
-    pub(super) async fn final_phase(&mut self, phase: FinalPhase) -> Result<()> {
-        self.heal()?;
+    pub(super) async fn run_final_phase(&mut self, phase: FinalPhase) -> Result<()> {
+        self.heal_faults()?;
         self.observer.milestone("Waiting for recovery...");
-        self.final_wait_began = Some(self.now());
-        self.idle_until(self.now() + RECOVERY).await?;
+        self.final_wait_start = Some(self.now());
+        self.idle_until(self.now() + RECOVERY_PERIOD).await?;
         self.generator = Some(phase.generator);
         self.is_final_phase = true;
         let cutoff = phase.limit.map(|limit| self.now() + limit);
         loop {
-            self.settle()?;
+            self.process_due_events()?;
             match self.invoke_next(cutoff.unwrap_or(Duration::MAX))? {
-                Polled::Invoked(_) => continue,
-                Polled::Wait(until) => {
+                PollResult::Invoked(_) => continue,
+                PollResult::Wait(until) => {
                     if cutoff.is_some_and(|cutoff| self.now() >= cutoff) {
                         break;
                     }
-                    self.wait(earliest(until, cutoff)).await?;
+                    self.wait_for_event(earliest(until, cutoff)).await?;
                 }
-                Polled::Done => break,
+                PollResult::Done => break,
             }
         }
-        self.drain().await
+        self.await_pending_operations().await
     }
 
     /// Runs the event loop until `end` without starting new operations.
     pub(super) async fn idle_until(&mut self, end: Duration) -> Result<()> {
         while self.now() < end {
-            self.settle()?;
-            self.wait(Some(end)).await?;
+            self.process_due_events()?;
+            self.wait_for_event(Some(end)).await?;
         }
         Ok(())
     }
 
     /// Waits until all pending operations have completed.
-    async fn drain(&mut self) -> Result<()> {
+    async fn await_pending_operations(&mut self) -> Result<()> {
         loop {
-            self.settle()?;
-            if self.threads.all_free() && !self.awaits_answers() {
+            self.process_due_events()?;
+            if self.threads.all_free() && !self.has_pending_manual_requests() {
                 return Ok(());
             }
-            self.wait(None).await?;
+            self.wait_for_event(None).await?;
         }
     }
 
     /// Polls the generator, and invokes the next operation if one is due before `cutoff`.
-    fn invoke_next(&mut self, cutoff: Duration) -> Result<Polled> {
+    fn invoke_next(&mut self, cutoff: Duration) -> Result<PollResult> {
         let now = self.now();
         let Some(generator) = &mut self.generator else {
-            return Ok(Polled::Done);
+            return Ok(PollResult::Done);
         };
         if now >= cutoff {
-            return Ok(Polled::Wait(Some(cutoff)));
+            return Ok(PollResult::Wait(Some(cutoff)));
         }
-        let mut turn = Turn {
+        let mut context = Turn {
             now,
             threads: &self.threads,
             rng: &mut self.generator_rng,
         };
-        match generator.next(&mut turn) {
+        match generator.next(&mut context) {
             Next::Invoke {
                 thread,
                 at,
                 invocation,
             } => {
-                if self.keeps_operation() {
-                    self.begin(thread, at, invocation)?;
+                if self.admit_operation() {
+                    self.begin_operation(thread, at, invocation)?;
                 } else {
                     // Threads are assigned round-robin. Advance to the next thread anyway, so that later operations go
                     // to the same nodes as in the original run.
                     self.threads.dispatch(None);
                 }
-                Ok(Polled::Invoked(at))
+                Ok(PollResult::Invoked(at))
             }
-            Next::Wait(until) => Ok(Polled::Wait(until)),
-            Next::Done => Ok(Polled::Done),
+            Next::Wait(until) => Ok(PollResult::Wait(until)),
+            Next::Done => Ok(PollResult::Done),
         }
     }
 
     /// Counts a generated operation, and returns whether to execute it, which is false if shrinking removed it.
     /// Shrinking never removes operations from the final phase. If it did, the last reads would come from the main
     /// phase, in which correct nodes may return stale values.
-    fn keeps_operation(&mut self) -> bool {
+    fn admit_operation(&mut self) -> bool {
         if self.is_final_phase {
             return true;
         }
@@ -192,7 +193,7 @@ impl Run<'_> {
                     return Ok(None);
                 }
                 None if now < end => return Ok(Some(end)),
-                None => self.heal()?,
+                None => self.heal_faults()?,
             }
         }
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use serde_json::Value as Json;
 
-use super::{Run, entry};
+use super::{Run, history_entry};
 use crate::edn::parse_json;
 use crate::generator::{Generator, Next, Threads, Turn};
 use crate::history::{Kind, Operation, Process};
@@ -67,16 +67,17 @@ type ReplyKey = (usize, String, u64);
 
 /// The nodes' replies in the recorded run and in the replay.
 #[derive(Default)]
-struct Answers {
+struct Replies {
     recorded: BTreeMap<ReplyKey, Json>,
-    now: BTreeMap<ReplyKey, Json>,
+    replayed: BTreeMap<ReplyKey, Json>,
 }
 
-impl Answers {
-    /// Adds the body of a reply to `answers`. `sets` names the fields whose arrays are compared as unordered sets.
-    fn note(
-        answers: &mut BTreeMap<ReplyKey, Json>,
-        sets: &[&str],
+impl Replies {
+    /// Adds the body of a reply to `replies`. `set_fields` names the fields whose arrays are compared as unordered
+    /// sets.
+    fn record(
+        replies: &mut BTreeMap<ReplyKey, Json>,
+        set_fields: &[&str],
         node: usize,
         dest: &str,
         body: &str,
@@ -84,16 +85,17 @@ impl Answers {
         let Ok(mut body) = parse_json(body) else {
             return;
         };
-        if let (Some(request), Some(fields)) = (body["in_reply_to"].as_u64(), body.as_object_mut())
+        if let (Some(request_id), Some(fields)) =
+            (body["in_reply_to"].as_u64(), body.as_object_mut())
         {
             // The reply's own `msg_id` is irrelevant to the comparison.
             fields.remove("msg_id");
-            for set in sets {
-                if let Some(Json::Array(elements)) = fields.get_mut(*set) {
+            for field in set_fields {
+                if let Some(Json::Array(elements)) = fields.get_mut(*field) {
                     elements.sort_by_cached_key(Json::to_string);
                 }
             }
-            answers.insert((node, dest.to_owned(), request), body);
+            replies.insert((node, dest.to_owned(), request_id), body);
         }
     }
 
@@ -102,27 +104,27 @@ impl Answers {
     fn differences(&self, nodes: &[String]) -> Vec<String> {
         let mut by_node: BTreeMap<usize, (usize, String)> = BTreeMap::new();
         for (key, recorded) in &self.recorded {
-            let now = self.now.get(key);
-            if now == Some(recorded) {
+            let replayed = self.replayed.get(key);
+            if replayed == Some(recorded) {
                 continue;
             }
-            let now = now.map_or_else(|| "nothing yet".to_owned(), Json::to_string);
+            let replayed = replayed.map_or_else(|| "nothing yet".to_owned(), Json::to_string);
             let (node, dest, _) = key;
-            let first = || {
+            let first_difference = || {
                 (
                     0,
-                    format!("it sent {dest} {recorded} before, and {now} now"),
+                    format!("it sent {dest} {recorded} before, and {replayed} now"),
                 )
             };
-            by_node.entry(*node).or_insert_with(first).0 += 1;
+            by_node.entry(*node).or_insert_with(first_difference).0 += 1;
         }
-        let described = by_node.into_iter().map(|(node, (count, first))| {
+        let descriptions = by_node.into_iter().map(|(node, (count, first_difference))| {
             format!(
-                "{} answers differently this time ({count} answers), the first: {first}",
+                "{} answers differently this time ({count} answers), the first: {first_difference}",
                 nodes[node]
             )
         });
-        described.collect()
+        descriptions.collect()
     }
 }
 
@@ -134,7 +136,7 @@ impl Run<'_> {
         }
         let faults = prefix.operations.iter().filter(|op| !op.is_client());
         let mut faults = faults.peekable();
-        let mut answers = Answers::default();
+        let mut replies = Replies::default();
         let mut in_flight: BTreeMap<u64, Message> = BTreeMap::new();
         let mut end = Duration::MAX;
         for line in prefix.messages.lines() {
@@ -150,10 +152,10 @@ impl Run<'_> {
                 continue;
             }
             while let Some(fault) = faults.next_if(|fault| self.origin + fault.time <= at) {
-                self.replay_until(self.origin + fault.time, &mut answers)?;
+                self.replay_until(self.origin + fault.time, &mut replies)?;
                 self.replay_fault(fault)?;
             }
-            self.replay_until(at, &mut answers)?;
+            self.replay_until(at, &mut replies)?;
             match event {
                 MessageEvent::HistoryBegan(_) => {
                     self.origin = at;
@@ -169,12 +171,18 @@ impl Run<'_> {
                     ..
                 } => {
                     let endpoints = [self.recorded_endpoint(&src), self.recorded_endpoint(&dest)];
-                    let [src, to] = endpoints;
+                    let [src, receiver] = endpoints;
                     if self.net.role(src) == Role::Node {
-                        let sets = self.plan.workload.sets();
-                        Answers::note(&mut answers.recorded, sets, src.index(), &dest, body);
+                        let set_fields = self.plan.workload.sets();
+                        Replies::record(
+                            &mut replies.recorded,
+                            set_fields,
+                            src.index(),
+                            &dest,
+                            body,
+                        );
                     }
-                    let message = Message::new(id, src, to, body.into());
+                    let message = Message::new(id, src, receiver, body.into());
                     self.net.adopt_sent(at, &message, operation);
                     in_flight.insert(id, message);
                 }
@@ -192,15 +200,15 @@ impl Run<'_> {
         }
         let end = self.origin + prefix.at;
         for fault in faults {
-            self.replay_until(self.origin + fault.time, &mut answers)?;
+            self.replay_until(self.origin + fault.time, &mut replies)?;
             self.replay_fault(fault)?;
         }
-        self.replay_until(end, &mut answers)?;
-        self.await_late_answers(&mut answers)?;
-        self.take_over(prefix, in_flight)?;
-        let differences = answers.differences(&self.plan.settings.nodes);
+        self.replay_until(end, &mut replies)?;
+        self.await_late_replies(&mut replies)?;
+        self.adopt_prefix(prefix, in_flight)?;
+        let differences = replies.differences(&self.plan.settings.nodes);
         if differences.is_empty() {
-            let count = answers.recorded.len();
+            let count = replies.recorded.len();
             self.observer
                 .milestone(&format!("All {count} answers match the earlier run"));
         }
@@ -212,33 +220,39 @@ impl Run<'_> {
 
     /// Waits briefly for replies that are in the recording but not yet in the replay. Without this wait, a slow node
     /// would be reported as behaving differently.
-    fn await_late_answers(&mut self, answers: &mut Answers) -> Result<()> {
+    fn await_late_replies(&mut self, replies: &mut Replies) -> Result<()> {
         /// The maximum time to wait for the replies. On a busy machine, a process can wait this long for a CPU core.
         const TIMEOUT: Duration = Duration::from_secs(2);
         const POLL_INTERVAL: Duration = Duration::from_millis(10);
         let deadline = self.host.now() + TIMEOUT;
         while self.host.now() < deadline
-            && answers
+            && replies
                 .recorded
                 .keys()
-                .any(|key| !answers.now.contains_key(key))
+                .any(|key| !replies.replayed.contains_key(key))
         {
-            self.replay_until(self.host.now() + POLL_INTERVAL, answers)?;
+            self.replay_until(self.host.now() + POLL_INTERVAL, replies)?;
         }
         Ok(())
     }
 
     /// Runs the nodes until the given host time, and records their replies.
-    fn replay_until(&mut self, until: Duration, answers: &mut Answers) -> Result<()> {
+    fn replay_until(&mut self, until: Duration, replies: &mut Replies) -> Result<()> {
         while self.host.now() < until {
             match self.host.wait(Some(until))? {
                 Event::Line { node, line } => {
                     if let Ok(parsed) = parse_line(&line) {
-                        let sets = self.plan.workload.sets();
-                        Answers::note(&mut answers.now, sets, node, &parsed.dest, parsed.body);
+                        let set_fields = self.plan.workload.sets();
+                        Replies::record(
+                            &mut replies.replayed,
+                            set_fields,
+                            node,
+                            &parsed.dest,
+                            parsed.body,
+                        );
                     }
                 }
-                Event::Exited { node, report } => return Err(self.node_ended(node, &report)),
+                Event::Exited { node, report } => return Err(self.node_exit_error(node, &report)),
                 // Ignore new crashes, because the prefix has its own recorded faults.
                 Event::Crash { .. } | Event::TimeReached | Event::Woken => {}
             }
@@ -255,7 +269,7 @@ impl Run<'_> {
         for (name, _) in fault.value.as_map().into_iter().flatten() {
             let mut nodes = self.plan.settings.nodes.iter();
             if let Some(node) = nodes.position(|node| Some(node.as_str()) == name.as_str()) {
-                self.take_action(action(node))?;
+                self.apply_nemesis_action(action(node))?;
             }
         }
         Ok(())
@@ -290,34 +304,36 @@ impl Run<'_> {
     }
 
     /// Copies the history, the faults and the in-flight messages of the prefix into this run.
-    fn take_over(
+    fn adopt_prefix(
         &mut self,
         prefix: RecordedPrefix,
         in_flight: BTreeMap<u64, Message>,
     ) -> Result<()> {
-        let mut open: BTreeMap<Process, Operation> = BTreeMap::new();
-        let threads = self.threads.len() as u64;
+        let mut pending_invocations: BTreeMap<Process, Operation> = BTreeMap::new();
+        let thread_count = self.threads.len() as u64;
         for operation in prefix.operations {
             if let Process::Client(process) = operation.process {
                 self.threads
-                    .continue_as((process % threads) as usize, process);
+                    .continue_as((process % thread_count) as usize, process);
                 match operation.kind {
-                    Kind::Invoke => drop(open.insert(operation.process, operation.clone())),
-                    _ => drop(open.remove(&operation.process)),
+                    Kind::Invoke => {
+                        drop(pending_invocations.insert(operation.process, operation.clone()))
+                    }
+                    _ => drop(pending_invocations.remove(&operation.process)),
                 }
             }
-            self.record(operation);
+            self.record_entry(operation);
         }
         // The clients of the recorded run no longer exist, so their pending operations have an unknown outcome.
-        for (process, invocation) in open {
+        for (process, invocation) in pending_invocations {
             if let Process::Client(id) = process {
-                self.threads.abandon((id % threads) as usize);
+                self.threads.abandon((id % thread_count) as usize);
             }
-            self.record(Operation {
+            self.record_entry(Operation {
                 time: prefix.at,
                 value: invocation.value,
                 extra: invocation.extra,
-                ..entry(process, Kind::Info, invocation.f)
+                ..history_entry(process, Kind::Info, invocation.f)
             });
         }
         let faults: Vec<Operation> = self
@@ -329,7 +345,7 @@ impl Run<'_> {
         self.with_faults(|nemesis, cx| nemesis.adopt(&faults, cx))?;
         let now = self.host.now();
         for message in in_flight.into_values() {
-            let is_client = |end| self.net.role(end) == Role::Client;
+            let is_client = |endpoint| self.net.role(endpoint) == Role::Client;
             if !is_client(message.src) && !is_client(message.dest) {
                 self.net.adopt_in_flight(now, message);
             }
@@ -345,12 +361,12 @@ impl Run<'_> {
         let threads = Threads::new(self.threads.len());
         let mut now = Duration::ZERO;
         while remaining > 0 {
-            let mut turn = Turn {
+            let mut context = Turn {
                 now,
                 threads: &threads,
                 rng: &mut self.generator_rng,
             };
-            match generator.next(&mut turn) {
+            match generator.next(&mut context) {
                 Next::Invoke { .. } => remaining -= 1,
                 Next::Wait(Some(until)) if until > now => now = until,
                 Next::Wait(_) | Next::Done => return,
@@ -364,13 +380,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn order_matters_in_lists_but_not_in_sets() {
-        let differences = |sets: &[&str], recorded: &str, now: &str| {
-            let mut answers = Answers::default();
+    fn set_fields_are_compared_without_order() {
+        let differences = |set_fields: &[&str], recorded: &str, replayed: &str| {
+            let mut replies = Replies::default();
             let body = |elements| format!(r#"{{"messages":{elements},"in_reply_to":1}}"#);
-            Answers::note(&mut answers.recorded, sets, 0, "c1", &body(recorded));
-            Answers::note(&mut answers.now, sets, 0, "c1", &body(now));
-            answers.differences(&["n0".to_owned()]).len()
+            Replies::record(&mut replies.recorded, set_fields, 0, "c1", &body(recorded));
+            Replies::record(&mut replies.replayed, set_fields, 0, "c1", &body(replayed));
+            replies.differences(&["n0".to_owned()]).len()
         };
         assert_eq!(differences(&["messages"], "[1,2,10]", "[10,2,1]"), 0);
         assert_eq!(differences(&["messages"], "[1,2]", "[1,3]"), 1);

@@ -11,33 +11,33 @@ use crate::text::cut_off;
 use crate::trace::{Log, LogLine, NodeState, StateReport, StateUpdate};
 
 /// The data collected from the stderr of all nodes.
-pub(super) struct Stderr {
+pub(super) struct StderrRecorder {
     /// The reported states. Empty unless the plan sets `keeps_states`.
     pub states: Vec<NodeState>,
     /// The number of states that were dropped because `state_quota` was used up.
     pub omitted_states: u64,
     state_quota: Quota,
     /// The latest state of each running node. A node may report only a delta, which is applied to this state.
-    latest: BTreeMap<usize, LatestState>,
+    latest_states: BTreeMap<usize, LatestState>,
     /// The log lines. Empty unless the plan sets `keeps_log`.
     pub log: Log,
     log_quota: Quota,
     /// The lines that arrived before the history began, and that therefore have no timestamp yet. Each line is paired
     /// with the ID of the next message to be sent.
-    early: Vec<(StderrLine, u64)>,
+    early_lines: Vec<(StderrLine, u64)>,
     early_quota: Quota,
 }
 
-impl Default for Stderr {
-    fn default() -> Stderr {
-        Stderr {
+impl Default for StderrRecorder {
+    fn default() -> StderrRecorder {
+        StderrRecorder {
             states: Vec::new(),
             omitted_states: 0,
             state_quota: Quota::STATES,
-            latest: BTreeMap::new(),
+            latest_states: BTreeMap::new(),
             log: Log::default(),
             log_quota: Quota::LOG,
-            early: Vec::new(),
+            early_lines: Vec::new(),
             early_quota: Quota::STATES,
         }
     }
@@ -46,20 +46,23 @@ impl Default for Stderr {
 impl Run<'_> {
     /// Fetches new stderr lines from the host, and records them. The lines are buffered as long as the start time of
     /// the history is unknown.
-    pub(super) fn take_stderr(&mut self, is_origin_known: bool) {
+    pub(super) fn collect_stderr(&mut self, is_origin_known: bool) {
         let next_message = self.net.next_id();
         let lines = self
             .host
             .take_stderr()
             .into_iter()
             .map(|line| (line, next_message));
-        let Stderr {
-            early, early_quota, ..
+        let StderrRecorder {
+            early_lines,
+            early_quota,
+            ..
         } = &mut self.stderr;
         if !is_origin_known {
-            return early.extend(lines.filter(|(line, _)| early_quota.admit(line.text.len())));
+            return early_lines
+                .extend(lines.filter(|(line, _)| early_quota.admit(line.text.len())));
         }
-        for (line, next_message) in std::mem::take(early).into_iter().chain(lines) {
+        for (line, next_message) in std::mem::take(early_lines).into_iter().chain(lines) {
             match StateUpdate::in_log_line(&line.text) {
                 Some(update) => self.record_state(&line, update),
                 None => self.record_log_line(&line, next_message),
@@ -68,30 +71,30 @@ impl Run<'_> {
     }
 
     /// Discards the state of a restarting node, so that changes from its new process are not applied to the old state.
-    pub(super) fn forget_state(&mut self, node: usize) {
-        self.take_stderr(self.is_under_way);
-        self.stderr.latest.remove(&node);
+    pub(super) fn clear_reported_state(&mut self, node: usize) {
+        self.collect_stderr(self.is_setup_complete);
+        self.stderr.latest_states.remove(&node);
     }
 
     fn record_state(&mut self, line: &StderrLine, update: StateUpdate) {
-        let latest = self.stderr.latest.entry(line.node).or_default();
-        let update = update.compact(latest);
-        let state = latest.as_str().to_owned();
+        let latest_state = self.stderr.latest_states.entry(line.node).or_default();
+        let update = update.compact(latest_state);
+        let state = latest_state.as_str().to_owned();
         self.audit
-            .state(line.at.saturating_sub(self.origin), line.node, &state);
+            .record_state(line.at.saturating_sub(self.origin), line.node, &state);
         // Charge the quota for the data that is actually stored. `Outcome` holds full states, but the file holds only
         // updates.
-        let kept = if self.plan.keeps_states {
+        let stored_text = if self.plan.keeps_states {
             &state
         } else {
             update.json()
         };
-        if !self.stderr.state_quota.admit(kept.len()) {
+        if !self.stderr.state_quota.admit(stored_text.len()) {
             self.stderr.omitted_states += 1;
             return;
         }
         let state = NodeState {
-            at_us: self.micros(line),
+            at_us: self.timestamp_us(line),
             node: self.plan.settings.nodes[line.node].clone(),
             state,
         };
@@ -113,7 +116,7 @@ impl Run<'_> {
             return;
         }
         let line = LogLine {
-            at_us: self.micros(line),
+            at_us: self.timestamp_us(line),
             next_message,
             node: self.plan.settings.nodes[line.node].clone(),
             text,
@@ -125,7 +128,7 @@ impl Run<'_> {
     }
 
     /// Returns the time of a line in microseconds since the history began.
-    fn micros(&self, line: &StderrLine) -> i64 {
+    fn timestamp_us(&self, line: &StderrLine) -> i64 {
         line.at.as_micros() as i64 - self.origin.as_micros() as i64
     }
 }

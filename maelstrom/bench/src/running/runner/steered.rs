@@ -9,8 +9,8 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::{Value as Json, json};
 
-use super::calls::{Answer, Purpose};
-use super::handling::{Handling, LinkPosition, Treatment};
+use super::calls::{CallOutcome, Purpose};
+use super::handling::{LinkPosition, MessageAction, MessageControl};
 use super::workers::Worker;
 use super::{Run, WarningKind};
 use crate::edn::Value;
@@ -22,13 +22,13 @@ use crate::workload::{Phases, Settings, Step};
 const PLACEHOLDER_RATE: f64 = 10.0;
 
 /// The minimum latency between servers while the run is in slow motion.
-const LATENCY_MIN: Duration = Duration::from_millis(1);
+const MIN_SLOW_MOTION_LATENCY: Duration = Duration::from_millis(1);
 
 /// The `:f` value in the history for a request that does not match any operation of the workload.
-const REQUEST: &str = "request";
+const MANUAL_REQUEST_F: &str = "request";
 
 /// The state that commands control.
-pub(super) struct Steered {
+pub(super) struct SteeringState {
     /// The factor by which the generator's rate is multiplied.
     speed: Rc<Cell<f64>>,
     /// The workload's request rate when that factor is 1.
@@ -37,9 +37,9 @@ pub(super) struct Steered {
     pub(super) is_stopped: bool,
 }
 
-impl Default for Steered {
-    fn default() -> Steered {
-        Steered {
+impl Default for SteeringState {
+    fn default() -> SteeringState {
+        SteeringState {
             speed: Rc::new(Cell::new(1.0)),
             full_rate: 0.0,
             is_stopped: false,
@@ -48,13 +48,13 @@ impl Default for Steered {
 }
 
 impl Response {
-    pub(super) fn of(answer: &Answer) -> Response {
-        match answer {
-            Answer::Reply(body) => Response::Reply(body.clone()),
-            Answer::Error(code, text) => {
+    pub(super) fn of(outcome: &CallOutcome) -> Response {
+        match outcome {
+            CallOutcome::Reply(body) => Response::Reply(body.clone()),
+            CallOutcome::Error(code, text) => {
                 Response::Reply(json!({ "type": "error", "code": code, "text": text }))
             }
-            Answer::Timeout => Response::Timeout,
+            CallOutcome::Timeout => Response::Timeout,
         }
     }
 }
@@ -62,31 +62,37 @@ impl Response {
 impl Run<'_> {
     /// Returns the workload's phases. If the run accepts commands, the main phase has a generator even if the initial
     /// rate is 0, so that a command can raise the rate.
-    pub(super) fn phases(&mut self) -> Phases {
+    pub(super) fn workload_phases(&mut self) -> Phases {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         if self.plan.steering.is_none() {
             return workload.phases(settings);
         }
-        let prepared = match settings.rate > 0.0 {
-            true => settings.clone(),
-            false => Settings {
+        let generator_settings = if settings.rate > 0.0 {
+            settings.clone()
+        } else {
+            Settings {
                 rate: PLACEHOLDER_RATE,
                 ..settings.clone()
-            },
+            }
         };
-        self.steered.full_rate = workload.traffic(&prepared);
-        let phases = workload.phases(&prepared);
-        self.set_traffic(self.plan.workload.traffic(&self.plan.settings));
+        self.steering_state.full_rate = workload.traffic(&generator_settings);
+        let phases = workload.phases(&generator_settings);
+        self.set_traffic_rate(self.plan.workload.traffic(&self.plan.settings));
         phases
     }
 
     /// Warns about scheduled commands that never ran because the main phase reached its time limit first.
-    pub(super) fn warn_of_late_commands(&mut self, mut steering: Box<dyn Steering>) {
-        let Some(first) = steering.next_at().filter(|_| !self.steered.is_stopped) else {
+    pub(super) fn warn_about_late_commands(&mut self, mut steering: Box<dyn Steering>) {
+        let Some(first_due_at) = steering
+            .next_at()
+            .filter(|_| !self.steering_state.is_stopped)
+        else {
             return;
         };
-        let late = std::iter::from_fn(|| steering.next(Duration::MAX));
-        let count = late.filter(|late| late.command != Command::Stop).count();
+        let late_commands = std::iter::from_fn(|| steering.next(Duration::MAX));
+        let count = late_commands
+            .filter(|scheduled| scheduled.command != Command::Stop)
+            .count();
         if count == 0 {
             return;
         }
@@ -94,23 +100,25 @@ impl Run<'_> {
             "the schedule is longer than the run: the main phase ended at {:.1} s, and the first command after it is \
              due at {:.1} s (--time-limit)",
             self.now().as_secs_f64(),
-            first.as_secs_f64()
+            first_due_at.as_secs_f64()
         );
         let kind = WarningKind::IneffectiveFault;
         self.warnings.add_many(kind, None, count as u64, &text);
         self.observer.warning(&text);
     }
 
-    fn set_traffic(&self, rate: f64) {
-        self.steered.speed.set(rate / self.steered.full_rate);
+    fn set_traffic_rate(&self, rate: f64) {
+        self.steering_state
+            .speed
+            .set(rate / self.steering_state.full_rate);
     }
 
     /// Wraps a generator so that commands can change its rate. Returns the generator unchanged if the run does not
     /// accept commands.
-    pub(super) fn steerable(&self, generator: Box<dyn Generator>) -> Box<dyn Generator> {
+    pub(super) fn with_rate_control(&self, generator: Box<dyn Generator>) -> Box<dyn Generator> {
         match self.plan.steering {
             None => generator,
-            Some(_) => Box::new(Retimed::new(generator, self.steered.speed.clone())),
+            Some(_) => Box::new(Retimed::new(generator, self.steering_state.speed.clone())),
         }
     }
 
@@ -124,7 +132,7 @@ impl Run<'_> {
             let Some(Given { command, answer_to }) = steering.next(now) else {
                 return Ok(steering.next_at());
             };
-            let command = self.replayable(command);
+            let command = self.make_replayable(command);
             let command = command.and_then(|command| match self.refusal_reason(&command) {
                 Some(reason) => Err(reason),
                 None => Ok(command),
@@ -133,7 +141,7 @@ impl Run<'_> {
                 Ok(command) => {
                     self.observer.command(now, &command);
                     if let Command::Request { node, body } = command {
-                        self.send_manual_request(self.node(&node), body, answer_to)?;
+                        self.send_manual_request(self.node_index(&node), body, answer_to)?;
                         continue;
                     }
                     self.execute_command(&command)?;
@@ -152,31 +160,31 @@ impl Run<'_> {
         }
     }
 
-    fn node(&self, name: &str) -> usize {
+    fn node_index(&self, name: &str) -> usize {
         let mut nodes = self.plan.settings.nodes.iter();
-        let found = nodes.position(|node| node == name);
-        found.expect("node names were validated with the command")
+        let index = nodes.position(|node| node == name);
+        index.expect("node names were validated with the command")
     }
 
     /// Converts a command to a form that can be replayed. Message IDs differ between runs, so this form identifies a
     /// message by its link and its position on that link.
-    fn replayable(&self, mut command: Command) -> Result<Command, String> {
-        let on_link = |(src, dest, nth): LinkPosition| {
-            let [from, to] = [src, dest].map(|end| self.net.name(end).to_string());
+    fn make_replayable(&self, mut command: Command) -> Result<Command, String> {
+        let to_message_name = |(src, dest, nth): LinkPosition| {
+            let [from, to] = [src, dest].map(|endpoint| self.net.name(endpoint).to_string());
             MessageName::OnLink { from, to, nth }
         };
-        let handling = self.handling.as_ref();
+        let message_control = self.message_control.as_ref();
         if command == Command::Step {
-            let first = handling.and_then(Handling::first);
-            let message = on_link(first.ok_or("no message is in flight")?);
+            let oldest = message_control.and_then(MessageControl::oldest_in_flight);
+            let message = to_message_name(oldest.ok_or("no message is in flight")?);
             return Ok(Command::Deliver { message });
         }
         if let Command::Hold { message } | Command::Drop { message } | Command::Deliver { message } =
             &mut command
             && let MessageName::Number(id) = *message
         {
-            let link_position = handling.and_then(|messages| messages.link_position_of(id));
-            *message = on_link(link_position.ok_or("the message is not in flight")?);
+            let link_position = message_control.and_then(|control| control.link_position_of(id));
+            *message = to_message_name(link_position.ok_or("the message is not in flight")?);
         }
         Ok(command)
     }
@@ -197,7 +205,7 @@ impl Run<'_> {
             }
             _ => return None,
         };
-        match (self.down[self.node(node)], needs_process) {
+        match (self.is_down[self.node_index(node)], needs_process) {
             (true, true) => Some(format!("{node} is not running")),
             (false, false) => Some(format!("{node} is running")),
             _ => None,
@@ -207,16 +215,16 @@ impl Run<'_> {
     /// Executes any command other than a request.
     pub(super) fn execute_command(&mut self, command: &Command) -> Result<()> {
         match command {
-            Command::Traffic { rate } => self.set_traffic(*rate),
+            Command::Traffic { rate } => self.set_traffic_rate(*rate),
             Command::Pace { pace } => self.set_pace(*pace),
-            Command::Hold { message } => self.treat(message, Treatment::Hold),
-            Command::Drop { message } => self.treat(message, Treatment::Drop),
-            Command::Deliver { message } => self.treat(message, Treatment::Deliver),
+            Command::Hold { message } => self.control_message(message, MessageAction::Hold),
+            Command::Drop { message } => self.control_message(message, MessageAction::Drop),
+            Command::Deliver { message } => self.control_message(message, MessageAction::Deliver),
             Command::Stop => {
-                self.steered.is_stopped = true;
+                self.steering_state.is_stopped = true;
                 self.set_pace(1.0);
-                if let Some(messages) = &mut self.handling {
-                    messages.release_all();
+                if let Some(control) = &mut self.message_control {
+                    control.release_all();
                 }
             }
             _ => return self.with_faults(|nemesis, cx| nemesis.execute(command, cx)),
@@ -227,24 +235,25 @@ impl Run<'_> {
     fn set_pace(&mut self, pace: f64) {
         self.host.set_pace(pace);
         // Set a minimum latency in slow motion, because messages with zero latency would still arrive instantly.
-        let least_latency = if pace < 1.0 {
-            LATENCY_MIN
+        let min_latency = if pace < 1.0 {
+            MIN_SLOW_MOTION_LATENCY
         } else {
             Duration::ZERO
         };
-        self.net.set_least_latency(least_latency);
-        if let Some(messages) = &mut self.handling {
-            messages.hold_all(pace == 0.0);
+        self.net.set_least_latency(min_latency);
+        if let Some(control) = &mut self.message_control {
+            control.set_hold_all(pace == 0.0);
         }
     }
 
-    fn treat(&mut self, message: &MessageName, treatment: Treatment) {
+    fn control_message(&mut self, message: &MessageName, action: MessageAction) {
         let MessageName::OnLink { from, to, nth } = message else {
             unreachable!("a command names messages by their link before it is followed");
         };
-        let ends = (self.net.resolve(from), self.net.resolve(to));
-        if let (Ok(src), Ok(dest), Some(messages)) = (ends.0, ends.1, &mut self.handling)
-            && !messages.treat_at((src, dest, *nth), treatment)
+        let endpoints = (self.net.resolve(from), self.net.resolve(to));
+        if let (Ok(src), Ok(dest), Some(control)) =
+            (endpoints.0, endpoints.1, &mut self.message_control)
+            && !control.apply_action_at((src, dest, *nth), action)
         {
             let text = format!("message {nth} from {from} to {to} had already arrived");
             self.observer.warning(&text);
@@ -263,41 +272,41 @@ impl Run<'_> {
         if let Some(fields) = body.as_object_mut() {
             fields.remove("msg_id");
         }
-        if let Some(invocation) = self.operation(node, &body) {
-            let worker = self.idle_manual_worker(node);
+        if let Some(invocation) = self.matching_operation(node, &body) {
+            let worker = self.idle_extra_worker(node);
             self.workers[worker].response_sender = response_sender;
-            return self.begin(worker, self.now(), invocation);
+            return self.begin_operation(worker, self.now(), invocation);
         }
-        self.note_request(node, "body", &body);
+        self.record_manual_request(node, "body", &body);
         self.call_once(node, body, Purpose::ManualRequest(response_sender));
         Ok(())
     }
 
     /// Returns the workload operation that would send this request body. Warns and returns `None` if the body resembles
     /// an operation's request but does not match exactly.
-    fn operation(&mut self, node: usize, body: &Json) -> Option<Invocation> {
+    fn matching_operation(&mut self, node: usize, body: &Json) -> Option<Invocation> {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         let invocation = workload.operation(&settings.nodes[node], body)?;
-        let sent = workload.client(settings).invoke(&invocation);
-        let is_same = matches!(sent, Step::Call(sent) if sent == *body);
-        if !is_same {
+        let step = workload.client(settings).invoke(&invocation);
+        let is_exact_match = matches!(step, Step::Call(request) if request == *body);
+        if !is_exact_match {
             self.observer.warning(&format!(
                 "{body} has different fields from the workload's requests, so the checkers do not count it: \
                  whatever it changes will look like a bug in the node"
             ));
         }
-        is_same.then_some(invocation)
+        is_exact_match.then_some(invocation)
     }
 
     /// Returns the index of an idle extra worker for `node`, creating one if necessary. Extra workers send the requests
     /// of a user or the adversary.
-    pub(super) fn idle_manual_worker(&mut self, node: usize) -> usize {
-        let first = self.threads.len();
-        let mut manual_workers = self.workers[first..].iter();
-        if let Some(at) = manual_workers.position(|worker| worker.is_free_for(node)) {
-            return first + at;
+    pub(super) fn idle_extra_worker(&mut self, node: usize) -> usize {
+        let thread_count = self.threads.len();
+        let mut extra_workers = self.workers[thread_count..].iter();
+        if let Some(offset) = extra_workers.position(|worker| worker.is_idle_for(node)) {
+            return thread_count + offset;
         }
-        let process = self.threads.new_process(node % first);
+        let process = self.threads.new_process(node % thread_count);
         self.workers.push(Worker::new(node, Some(process)));
         self.workers.len() - 1
     }
@@ -307,39 +316,39 @@ impl Run<'_> {
         &mut self,
         node: usize,
         response_sender: Option<Sender<Response>>,
-        answer: &Answer,
+        outcome: &CallOutcome,
     ) {
-        let response = Response::of(answer);
+        let response = Response::of(outcome);
         let body = match &response {
             Response::Reply(body) => body.clone(),
             _ => Json::Null,
         };
-        self.note_request(node, "reply", &body);
+        self.record_manual_request(node, "reply", &body);
         if let Some(response_sender) = response_sender {
             respond(response_sender, response);
         }
     }
 
     /// Adds a nemesis entry to the history for a request that does not match any operation, or for its reply.
-    fn note_request(&mut self, node: usize, part: &'static str, body: &Json) {
+    fn record_manual_request(&mut self, node: usize, key: &'static str, body: &Json) {
         let node = self.plan.settings.nodes[node].as_str();
-        let value = Value::map([("node", node.into()), (part, Value::from_json(body))]);
-        self.note(REQUEST, value);
+        let value = Value::map([("node", node.into()), (key, Value::from_json(body))]);
+        self.record_nemesis_entry(MANUAL_REQUEST_F, value);
     }
 
     /// Returns whether an interactive user controls the cluster. Such a user can restart a node that exits.
     pub(super) fn is_interactive(&self) -> bool {
         let steering = self.plan.steering.as_ref();
-        self.is_under_way && steering.is_some_and(|steering| steering.is_interactive())
+        self.is_setup_complete && steering.is_some_and(|steering| steering.is_interactive())
     }
 
     /// Records that a node exited on its own, and lets the run continue without the node.
     pub(super) fn handle_node_exit(&mut self, node: usize, report: &str) {
-        self.take_down(node);
+        self.mark_node_down(node);
         let name = Value::from(self.plan.settings.nodes[node].as_str());
         let value = Value::Map([(name, Value::keyword("exited"))].into_iter().collect());
-        self.note("kill", Value::keyword("by-itself"));
-        self.note("kill", value);
+        self.record_nemesis_entry("kill", Value::keyword("by-itself"));
+        self.record_nemesis_entry("kill", value);
         self.warnings
             .add(WarningKind::NodeExited, Some(node), report);
         self.observer.warning(report);
@@ -347,6 +356,6 @@ impl Run<'_> {
 }
 
 /// Sends the response to a command, if the receiver is still waiting.
-pub(super) fn respond(to: Sender<Response>, response: Response) {
-    let _ = to.send(response);
+pub(super) fn respond(sender: Sender<Response>, response: Response) {
+    let _ = sender.send(response);
 }

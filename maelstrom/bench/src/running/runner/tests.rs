@@ -69,7 +69,7 @@ impl<F: FnMut(usize, &Json) -> Vec<String>> Host for ScriptedHost<F> {
 }
 
 /// Runs a workload for one second on scripted nodes.
-fn perform(
+fn run_scripted(
     workload: AnyWorkload,
     nodes: usize,
     output: RecentOutput,
@@ -92,14 +92,14 @@ fn perform(
     run(plan, &mut host, &mut NoopObserver)
 }
 
-/// Builds the reply to a request, and merges the fields of `change` into its body. A null value removes the field.
-fn answer(message: &Json, change: Json) -> Json {
+/// Builds the reply to a request, and merges the fields of `overrides` into its body. A null value removes the field.
+fn reply_to(message: &Json, overrides: Json) -> Json {
     let request = &message["body"];
     let mut body = json!({
         "type": format!("{}_ok", request["type"].as_str().expect("a type")),
         "in_reply_to": request["msg_id"],
     });
-    for (name, value) in change.as_object().expect("fields") {
+    for (name, value) in overrides.as_object().expect("fields") {
         match value {
             Json::Null => body.as_object_mut().expect("an object").remove(name),
             value => body
@@ -117,26 +117,26 @@ fn is_init(message: &Json) -> bool {
 
 /// Runs one node that responds to `init` with the lines from `reply`, and returns the error that aborts the run.
 fn init_failure(output: RecentOutput, reply: impl Fn(&Json) -> Vec<String>) -> String {
-    let outcome = perform(Arc::new(Echo), 1, output, |_, message| reply(message));
+    let outcome = run_scripted(Arc::new(Echo), 1, output, |_, message| reply(message));
     format!("{:#}", outcome.failure.expect("the run aborts"))
 }
 
 /// Runs the echo workload on one node. `replies` receives the request's number, the request and the correct reply, and
 /// returns the node's output lines.
-fn echo(replies: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
+fn run_echo(replies: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
     let requests = Cell::new(0);
-    perform(Arc::new(Echo), 1, RecentOutput::default(), |_, message| {
+    run_scripted(Arc::new(Echo), 1, RecentOutput::default(), |_, message| {
         if is_init(message) {
-            return vec![answer(message, json!({})).to_string()];
+            return vec![reply_to(message, json!({})).to_string()];
         }
         requests.set(requests.get() + 1);
-        let correct_reply = answer(message, json!({ "echo": message["body"]["echo"] }));
+        let correct_reply = reply_to(message, json!({ "echo": message["body"]["echo"] }));
         replies(requests.get(), message, correct_reply)
     })
 }
 
 /// Returns the kinds of an outcome's warnings.
-fn kinds(outcome: &Outcome) -> Vec<WarningKind> {
+fn warning_kinds(outcome: &Outcome) -> Vec<WarningKind> {
     outcome
         .warnings
         .iter()
@@ -144,7 +144,7 @@ fn kinds(outcome: &Outcome) -> Vec<WarningKind> {
         .collect()
 }
 
-fn count(outcome: &Outcome, kind: Kind) -> usize {
+fn count_entries(outcome: &Outcome, kind: Kind) -> usize {
     outcome
         .history
         .clients()
@@ -153,45 +153,51 @@ fn count(outcome: &Outcome, kind: Kind) -> usize {
 }
 
 #[test]
-fn unusable_answer_to_init_is_explained() {
+fn invalid_init_reply_is_explained() {
     let no_output = RecentOutput::default;
-    let failure_with = |change: Json| {
+    let failure_with = |overrides: Json| {
         init_failure(no_output(), move |message| {
-            vec![answer(message, change.clone()).to_string()]
+            vec![reply_to(message, overrides.clone()).to_string()]
         })
     };
-    let string = failure_with(json!({ "in_reply_to": "1" }));
+    let string_id_error = failure_with(json!({ "in_reply_to": "1" }));
     assert!(
-        string.contains("`in_reply_to` is the string \"1\", expected the integer 1"),
-        "{string}"
+        string_id_error.contains("`in_reply_to` is the string \"1\", expected the integer 1"),
+        "{string_id_error}"
     );
-    let float = failure_with(json!({ "in_reply_to": 1.0 }));
-    assert!(float.contains("the float 1.0"), "{float}");
-    let missing = failure_with(json!({ "in_reply_to": null }));
-    assert!(missing.contains("without in_reply_to"), "{missing}");
-    let misaddressed = init_failure(no_output(), |message| {
+    let float_id_error = failure_with(json!({ "in_reply_to": 1.0 }));
+    assert!(float_id_error.contains("the float 1.0"), "{float_id_error}");
+    let missing_id_error = failure_with(json!({ "in_reply_to": null }));
+    assert!(
+        missing_id_error.contains("without in_reply_to"),
+        "{missing_id_error}"
+    );
+    let wrong_dest_error = init_failure(no_output(), |message| {
         if !is_init(message) {
             // The misaddressed reply is delivered to the node itself. Ignore it.
             return Vec::new();
         }
-        let mut reply = answer(message, json!({}));
+        let mut reply = reply_to(message, json!({}));
         reply["dest"] = "n0".into();
         vec![reply.to_string()]
     });
     assert!(
-        misaddressed.contains("a message to n0, while c0 waits for the answer to init"),
-        "{misaddressed}"
+        wrong_dest_error.contains("a message to n0, while c0 waits for the answer to init"),
+        "{wrong_dest_error}"
     );
-    let null = init_failure(no_output(), |message| {
-        let mut reply = answer(message, json!({}));
+    let null_id_error = init_failure(no_output(), |message| {
+        let mut reply = reply_to(message, json!({}));
         reply["id"] = Json::Null;
         vec![reply.to_string()]
     });
-    assert!(null.contains("\"id\" must be an integer"), "{null}");
+    assert!(
+        null_id_error.contains("\"id\" must be an integer"),
+        "{null_id_error}"
+    );
 }
 
 #[test]
-fn silence_is_explained_by_what_the_node_wrote() {
+fn init_timeout_error_describes_node_output() {
     let output = RecentOutput {
         unfinished: "{\"src\":\"n0\"".to_owned(),
         stderr: vec!["ready".to_owned()],
@@ -209,7 +215,7 @@ fn silence_is_explained_by_what_the_node_wrote() {
 }
 
 #[test]
-fn exited_node_is_reported_with_its_last_received_message() {
+fn node_exit_error_includes_last_received_message() {
     let failure = init_failure(RecentOutput::default(), |_| {
         vec!["EXIT It ended.".to_owned()]
     });
@@ -221,17 +227,18 @@ fn exited_node_is_reported_with_its_last_received_message() {
 }
 
 #[test]
-fn setup_reply_with_an_extra_field_is_refused() {
-    let outcome = perform(
+fn setup_reply_with_extra_field_aborts_run() {
+    let outcome = run_scripted(
         Arc::new(Broadcast),
         1,
         RecentOutput::default(),
         |_, message| {
-            let change = match is_init(message) {
-                true => json!({}),
-                false => json!({ "topology": {} }),
+            let overrides = if is_init(message) {
+                json!({})
+            } else {
+                json!({ "topology": {} })
             };
-            vec![answer(message, change).to_string()]
+            vec![reply_to(message, overrides).to_string()]
         },
     );
     let failure = format!("{:#}", outcome.failure.expect("the run aborts"));
@@ -240,34 +247,34 @@ fn setup_reply_with_an_extra_field_is_refused() {
 
 #[test]
 fn late_duplicate_and_stray_replies_are_counted() {
-    let outcome = echo(|msg_id, message, correct_reply| {
-        let stray = answer(message, json!({ "in_reply_to": null }));
+    let outcome = run_echo(|msg_id, message, correct_reply| {
+        let stray_reply = reply_to(message, json!({ "in_reply_to": null }));
         match msg_id {
             2 => vec![correct_reply.to_string(), correct_reply.to_string()],
-            4 => vec![stray.to_string(), correct_reply.to_string()],
+            4 => vec![stray_reply.to_string(), correct_reply.to_string()],
             _ => vec![correct_reply.to_string()],
         }
     });
     assert!(outcome.failure.is_none());
-    assert_eq!(count(&outcome, Kind::Ok), outcome.operations());
+    assert_eq!(count_entries(&outcome, Kind::Ok), outcome.operations());
     assert_eq!(
-        kinds(&outcome),
+        warning_kinds(&outcome),
         [WarningKind::NoReply, WarningKind::DuplicateReply]
     );
     assert_eq!(outcome.protocol_violations(), 0);
 }
 
 #[test]
-fn only_the_first_message_of_a_line_counts() {
-    let outcome = echo(|msg_id, _, correct_reply| match msg_id {
+fn text_after_message_is_ignored_with_warning() {
+    let outcome = run_echo(|msg_id, _, correct_reply| match msg_id {
         1 => vec![format!("{correct_reply}{correct_reply}")],
         2 => vec![format!("{correct_reply} // done")],
         3 => vec!["listening".to_owned(), correct_reply.to_string()],
         _ => vec![correct_reply.to_string()],
     });
-    assert_eq!(count(&outcome, Kind::Ok), outcome.operations());
+    assert_eq!(count_entries(&outcome, Kind::Ok), outcome.operations());
     assert_eq!(
-        kinds(&outcome),
+        warning_kinds(&outcome),
         [WarningKind::MalformedLine, WarningKind::TextAfterMessage]
     );
     assert_eq!(
@@ -276,8 +283,8 @@ fn only_the_first_message_of_a_line_counts() {
             outcome
                 .warnings
                 .iter()
-                .filter(|it| it.kind.is_fatal_upstream())
-                .map(|it| it.count)
+                .filter(|warning| warning.kind.is_fatal_upstream())
+                .map(|warning| warning.count)
                 .sum::<u64>()
         ),
         (3, 1)
@@ -285,14 +292,14 @@ fn only_the_first_message_of_a_line_counts() {
 }
 
 #[test]
-fn error_without_an_integer_code_is_unknown_and_keeps_its_text() {
-    let outcome = echo(|msg_id, message, correct_reply| {
-        let change = match msg_id {
+fn malformed_error_reply_details_appear_in_history() {
+    let outcome = run_echo(|msg_id, message, correct_reply| {
+        let overrides = match msg_id {
             1 => json!({ "type": "error", "code": "11", "text": "busy" }),
             2 => json!({ "type": "error", "code": 11, "text": { "a": [1] } }),
             _ => return vec![correct_reply.to_string()],
         };
-        vec![answer(message, change).to_string()]
+        vec![reply_to(message, overrides).to_string()]
     });
     let errors: Vec<String> = outcome
         .history
@@ -304,21 +311,21 @@ fn error_without_an_integer_code_is_unknown_and_keeps_its_text() {
         "{errors:?}"
     );
     assert!(errors[1].contains(r#"{\"a\":[1]}"#), "{errors:?}");
-    assert_eq!(kinds(&outcome), [WarningKind::MalformedReply]);
+    assert_eq!(warning_kinds(&outcome), [WarningKind::MalformedReply]);
 }
 
 #[test]
-fn integers_of_any_size_keep_their_digits() {
+fn big_integers_are_preserved_exactly() {
     let mut ids = (1_u64..).map(|n| format!("1208925819614629174706176{n}"));
-    let outcome = perform(
+    let outcome = run_scripted(
         Arc::new(UniqueIds),
         1,
         RecentOutput::default(),
         |_, message| {
             if is_init(message) {
-                return vec![answer(message, json!({})).to_string()];
+                return vec![reply_to(message, json!({})).to_string()];
             }
-            let reply = answer(message, json!({ "id": 0, "msg_id": 9 })).to_string();
+            let reply = reply_to(message, json!({ "id": 0, "msg_id": 9 })).to_string();
             let id = ids.next().expect("the sequence is infinite");
             let reply = reply.replace("\"id\":0", &format!("\"id\":{id}"));
             vec![reply.replace("\"msg_id\":9", &format!("\"msg_id\":{id}"))]

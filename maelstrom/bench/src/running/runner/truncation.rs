@@ -8,10 +8,10 @@ use crate::store::{MESSAGES_FILE, STATES_FILE};
 
 impl Run<'_> {
     /// Adds one warning if any messages or states were omitted because their file was full.
-    pub(super) fn warn_of_truncation(&mut self) {
-        let messages = self.net.journal().omitted_from_log();
+    pub(super) fn warn_if_truncated(&mut self) {
+        let omitted_messages = self.net.journal().omitted_from_log();
         let mut limits_reached = Vec::new();
-        if messages > 0 {
+        if omitted_messages > 0 {
             limits_reached.push(format!(
                 "{MESSAGES_FILE} reached its limit of {RECORDED_MESSAGES} messages or {RECORDED_MESSAGE_BYTES}"
             ));
@@ -24,7 +24,7 @@ impl Run<'_> {
         if !limits_reached.is_empty() {
             let text =
                 limits_reached.join("; ") + ". The verdict and the metrics cover the whole run";
-            let count = messages + self.stderr.omitted_states;
+            let count = omitted_messages + self.stderr.omitted_states;
             self.warnings
                 .add_many(WarningKind::TruncatedRecord, None, count, &text);
         }

@@ -119,7 +119,7 @@ impl WarningKind {
     ];
 
     /// The kinds that are not in [`WarningKind::ALL`].
-    const OTHERS: &[WarningKind] = &[
+    const ADDITIONAL_KINDS: &[WarningKind] = &[
         WarningKind::TwoLeaders,
         WarningKind::CommittedEntryChanged,
         WarningKind::CommittedOffsetLost,
@@ -146,7 +146,10 @@ impl WarningKind {
 
     /// Returns every kind.
     pub fn all() -> impl Iterator<Item = WarningKind> {
-        WarningKind::ALL.iter().chain(WarningKind::OTHERS).copied()
+        WarningKind::ALL
+            .iter()
+            .chain(WarningKind::ADDITIONAL_KINDS)
+            .copied()
     }
 
     /// Returns the kind with this [name](WarningKind::name), as used in `results.json`.
@@ -443,15 +446,15 @@ pub struct Warning {
 
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let is_subject = |node: &str| self.first.split(' ').next() == Some(node);
-        if let Some(node) = self.node.as_deref().filter(|node| !is_subject(node)) {
+        let starts_with_node = |node: &str| self.first.split(' ').next() == Some(node);
+        if let Some(node) = self.node.as_deref().filter(|node| !starts_with_node(node)) {
             write!(f, "{node}: ")?;
         }
         let Warning {
             kind, count, first, ..
         } = self;
-        let which = if *count == 1 { "" } else { ", the first" };
-        write!(f, "{}{which}: {first}", kind.counted(*count))
+        let qualifier = if *count == 1 { "" } else { ", the first" };
+        write!(f, "{}{qualifier}: {first}", kind.counted(*count))
     }
 }
 
@@ -482,17 +485,17 @@ impl Warnings {
 
     /// Returns the number of warnings of a kind, over all nodes.
     pub(super) fn count(&self, kind: WarningKind) -> u64 {
-        let of_kind = self
+        let matching_entries = self
             .0
             .iter()
             .filter(|((entry_kind, _), _)| *entry_kind == kind);
-        of_kind.map(|(_, (count, _))| count).sum()
+        matching_entries.map(|(_, (count, _))| count).sum()
     }
 
     /// Adds the audit's findings.
     pub(super) fn add_findings(&mut self, findings: impl IntoIterator<Item = Finding>) {
-        for found in findings {
-            self.add_many(found.kind, found.node, found.count, &found.text);
+        for finding in findings {
+            self.add_many(finding.kind, finding.node, finding.count, &finding.text);
         }
     }
 
@@ -517,7 +520,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn warnings_are_counted_by_kind_and_node_and_keep_the_first_example() {
+    fn warnings_are_grouped_by_kind_and_node() {
         let mut warnings = Warnings::default();
         warnings.add(WarningKind::LateReply, Some(1), "a");
         warnings.add(WarningKind::LateReply, Some(0), "b");
@@ -525,13 +528,13 @@ mod tests {
         assert_eq!(total, 2);
         warnings.add(WarningKind::MalformedLine, Some(1), "d");
         let nodes = ["n0".to_owned(), "n1".to_owned()];
-        let shown: Vec<String> = warnings
+        let lines: Vec<String> = warnings
             .into_list(&nodes)
             .iter()
             .map(Warning::to_string)
             .collect();
         assert_eq!(
-            shown,
+            lines,
             [
                 "n1: 1 line that is not a message: d",
                 "n0: 1 late reply: b",
@@ -541,7 +544,7 @@ mod tests {
     }
 
     #[test]
-    fn names_of_kinds_are_distinct() {
+    fn kind_names_and_labels_are_unique() {
         let names: BTreeSet<_> = WarningKind::all().map(WarningKind::name).collect();
         let labels: BTreeSet<_> = WarningKind::all().map(WarningKind::label).collect();
         let count = WarningKind::all().count();

@@ -10,10 +10,10 @@ use glomers::ErrorCode;
 use serde_json::Value as Json;
 
 use super::adversary::Probe;
-use super::calls::{Answer, Purpose};
+use super::calls::{CallOutcome, Purpose};
 use super::nodes::excerpt;
 use super::steered::respond;
-use super::{Run, WarningKind, entry};
+use super::{Run, WarningKind, history_entry};
 use crate::edn::Value;
 use crate::generator::Invocation;
 use crate::history::{Kind, Operation, Process};
@@ -35,7 +35,7 @@ pub(super) struct Worker {
     /// The operation in progress.
     invocation: Option<Invocation>,
     /// The index of the current operation's invocation in the history.
-    pub(super) invoked_at: usize,
+    pub(super) invocation_index: usize,
     /// The history process ID of an extra worker. It is `None` for a client thread's worker, because `Threads` tracks
     /// the process IDs of threads.
     process: Option<u64>,
@@ -67,7 +67,7 @@ impl Worker {
             node,
             connection: None,
             invocation: None,
-            invoked_at: 0,
+            invocation_index: 0,
             process,
             response_sender: None,
             probe: None,
@@ -75,14 +75,14 @@ impl Worker {
     }
 
     /// Returns whether this worker is idle and sends its requests to `node`.
-    pub fn is_free_for(&self, node: usize) -> bool {
+    pub fn is_idle_for(&self, node: usize) -> bool {
         self.node == node && self.invocation.is_none()
     }
 }
 
 impl Run<'_> {
     /// Starts an operation on the idle worker with index `thread`, which may be an extra worker.
-    pub(super) fn begin(
+    pub(super) fn begin_operation(
         &mut self,
         thread: usize,
         at: Duration,
@@ -91,14 +91,15 @@ impl Run<'_> {
         if thread < self.threads.len() {
             self.threads.dispatch(Some(thread));
         }
-        self.record(Operation {
+        self.record_entry(Operation {
             time: at,
             value: invocation.value.clone(),
             extra: invocation.extra.clone(),
-            ..entry(self.process(thread), Kind::Invoke, invocation.f.clone())
+            ..history_entry(self.process_of(thread), Kind::Invoke, invocation.f.clone())
         });
-        self.workers[thread].invoked_at = self.history.len() - 1;
-        self.audit.invoked(self.workers[thread].node, &self.history);
+        self.workers[thread].invocation_index = self.history.len() - 1;
+        self.audit
+            .record_invocation(self.workers[thread].node, &self.history);
         if self.workers[thread].connection.is_none() {
             let endpoint = self.open_client();
             let client = self.plan.workload.client(&self.plan.settings);
@@ -114,34 +115,34 @@ impl Run<'_> {
             .expect("just connected");
         let step = connection.client.invoke(&invocation);
         self.workers[thread].invocation = Some(invocation);
-        self.take_step(thread, step)
+        self.execute_step(thread, step)
     }
 
     /// Continues a worker's operation after its request received a reply or timed out.
-    pub(super) fn proceed(&mut self, thread: usize, answer: Answer) -> Result<()> {
+    pub(super) fn continue_operation(&mut self, thread: usize, outcome: CallOutcome) -> Result<()> {
         let rules = &self.rules;
         let worker = &mut self.workers[thread];
         if let Some(response_sender) = worker.response_sender.take() {
-            respond(response_sender, Response::of(&answer));
+            respond(response_sender, Response::of(&outcome));
         }
         let invocation = worker
             .invocation
             .as_ref()
             .expect("an answer belongs to an operation");
-        let error_warning = match &answer {
-            Answer::Error(code, text) => error_warning(code, text, &invocation.f, rules),
-            Answer::Reply(_) | Answer::Timeout => None,
+        let error_warning = match &outcome {
+            CallOutcome::Error(code, text) => error_warning(code, text, &invocation.f, rules),
+            CallOutcome::Reply(_) | CallOutcome::Timeout => None,
         };
         let indefinite_kind = if rules.idempotent.contains(&invocation.f) {
             Kind::Fail
         } else {
             Kind::Info
         };
-        let completion = match answer {
-            Answer::Reply(body) => {
+        let completion = match outcome {
+            CallOutcome::Reply(body) => {
                 let connection = worker.connection.as_mut().expect("a caller is connected");
                 match connection.client.reply(invocation, &body) {
-                    Ok(step) => return self.take_step(thread, step),
+                    Ok(step) => return self.execute_step(thread, step),
                     Err(malformed) => {
                         let completion = Completion::exception(invocation, &malformed.0);
                         let node = EndpointId::of_node(worker.node);
@@ -151,13 +152,13 @@ impl Run<'_> {
                     }
                 }
             }
-            Answer::Error(code, text) if !rules.handles_errors => {
+            CallOutcome::Error(code, text) if !rules.handles_errors => {
                 Completion::exception(invocation, &format!("error {code}: {text}"))
             }
-            Answer::Timeout if !rules.handles_errors => {
+            CallOutcome::Timeout if !rules.handles_errors => {
                 Completion::exception(invocation, "timed out waiting for a reply")
             }
-            Answer::Error(code, text) => {
+            CallOutcome::Error(code, text) => {
                 let code = ErrorCode::from(code.as_i64().unwrap_or(UNKNOWN_CODE));
                 let kind = if code.is_definite() {
                     Kind::Fail
@@ -168,11 +169,11 @@ impl Run<'_> {
                 let error = Value::Vector([name, text.into()].into());
                 Completion::failure(invocation, kind, error)
             }
-            Answer::Timeout => {
+            CallOutcome::Timeout => {
                 Completion::failure(invocation, indefinite_kind, Value::keyword("net-timeout"))
             }
         };
-        self.complete(thread, completion)?;
+        self.complete_operation(thread, completion)?;
         if let Some(error_warning) = error_warning {
             let node = EndpointId::of_node(self.workers[thread].node);
             self.warn_about(node, WarningKind::ErrorReply, &error_warning);
@@ -180,7 +181,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn take_step(&mut self, thread: usize, step: Step) -> Result<()> {
+    fn execute_step(&mut self, thread: usize, step: Step) -> Result<()> {
         let worker = &mut self.workers[thread];
         let invocation = worker
             .invocation
@@ -198,15 +199,18 @@ impl Run<'_> {
             Step::Ok(value) => Completion::new(Kind::Ok, value),
             Step::Crash => Completion::new(Kind::Info, invocation.value.clone()),
         };
-        self.complete(thread, completion)
+        self.complete_operation(thread, completion)
     }
 
-    fn complete(&mut self, thread: usize, completion: Completion) -> Result<()> {
+    fn complete_operation(&mut self, thread: usize, completion: Completion) -> Result<()> {
         let worker = &mut self.workers[thread];
         let invocation = worker.invocation.take().expect("an operation ends once");
         let (node, client) = (
             worker.node,
-            worker.connection.as_ref().map(|it| it.endpoint),
+            worker
+                .connection
+                .as_ref()
+                .map(|connection| connection.endpoint),
         );
         let crashed = completion.kind == Kind::Info;
         let closes_connection = crashed && !self.rules.reusable;
@@ -219,7 +223,7 @@ impl Run<'_> {
             error: completion.error.map(Box::new),
             exception: completion.exception.map(Box::new),
             extra: invocation.extra,
-            ..entry(self.process(thread), completion.kind, invocation.f)
+            ..history_entry(self.process_of(thread), completion.kind, invocation.f)
         };
         let worker = &mut self.workers[thread];
         match &mut worker.process {
@@ -229,10 +233,10 @@ impl Run<'_> {
             }
             Some(_) => {}
         }
-        self.record(operation);
+        self.record_entry(operation);
         if let Some(client) = client {
             self.audit
-                .completed(node, &self.history, self.net.past(client));
+                .record_completion(node, &self.history, self.net.past(client));
         }
         match self.workers[thread].probe.take() {
             Some(probe) => self.end_probe_operation(thread, probe),
@@ -240,7 +244,7 @@ impl Run<'_> {
         }
     }
 
-    fn process(&self, thread: usize) -> Process {
+    fn process_of(&self, thread: usize) -> Process {
         let manual_process = self.workers[thread].process;
         Process::Client(manual_process.unwrap_or_else(|| self.threads.process(thread)))
     }
@@ -283,7 +287,7 @@ impl Completion {
 fn error_warning(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<String> {
     let code = code.as_i64()?;
     let name = ErrorCode::from(code);
-    let is_ordinary = match name {
+    let is_expected = match name {
         ErrorCode::Timeout | ErrorCode::TemporarilyUnavailable | ErrorCode::Abort => true,
         ErrorCode::KeyDoesNotExist
         | ErrorCode::KeyAlreadyExists
@@ -293,7 +297,7 @@ fn error_warning(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<Stri
     };
     let name = error_name(name);
     let text = excerpt(text);
-    (!is_ordinary).then(|| format!("error {code} ({name}) in answer to {f}: {text}"))
+    (!is_expected).then(|| format!("error {code} ({name}) in answer to {f}: {text}"))
 }
 
 /// Returns the name under which an error code appears in a history, such as `key-does-not-exist`.
@@ -316,7 +320,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn error_codes_have_maelstroms_names() {
+    fn error_names_match_maelstrom() {
         let names = [
             (0, "timeout"),
             (1, "node-not-found"),

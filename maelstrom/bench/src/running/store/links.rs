@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context, Result, bail};
 
-use super::{RunDirectory, files, problems};
+use super::{RunDirectory, files, write_warnings};
 
 impl RunDirectory {
     /// Points the store's `latest` links at this run. Returns a warning for each link that cannot be updated. Only the
@@ -18,29 +18,29 @@ impl RunDirectory {
         if self.is_latest.swap(true, Ordering::Relaxed) {
             return Vec::new();
         }
-        problems([
+        write_warnings([
             self.link(&root.join("latest")),
             self.link(&workload_directory.join("latest")),
-            refuse_directory(&root.join("current")),
+            ensure_not_copied_link(&root.join("current")),
         ])
     }
 
     /// Points the links of the store in `root` at this run. Use this for a run that Maelstrom wrote to a subdirectory
     /// of that store. Returns a warning for each link that cannot be updated.
     pub fn link_from(&self, root: &Path, workload: &str) -> Vec<String> {
-        let Ok(relative) = self.path.strip_prefix(root) else {
+        let Ok(relative_path) = self.path.strip_prefix(root) else {
             return Vec::new();
         };
         let link_workload = || {
             let directory = root.join(workload);
             fs::create_dir_all(&directory).with_context(|| directory.display().to_string())?;
             let link = directory.join("latest");
-            refuse_directory(&link)?;
-            replace(&link, |temporary| {
-                files::link(&Path::new("..").join(relative), temporary)
+            ensure_not_copied_link(&link)?;
+            replace_atomically(&link, |temp_path| {
+                files::link(&Path::new("..").join(relative_path), temp_path)
             })
         };
-        problems([
+        write_warnings([
             self.link(&root.join("latest")),
             self.link(&root.join("current")),
             link_workload(),
@@ -49,26 +49,26 @@ impl RunDirectory {
 
     /// Atomically points a link at this run, using a path relative to the link's directory.
     pub(super) fn link(&self, link: &Path) -> Result<()> {
-        refuse_directory(link)?;
+        ensure_not_copied_link(link)?;
         let parent = link.parent().unwrap_or(Path::new(""));
         let target = self.path.strip_prefix(parent).unwrap_or(&self.path);
-        replace(link, |temporary| files::link(target, temporary))
+        replace_atomically(link, |temp_path| files::link(target, temp_path))
     }
 }
 
 /// Creates a file under a temporary name and renames it to `path`, so that readers never see a partial file.
-pub(super) fn replace(
+pub(super) fn replace_atomically(
     path: &Path,
     create: impl FnOnce(&Path) -> std::io::Result<()>,
 ) -> Result<()> {
-    static NEXT: AtomicU64 = AtomicU64::new(0);
-    let number = NEXT.fetch_add(1, Ordering::Relaxed);
-    let temporary = path.with_file_name(format!(".new-{}-{number}", std::process::id()));
-    let replaced = create(&temporary).and_then(|()| fs::rename(&temporary, path));
-    if replaced.is_err() {
-        let _ = fs::remove_file(&temporary);
+    static NEXT_TEMP_ID: AtomicU64 = AtomicU64::new(0);
+    let number = NEXT_TEMP_ID.fetch_add(1, Ordering::Relaxed);
+    let temp_path = path.with_file_name(format!(".new-{}-{number}", std::process::id()));
+    let result = create(&temp_path).and_then(|()| fs::rename(&temp_path, path));
+    if result.is_err() {
+        let _ = fs::remove_file(&temp_path);
     }
-    replaced.with_context(|| path.display().to_string())
+    result.with_context(|| path.display().to_string())
 }
 
 /// Returns whether `path` should be a `latest` or `current` link but is a real directory. That can happen when a store
@@ -77,10 +77,10 @@ pub fn is_copied_link(path: &Path) -> bool {
     // Remove any trailing slash, which would make the lookup follow the link.
     let path = path.components().as_path();
     let is_link_name = path.ends_with("latest") || path.ends_with("current");
-    is_link_name && fs::symlink_metadata(path).is_ok_and(|found| found.is_dir())
+    is_link_name && fs::symlink_metadata(path).is_ok_and(|metadata| metadata.is_dir())
 }
 
-fn refuse_directory(link: &Path) -> Result<()> {
+fn ensure_not_copied_link(link: &Path) -> Result<()> {
     if is_copied_link(link) {
         bail!(
             "{} is a directory, not a link, and keeps the results of an older run: delete it",

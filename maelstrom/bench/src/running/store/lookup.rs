@@ -6,7 +6,7 @@ use crate::edn::Value;
 use crate::text::{counted, cut_off};
 
 /// The maximum number of characters quoted from a checker's exception.
-const EXCEPTION_CHARS_MAX: usize = 300;
+const MAX_EXCEPTION_CHARS: usize = 300;
 
 /// Looks up a value in a results map. `path` is a space-separated list of keys, such as `stats count`.
 pub fn value_at<'a>(results: &'a Value, path: &str) -> Option<&'a Value> {
@@ -34,8 +34,9 @@ pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
 /// contain no better explanation.
 pub fn failed_checkers(results: &Value) -> Option<String> {
     let sections = results.as_map()?.iter();
-    let failed = sections.filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid);
-    let descriptions = failed.filter_map(|(key, section)| {
+    let failed_sections =
+        sections.filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid);
+    let descriptions = failed_sections.filter_map(|(key, section)| {
         let key = key.as_keyword().filter(|key| *key != "valid?")?;
         let lost = section.get("lost-count").and_then(Value::as_int);
         let lost = lost.filter(|count| *count > 0);
@@ -43,7 +44,7 @@ pub fn failed_checkers(results: &Value) -> Option<String> {
         let exception = exceptions(section).into_iter().next().map(|exception| {
             format!(
                 "the checker threw {}",
-                cut_off(&exception, EXCEPTION_CHARS_MAX)
+                cut_off(&exception, MAX_EXCEPTION_CHARS)
             )
         });
         let anomalies: Vec<String> = anomalies(section).chain(lost).chain(exception).collect();

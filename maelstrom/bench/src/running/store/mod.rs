@@ -42,16 +42,16 @@ pub use stream::LineStream;
 pub use upstream::{MAELSTROM_STORE, MaelstromFailure};
 
 /// The name of the file that holds the [`RunRecord`].
-const RECORD: &str = "test.json";
+const RECORD_FILE: &str = "test.json";
 
 /// The name of the log file in Eddy's runs.
-const LOG: &str = "eddy.log";
+const LOG_FILE: &str = "eddy.log";
 
 /// The name of the log file in Maelstrom's runs.
-const MAELSTROM_LOG: &str = "jepsen.log";
+const MAELSTROM_LOG_FILE: &str = "jepsen.log";
 
 /// The name of the file that holds the reason why a run aborted.
-const FAILURE: &str = "failure.txt";
+const FAILURE_FILE: &str = "failure.txt";
 
 /// If `history.edn` is larger than this many bytes, `history.jsonl` is not written.
 const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
@@ -61,15 +61,15 @@ const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
 /// | file | content | written |
 /// |---|---|---|
 /// | `test.json` | the [`RunRecord`]: workload, options, seed, nodes | before the run |
-/// | `eddy.log`, also called `jepsen.log` | what happened, and at the end the results | during the run |
+/// | `eddy.log`, also called `jepsen.log` | the run's log, which ends with the results | during the run |
 /// | `history.edn` | every operation | during the run |
 /// | `messages.jsonl` | every message | during the run |
 /// | `states.jsonl` | the states that nodes reported, if any | during the run |
-/// | `logs.jsonl` | the other lines on stderr with their times, if there are any | during the run |
+/// | `logs.jsonl` | the nodes' other stderr lines, with timestamps, if any | during the run |
 /// | `history.txt` | the operations as text, as Maelstrom writes them | after the run |
 /// | `history.jsonl` | the operations as JSON, unless `history.edn` exceeds 20 MB | after the run |
-/// | `failure.txt` | why the run aborted | after a run that aborted |
-/// | `results.edn`, `results.json` | the verdict and everything behind it | after the analysis |
+/// | `failure.txt` | the reason why the run aborted | after a run that aborted |
+/// | `results.edn`, `results.json` | the verdict and the results of every checker | after the analysis |
 #[derive(Debug)]
 pub struct RunDirectory {
     path: PathBuf,
@@ -102,7 +102,7 @@ impl RunDirectory {
     ///
     /// Returns an error if the directory or the link cannot be created.
     pub fn create(root: &Path, workload: &str) -> Result<RunDirectory> {
-        let is_new = !root.exists();
+        let is_new_store = !root.exists();
         let workload_directory = root.join(workload);
         fs::create_dir_all(&workload_directory)
             .with_context(|| format!("{}", workload_directory.display()))?;
@@ -119,7 +119,7 @@ impl RunDirectory {
                 Err(error) => return Err(error).with_context(|| format!("{}", path.display())),
             }
         };
-        if is_new {
+        if is_new_store {
             // Add a `.gitignore`, because runs are large and should not be committed by accident.
             run.write_ignore_file(root);
         }
@@ -177,14 +177,14 @@ impl RunDirectory {
     ///
     /// Returns an error if the file cannot be written.
     pub fn begin(&mut self, record: &RunRecord) -> Result<()> {
-        let path = self.file(RECORD);
+        let path = self.file(RECORD_FILE);
         let path_text = || format!("{}", path.display());
         let mut file = File::create(&path).with_context(path_text)?;
         // If locks are unsupported, as on some network file systems, a run in progress is reported as `Died`.
         files::lock(&file);
-        let written = writeln!(file, "{:#}", record.to_json());
+        let result = writeln!(file, "{:#}", record.to_json());
         self.lock = Some(file);
-        written.with_context(path_text)
+        result.with_context(path_text)
     }
 
     /// Returns a stream that writes the operations of a run to `history.edn`. EDN is the cheapest history format to
@@ -234,11 +234,11 @@ impl RunDirectory {
     ///
     /// Returns an error if the file cannot be created.
     pub fn log_stream(&self) -> Result<LineStream<String>> {
-        let log = LineStream::create(&self.file(LOG), |text: &String, line: &mut String| {
+        let log = LineStream::create(&self.file(LOG_FILE), |text: &String, line: &mut String| {
             line.push_str(text);
         })?;
         // Ignore errors, because only scripts written for Maelstrom need the link.
-        let _ = files::link(LOG.as_ref(), &self.file(MAELSTROM_LOG));
+        let _ = files::link(LOG_FILE.as_ref(), &self.file(MAELSTROM_LOG_FILE));
         Ok(log)
     }
 
@@ -249,14 +249,14 @@ impl RunDirectory {
     /// and `history.jsonl` is skipped if the history is [too large](Self::omits_json_history).
     pub fn write_history(&self, history: &History) -> Vec<String> {
         let mut warnings = self.link_latest();
-        let mut written = vec![self.write_lines("history.txt", history, Operation::write_text)];
+        let mut results = vec![self.write_lines("history.txt", history, Operation::write_text)];
         if !self.file("history.edn").exists() {
-            written.push(self.write_lines("history.edn", history, Operation::write_edn));
+            results.push(self.write_lines("history.edn", history, Operation::write_edn));
         }
         if !self.omits_json_history() {
-            written.push(self.write_lines("history.jsonl", history, Operation::write_compact_json));
+            results.push(self.write_lines("history.jsonl", history, Operation::write_compact_json));
         }
-        warnings.extend(problems(written));
+        warnings.extend(write_warnings(results));
         warnings
     }
 
@@ -271,19 +271,19 @@ impl RunDirectory {
     ///
     /// Returns an error if the file cannot be written.
     pub fn write_failure(&self, reason: &str) -> Result<()> {
-        self.write(FAILURE, &format!("{reason}\n"))
+        self.write(FAILURE_FILE, &format!("{reason}\n"))
     }
 
     /// Writes `results.edn`, which has Maelstrom's keys, and `results.json`, which also has Eddy's additional data.
     /// Returns a warning for each file that could not be written.
     pub fn write_results(&self, results: &Results, json: &serde_json::Value) -> Vec<String> {
-        problems([
+        write_warnings([
             self.write("results.edn", &format!("{results:#}\n")),
             self.write("results.json", &format!("{json:#}\n")),
         ])
     }
 
-    /// Writes the results files for a run that was not checked. The verdict is unknown, and `why` is stored as the
+    /// Writes the results files for a run that was not checked. The verdict is unknown, and `reason` is stored as the
     /// explanation. `is_interrupted` is stored too, because it affects a later check of the history. Returns the
     /// content of `results.json`.
     ///
@@ -294,16 +294,16 @@ impl RunDirectory {
         &self,
         record: &RunRecord,
         is_interrupted: bool,
-        why: &str,
+        reason: &str,
     ) -> Result<serde_json::Value> {
-        let (edn, json) = results::unchecked(record, is_interrupted, why);
+        let (edn, json) = results::unchecked_results(record, is_interrupted, reason);
         self.write("results.edn", &format!("{edn:#}\n"))?;
         self.write("results.json", &format!("{json:#}\n"))?;
         Ok(json)
     }
 
     fn write(&self, name: &str, text: &str) -> Result<()> {
-        links::replace(&self.file(name), |new| fs::write(new, text))
+        links::replace_atomically(&self.file(name), |temp_path| fs::write(temp_path, text))
     }
 
     fn write_lines(
@@ -334,8 +334,8 @@ impl RunDirectory {
 }
 
 /// Returns a warning for each write that failed.
-fn problems(written: impl IntoIterator<Item = Result<()>>) -> Vec<String> {
-    let failures = written.into_iter().filter_map(Result::err);
+fn write_warnings(results: impl IntoIterator<Item = Result<()>>) -> Vec<String> {
+    let failures = results.into_iter().filter_map(Result::err);
     failures
         .map(|error| format!("not written: {error:#}"))
         .collect()

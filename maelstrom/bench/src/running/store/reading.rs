@@ -7,8 +7,8 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 
 use super::{
-    FAILURE, LOG, LOGS_FILE, MAELSTROM_LOG, RECORD, RunDirectory, RunRecord, RunState, STATES_FILE,
-    files, upstream, value_at,
+    FAILURE_FILE, LOG_FILE, LOGS_FILE, MAELSTROM_LOG_FILE, RECORD_FILE, RunDirectory, RunRecord,
+    RunState, STATES_FILE, files, upstream, value_at,
 };
 use crate::edn::{self, Value};
 use crate::history::{self, History};
@@ -17,7 +17,7 @@ use crate::runner::{Warning, WarningKind};
 use crate::trace::{Log, StateLog};
 
 /// The possible names of the history file.
-const HISTORIES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];
+const HISTORY_FILES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];
 
 impl RunDirectory {
     /// Returns the run's parameters, or `None` if they were not stored. For a Maelstrom run, they are reconstructed
@@ -27,12 +27,12 @@ impl RunDirectory {
     ///
     /// Returns an error that names the file if `test.json` cannot be read.
     pub fn record(&self) -> Result<Option<RunRecord>> {
-        let path = self.file(RECORD);
+        let path = self.file(RECORD_FILE);
         if !path.is_file() {
-            return Ok(upstream::record(&self.file(MAELSTROM_LOG)));
+            return Ok(upstream::record(&self.file(MAELSTROM_LOG_FILE)));
         }
         let read = || -> Result<RunRecord> {
-            let text = self.read(RECORD)?;
+            let text = self.read(RECORD_FILE)?;
             Ok(serde_json::from_str(&text)?)
         };
         let record = read().with_context(|| format!("the record of a run {}", path.display()))?;
@@ -47,15 +47,15 @@ impl RunDirectory {
     /// Returns an error if there is no history or a line cannot be parsed. The error names the file and what was
     /// expected.
     pub fn history(&self) -> Result<History> {
-        for name in HISTORIES {
+        for name in HISTORY_FILES {
             let path = self.file(name);
             if !path.is_file() {
                 continue;
             }
             // Drop an unterminated last line only in Eddy's own histories. Eddy ends every line with a line break, but
             // other programs may omit the final line break.
-            if name == "history.edn" && self.file(RECORD).is_file() {
-                return complete_lines(&path)
+            if name == "history.edn" && self.file(RECORD_FILE).is_file() {
+                return read_complete_lines(&path)
                     .and_then(|text| history::read_edn(&text))
                     .with_context(|| format!("history {}", path.display()));
             }
@@ -104,18 +104,18 @@ impl RunDirectory {
 
     /// Returns whether this run was made by Maelstrom rather than Eddy. That is assumed if `test.json` is missing.
     pub fn is_maelstroms(&self) -> bool {
-        !self.file(RECORD).is_file()
+        !self.file(RECORD_FILE).is_file()
     }
 
     /// Returns the run's stored warnings. For a Maelstrom run, there is one warning for each logged error that made
     /// Maelstrom ignore a node.
     pub fn warnings(&self) -> Vec<Warning> {
         if self.is_maelstroms() {
-            return upstream::warnings(&self.file(MAELSTROM_LOG));
+            return upstream::warnings(&self.file(MAELSTROM_LOG_FILE));
         }
         let results = self.results_json().unwrap_or_default();
-        let stored = results["warnings"].as_array().into_iter().flatten();
-        stored
+        let stored_warnings = results["warnings"].as_array().into_iter().flatten();
+        stored_warnings
             .filter_map(|warning| {
                 Some(Warning {
                     kind: WarningKind::from_name(warning["kind"].as_str()?)?,
@@ -129,7 +129,7 @@ impl RunDirectory {
 
     /// Returns whether the run has a history file, even an empty one.
     pub fn has_history(&self) -> bool {
-        HISTORIES.iter().any(|name| self.file(name).is_file())
+        HISTORY_FILES.iter().any(|name| self.file(name).is_file())
     }
 
     /// Returns the state of the run.
@@ -138,15 +138,17 @@ impl RunDirectory {
         if exists("results.json") || exists("results.edn") {
             return RunState::Finished;
         }
-        if let Ok(reason) = self.read(FAILURE) {
+        if let Ok(reason) = self.read(FAILURE_FILE) {
             return RunState::Aborted(reason.trim_end().to_owned());
         }
         if let Some(failure) = self.maelstrom_failure() {
             return RunState::Aborted(failure.to_string());
         }
-        let is_running = match File::open(self.file(RECORD)) {
+        let is_running = match File::open(self.file(RECORD_FILE)) {
             Ok(record) => files::is_locked(&record),
-            Err(_) => !exists(LOG) && upstream::is_being_written(&self.file(MAELSTROM_LOG)),
+            Err(_) => {
+                !exists(LOG_FILE) && upstream::is_being_written(&self.file(MAELSTROM_LOG_FILE))
+            }
         };
         if is_running {
             RunState::Running
@@ -159,7 +161,7 @@ impl RunDirectory {
     /// Maelstrom does not write its history until the last operation has completed. See also
     /// [`operation_count`](RunDirectory::operation_count).
     pub fn is_cut_off(&self) -> bool {
-        if !self.file(RECORD).is_file() {
+        if !self.file(RECORD_FILE).is_file() {
             return matches!(self.state(), RunState::Aborted(_));
         }
         match (self.results_json(), self.state()) {
@@ -167,7 +169,7 @@ impl RunDirectory {
             (None, RunState::Running | RunState::Aborted(_)) => true,
             (None, RunState::Finished | RunState::Died) => match self.results_edn() {
                 Some(results) => results.get("interrupted") == Some(&Value::Bool(true)),
-                None => !self.histories_agree(),
+                None => !self.history_line_counts_match(),
             },
         }
     }
@@ -175,10 +177,10 @@ impl RunDirectory {
     /// Returns whether `history.edn` and `history.txt` have the same number of lines. If so, the history is complete:
     /// `history.txt` is written after the last operation, and a full disk would not truncate both files at the same
     /// line.
-    fn histories_agree(&self) -> bool {
-        let [streamed, written] =
+    fn history_line_counts_match(&self) -> bool {
+        let [edn_lines, text_lines] =
             ["history.edn", "history.txt"].map(|name| count_lines(&self.file(name)).ok());
-        streamed.is_some_and(|lines| lines > 0) && streamed == written
+        edn_lines.is_some_and(|lines| lines > 0) && edn_lines == text_lines
     }
 
     /// Returns the number of operations according to the stored results. If the history has fewer operations, it was
@@ -227,7 +229,7 @@ fn count_lines(path: &Path) -> io::Result<usize> {
 }
 
 /// Returns the text of a file up to its last line break.
-fn complete_lines(path: &Path) -> Result<String> {
+fn read_complete_lines(path: &Path) -> Result<String> {
     let mut text = fs::read(path)?;
     let end = text.iter().rposition(|&byte| byte == b'\n');
     text.truncate(end.map_or(0, |end| end + 1));

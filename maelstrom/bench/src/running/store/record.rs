@@ -101,8 +101,8 @@ impl RunRecord {
         let mut settings = Settings {
             rate: self.rate,
             concurrency: self.concurrency,
-            latency: seconds(self.latency_ms / 1000.0),
-            time_limit: seconds(self.time_limit_s),
+            latency: duration_from_secs(self.latency_ms / 1000.0),
+            time_limit: duration_from_secs(self.time_limit_s),
             availability: self
                 .availability
                 .as_ref()
@@ -120,7 +120,7 @@ impl RunRecord {
     }
 
     /// Describes the faults, as in `partition,kill every 10 s`. Returns `None` if there are no faults.
-    pub(super) fn faults_in_words(&self) -> Option<String> {
+    pub(super) fn describe_faults(&self) -> Option<String> {
         let faults = self.faults.join(",");
         let interval = self.fault_interval_s;
         let interval = interval.map_or_else(String::new, |interval| format!(" every {interval} s"));
@@ -130,11 +130,11 @@ impl RunRecord {
     /// Returns the run's options as name-value pairs, with the common options before the workload-specific options. If
     /// two runs have the same program and options, any difference between them is due to randomness.
     pub fn options(&self) -> Vec<(String, String)> {
-        let faults = self.faults_in_words().unwrap_or("none".to_owned());
+        let faults = self.describe_faults().unwrap_or("none".to_owned());
         let distribution = self.latency_dist.as_deref().unwrap_or("constant");
-        let common = [
+        let common_options = [
             ("program", self.program.join(" ")),
-            ("nodes", nodes(&self.nodes)),
+            ("nodes", describe_nodes(&self.nodes)),
             ("concurrency", self.concurrency.to_string()),
             ("rate", self.rate.to_string()),
             ("time-limit", format!("{} s", self.time_limit_s)),
@@ -145,8 +145,11 @@ impl RunRecord {
                 self.availability.clone().unwrap_or("–".to_owned()),
             ),
         ];
-        let common = common.map(|(name, value)| (name.to_owned(), value));
-        common.into_iter().chain(self.options.clone()).collect()
+        let common_options = common_options.map(|(name, value)| (name.to_owned(), value));
+        common_options
+            .into_iter()
+            .chain(self.options.clone())
+            .collect()
     }
 
     pub(super) fn to_json(&self) -> Json {
@@ -155,12 +158,12 @@ impl RunRecord {
 }
 
 /// Converts seconds to a duration. An invalid number, such as a negative value in a file, becomes zero.
-fn seconds(seconds: f64) -> Duration {
+fn duration_from_secs(seconds: f64) -> Duration {
     Duration::try_from_secs_f64(seconds).unwrap_or_default()
 }
 
 /// Formats the number of nodes and their names, abbreviating a long list.
-fn nodes(names: &[String]) -> String {
+fn describe_nodes(names: &[String]) -> String {
     match names {
         [] => "–".to_owned(),
         [first, .., last] if names.len() > 5 => format!("{} ({first} to {last})", names.len()),

@@ -45,13 +45,13 @@ impl RunResults<'_> {
     /// | `verdict` | `valid`, `invalid` or `unknown` |
     /// | `interrupted` | whether the user ended the run early |
     /// | `explanation` | `text`, and `findings` with `anomaly`, `text` and `operations` (indices in the history); `null` if there is nothing to explain |
-    /// | `story` | what went wrong: `anomaly`, `headline`, `cause` (its kind, or `null`), `replay` (what replays showed, or `null`), and `events` with `time-ms`, `place`, `text`, and the record that shows each as `operation` (index in the history), `message` (number in `messages.jsonl`) or `fault` (index in the history); `null` without an anomaly |
-    /// | `node-logs` | the last lines that the nodes involved in a failure logged before it: `time-ms`, `node` and `text` of each |
-    /// | `seed`, `options`, `command` | what was run; `null` if it is not known |
-    /// | `figures` | the metrics by name, with the names that suites use in their JSON |
-    /// | `latencies` | latencies of successful operations, in ms: `all`, and each function |
-    /// | `warnings` | `kind`, `node`, `count` and `first` of each |
-    /// | `page` | the path of the run's page |
+    /// | `story` | the diagnosis, or `null` if there is no anomaly. It has `anomaly`, `headline`, `cause` (the kind of cause, or `null`), `replay` (the outcome of the replays, or `null`) and `events`. Each event has `time-ms`, `place`, `text`, and one of `operation` (history index), `message` (ID in `messages.jsonl`) or `fault` (history index) |
+    /// | `node-logs` | the last log lines before the failure from the nodes involved, each with `time-ms`, `node` and `text` |
+    /// | `seed`, `options`, `command` | the parameters of the run, or `null` if they are unknown |
+    /// | `figures` | the metrics, under the same names as in the JSON output of test suites |
+    /// | `latencies` | latencies of successful operations, in ms: `all`, and `by-f` for each operation type |
+    /// | `warnings` | the warnings, each with `kind`, `node`, `count` and `first` |
+    /// | `page` | the path of the run's HTML report |
     pub fn to_json(self) -> Json {
         let mut json = self.results.to_json();
         let metrics = Metrics::read(&self.results.to_edn(), self.history);
@@ -98,7 +98,11 @@ impl RunResults<'_> {
         let remark =
             |text: String| json!({ "kind": "remark", "node": null, "count": 1, "first": text });
         let remarks = self.results.remarks().into_iter().map(remark);
-        self.warnings.iter().map(warning).chain(remarks).collect()
+        self.warnings
+            .iter()
+            .map(warning_to_json)
+            .chain(remarks)
+            .collect()
     }
 
     fn explanation(&self) -> Json {
@@ -107,7 +111,7 @@ impl RunResults<'_> {
         if text.is_none() && findings.is_empty() {
             return Json::Null;
         }
-        let findings: Json = findings.iter().map(finding).collect();
+        let findings: Json = findings.iter().map(finding_to_json).collect();
         json!({ "text": text, "findings": findings })
     }
 
@@ -124,7 +128,7 @@ impl RunResults<'_> {
 }
 
 /// Returns the contents of `results.edn` and `results.json` for a run that was not checked.
-pub(super) fn unchecked(
+pub(super) fn unchecked_results(
     record: &RunRecord,
     is_interrupted: bool,
     reason: &str,
@@ -151,7 +155,7 @@ pub(super) fn unchecked(
     (edn, json)
 }
 
-fn finding(finding: &Finding) -> Json {
+fn finding_to_json(finding: &Finding) -> Json {
     json!({
         "anomaly": finding.anomaly,
         "text": finding.text,
@@ -159,7 +163,7 @@ fn finding(finding: &Finding) -> Json {
     })
 }
 
-fn warning(warning: &Warning) -> Json {
+fn warning_to_json(warning: &Warning) -> Json {
     json!({
         "kind": warning.kind.name(),
         "node": warning.node,

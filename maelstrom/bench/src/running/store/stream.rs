@@ -30,19 +30,20 @@ pub struct LineStream<T> {
 }
 
 impl<T: Send + 'static> LineStream<T> {
-    /// Creates the file, and starts the writer thread. The `line` callback formats an item by appending it to a string,
-    /// without a line break.
+    /// Creates the file, and starts the writer thread. The `format_line` callback formats an item by appending it to a
+    /// string, without a line break.
     ///
     /// # Errors
     ///
     /// Returns an error if the file cannot be created.
     pub fn create(
         path: &Path,
-        line: impl Fn(&T, &mut String) + Send + 'static,
+        format_line: impl Fn(&T, &mut String) + Send + 'static,
     ) -> Result<LineStream<T>> {
         let file = File::create(path).with_context(|| format!("{}", path.display()))?;
-        let ((items, pushed), (keep_open, closed)) = (channel(), channel());
-        let thread = thread::spawn(move || write_all(file, &pushed, &closed, line));
+        let ((items, item_receiver), (keep_open, close_signal)) = (channel(), channel());
+        let thread =
+            thread::spawn(move || run_writer(file, &item_receiver, &close_signal, format_line));
         Ok(LineStream {
             path: path.to_owned(),
             items,
@@ -99,30 +100,30 @@ impl<T> Drop for LineStream<T> {
 }
 
 /// The writer thread's loop. It writes queued items until the stream is closed and the queue is empty.
-fn write_all<T>(
+fn run_writer<T>(
     mut file: File,
     items: &Receiver<T>,
-    closed: &Receiver<()>,
-    line: impl Fn(&T, &mut String),
+    close_signal: &Receiver<()>,
+    format_line: impl Fn(&T, &mut String),
 ) -> std::io::Result<()> {
     let mut text = String::new();
-    let mut outcome = Ok(());
+    let mut result = Ok(());
     loop {
-        let is_closed = closed.recv_timeout(FLUSH_INTERVAL) != Err(RecvTimeoutError::Timeout);
+        let is_closed = close_signal.recv_timeout(FLUSH_INTERVAL) != Err(RecvTimeoutError::Timeout);
         loop {
             text.clear();
             for item in items.try_iter().take(ITEMS_PER_WRITE) {
-                line(&item, &mut text);
+                format_line(&item, &mut text);
                 text.push('\n');
             }
             if text.is_empty() {
                 break;
             }
             // After a failed write, all remaining items are discarded.
-            outcome = outcome.and_then(|()| file.write_all(text.as_bytes()));
+            result = result.and_then(|()| file.write_all(text.as_bytes()));
         }
         if is_closed {
-            return outcome;
+            return result;
         }
     }
 }

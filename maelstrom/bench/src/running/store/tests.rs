@@ -10,14 +10,14 @@ use crate::seed::Seed;
 use crate::workload::{Echo, Kafka, Settings, TxnRwRegister};
 use eddy_judge::notation::history;
 
-const ECHO: &str = "0 invoke echo 1\n0 ok echo {:echo 1}\n1 invoke echo 2";
+const ECHO_HISTORY: &str = "0 invoke echo 1\n0 ok echo {:echo 1}\n1 invoke echo 2";
 
-fn record() -> RunRecord {
+fn echo_record() -> RunRecord {
     let settings = Settings::new(&Echo, vec!["n0".to_owned()]);
     RunRecord::new("echo", &settings, Seed(7))
 }
 
-fn directory() -> (tempfile::TempDir, RunDirectory) {
+fn temp_run_directory() -> (tempfile::TempDir, RunDirectory) {
     let temp_dir = tempfile::tempdir().unwrap();
     let run = RunDirectory::create(&temp_dir.path().join("store"), "echo").unwrap();
     (temp_dir, run)
@@ -27,42 +27,42 @@ fn directory() -> (tempfile::TempDir, RunDirectory) {
 fn simultaneous_runs_get_distinct_directories() {
     let temp_dir = tempfile::tempdir().unwrap();
     let create = || RunDirectory::create(temp_dir.path(), "echo").unwrap();
-    let begin = std::sync::Barrier::new(8);
+    let barrier = std::sync::Barrier::new(8);
     let paths = thread::scope(|scope| {
         let runs = [(); 8].map(|()| {
             scope.spawn(|| {
-                begin.wait();
+                barrier.wait();
                 create().path().to_owned()
             })
         });
         runs.map(|run| run.join().unwrap())
     });
-    let distinct: std::collections::BTreeSet<_> = paths.iter().collect();
-    assert_eq!(distinct.len(), 8, "{paths:?}");
+    let distinct_paths: std::collections::BTreeSet<_> = paths.iter().collect();
+    assert_eq!(distinct_paths.len(), 8, "{paths:?}");
 }
 
 #[test]
-fn streamed_history_of_a_killed_run_is_read_up_to_its_last_complete_line() {
-    let (_temp_dir, mut run) = directory();
-    run.begin(&record()).unwrap();
-    let recorded = history(ECHO);
+fn partial_last_history_line_is_ignored() {
+    let (_temp_dir, mut run) = temp_run_directory();
+    run.begin(&echo_record()).unwrap();
+    let full_history = history(ECHO_HISTORY);
     let stream = run.history_stream().unwrap();
-    for operation in recorded.iter() {
+    for operation in full_history.iter() {
         stream.push(operation.clone());
     }
     stream.finish().unwrap();
-    assert_eq!(run.history().unwrap(), recorded);
+    assert_eq!(run.history().unwrap(), full_history);
 
     let path = run.file("history.edn");
     let text = fs::read_to_string(&path).unwrap();
     fs::write(&path, &text[..text.len() - 20]).unwrap();
-    let read = run.history().unwrap();
-    assert_eq!(read.len(), recorded.len() - 1);
+    let partial_history = run.history().unwrap();
+    assert_eq!(partial_history.len(), full_history.len() - 1);
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for /dev/full")]
-fn stream_to_a_full_disk_returns_the_error_when_it_finishes() {
+fn stream_finish_returns_disk_full_error() {
     let stream = LineStream::create(Path::new("/dev/full"), |n: &u32, line| {
         line.push_str(&n.to_string())
     })
@@ -73,23 +73,29 @@ fn stream_to_a_full_disk_returns_the_error_when_it_finishes() {
 }
 
 #[test]
-fn state_is_running_while_directory_is_held_and_dead_after_drop() {
-    let (_temp_dir, mut run) = directory();
+fn state_reflects_lock_and_stored_files() {
+    let (_temp_dir, mut run) = temp_run_directory();
     assert_eq!(run.state(), RunState::Died, "nothing began");
-    run.begin(&record()).unwrap();
-    let other = RunDirectory::open(run.path());
-    assert_eq!(other.state(), RunState::Running);
+    run.begin(&echo_record()).unwrap();
+    let second_handle = RunDirectory::open(run.path());
+    assert_eq!(second_handle.state(), RunState::Running);
     drop(run);
-    assert_eq!(other.state(), RunState::Died);
-    assert_eq!(other.record().unwrap(), Some(expected_record(&other)));
-    other.write_failure("Node n0 exited").unwrap();
+    assert_eq!(second_handle.state(), RunState::Died);
+    assert_eq!(
+        second_handle.record().unwrap(),
+        Some(expected_record(&second_handle))
+    );
+    second_handle.write_failure("Node n0 exited").unwrap();
     let reason = "Node n0 exited".to_owned();
-    assert_eq!(other.state(), RunState::Aborted(reason));
+    assert_eq!(second_handle.state(), RunState::Aborted(reason));
 
-    let history = history(ECHO);
+    let history = history(ECHO_HISTORY);
     let results = check::check(&history, &Echo, &Settings::of_history(&Echo), None);
-    assert_eq!(other.write_results(&results, &results.to_json()), [""; 0]);
-    assert_eq!(other.state(), RunState::Finished);
+    assert_eq!(
+        second_handle.write_results(&results, &results.to_json()),
+        [""; 0]
+    );
+    assert_eq!(second_handle.state(), RunState::Finished);
 }
 
 /// Returns the expected record, with its start time copied from the stored record.
@@ -97,15 +103,15 @@ fn expected_record(run: &RunDirectory) -> RunRecord {
     let started = run.record().unwrap().unwrap().started;
     RunRecord {
         started,
-        ..record()
+        ..echo_record()
     }
 }
 
 #[test]
-fn unchecked_run_has_an_unknown_verdict_and_the_reason() {
-    let (_temp_dir, run) = directory();
+fn unchecked_run_stores_unknown_verdict_with_reason() {
+    let (_temp_dir, run) = temp_run_directory();
     let json = run
-        .write_unchecked(&record(), true, "nobody waited")
+        .write_unchecked(&echo_record(), true, "nobody waited")
         .unwrap();
     assert_eq!(json["verdict"], "unknown");
     assert_eq!(json["interrupted"], true);
@@ -115,19 +121,19 @@ fn unchecked_run_has_an_unknown_verdict_and_the_reason() {
 }
 
 #[test]
-fn history_is_cut_off_unless_the_run_completed() {
-    let (_temp_dir, mut run) = directory();
+fn history_is_truncated_unless_run_completed() {
+    let (_temp_dir, mut run) = temp_run_directory();
     assert!(!run.is_cut_off(), "a Maelstrom history is complete");
-    run.begin(&record()).unwrap();
+    run.begin(&echo_record()).unwrap();
     assert!(run.is_cut_off(), "the run is still in progress");
     let path = run.path().to_owned();
     drop(run);
     let run = RunDirectory::open(&path);
     assert!(run.is_cut_off(), "killed in the middle");
-    run.write_history(&history(ECHO));
+    run.write_history(&history(ECHO_HISTORY));
     assert!(!run.is_cut_off(), "killed during the analysis");
     for is_interrupted in [true, false] {
-        run.write_unchecked(&record(), is_interrupted, "nobody waited")
+        run.write_unchecked(&echo_record(), is_interrupted, "nobody waited")
             .unwrap();
         assert_eq!(run.is_cut_off(), is_interrupted);
     }
@@ -135,12 +141,12 @@ fn history_is_cut_off_unless_the_run_completed() {
 
 #[test]
 fn links_point_to_the_newest_run() {
-    let (temp_dir, run) = directory();
+    let (temp_dir, run) = temp_run_directory();
     let store = temp_dir.path().join("store");
     let target = run.path().canonicalize().unwrap();
     assert_eq!(store.join("current").canonicalize().unwrap(), target);
     assert!(!store.join("latest").exists());
-    assert_eq!(run.write_history(&history(ECHO)), [""; 0]);
+    assert_eq!(run.write_history(&history(ECHO_HISTORY)), [""; 0]);
     for link in ["latest", "echo/latest"] {
         assert_eq!(store.join(link).canonicalize().unwrap(), target, "{link}");
     }
@@ -151,16 +157,16 @@ fn links_point_to_the_newest_run() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for /dev/full")]
-fn files_that_cannot_be_written_are_returned_with_the_reason() {
-    let (_temp_dir, run) = directory();
+fn unwritable_history_file_yields_warning() {
+    let (_temp_dir, run) = temp_run_directory();
     std::os::unix::fs::symlink("/dev/full", run.file("history.txt")).unwrap();
-    let problems = run.write_history(&history(ECHO));
-    assert_eq!(problems.len(), 1);
-    assert!(problems[0].contains("history.txt: No space left"));
+    let warnings = run.write_history(&history(ECHO_HISTORY));
+    assert_eq!(warnings.len(), 1);
+    assert!(warnings[0].contains("history.txt: No space left"));
 }
 
 #[test]
-fn settings_equal_those_of_the_recorded_run() {
+fn settings_round_trip_through_record() {
     let nodes = ["n0", "n1"].map(str::to_owned).to_vec();
     let mut settings = Settings {
         rate: 12.5,
@@ -170,15 +176,15 @@ fn settings_equal_those_of_the_recorded_run() {
     };
     settings.options.set("key-count", 3);
     let mut record = RunRecord::new("kafka", &settings, Seed(7));
-    let read = record.settings(&Kafka);
-    assert_eq!(format!("{read:?}"), format!("{settings:?}"));
+    let restored_settings = record.settings(&Kafka);
+    assert_eq!(format!("{restored_settings:?}"), format!("{settings:?}"));
     // An option value that this version rejects, perhaps written by another version, falls back to its default.
     record.options.insert("key-count".into(), "many".into());
     assert_eq!(record.settings(&Kafka).options.text("key-count"), "10");
 }
 
 #[test]
-fn error_about_a_directory_without_a_history_states_what_was_expected() {
+fn read_errors_name_the_expected_files() {
     let temp_dir = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(temp_dir.path());
     assert_eq!(run.record().unwrap(), None);
@@ -193,8 +199,8 @@ fn error_about_a_directory_without_a_history_states_what_was_expected() {
 }
 
 #[test]
-fn results_json_contains_everything_known_about_the_run() {
-    let history = history(&ECHO.replace("{:echo 1}", "{:echo 9}"));
+fn results_json_includes_run_details() {
+    let history = history(&ECHO_HISTORY.replace("{:echo 1}", "{:echo 9}"));
     let mut results = check::check(&history, &Echo, &Settings::of_history(&Echo), None);
     results.interrupt(Duration::from_secs(2));
     let warnings = [Warning {
@@ -203,7 +209,7 @@ fn results_json_contains_everything_known_about_the_run() {
         count: 3,
         first: "late".to_owned(),
     }];
-    let record = record();
+    let record = echo_record();
     let run_results = RunResults {
         results: &results,
         history: &history,
@@ -264,7 +270,7 @@ lein run test -w txn-rw-register --bin ./node --node-count 2 --nemesis partition
 "#;
 
 #[test]
-fn options_of_a_maelstrom_run_are_read_from_its_log() {
+fn maelstrom_options_are_parsed_from_log() {
     let temp_dir = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(temp_dir.path());
     fs::write(run.file("jepsen.log"), MAELSTROM_LOG_START).unwrap();
@@ -289,7 +295,7 @@ fn options_of_a_maelstrom_run_are_read_from_its_log() {
 }
 
 #[test]
-fn aborted_maelstrom_run_has_the_reason_from_its_log() {
+fn maelstrom_abort_reason_is_parsed_from_log() {
     let temp_dir = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(temp_dir.path());
     let crash = "2024-01-06 15:07:59,001{GMT}\tWARN\t[main] jepsen.core: Test crashed!\n\
@@ -307,20 +313,20 @@ fn aborted_maelstrom_run_has_the_reason_from_its_log() {
 #[test]
 fn history_above_20_mb_is_not_copied_as_json() {
     for (bytes, has_copy) in [(20_000_000, true), (20_000_001, false)] {
-        let (_temp_dir, run) = directory();
-        let streamed = fs::File::create(run.file("history.edn")).unwrap();
-        streamed.set_len(bytes).unwrap();
-        assert_eq!(run.write_history(&history(ECHO)), [""; 0]);
+        let (_temp_dir, run) = temp_run_directory();
+        let edn_file = fs::File::create(run.file("history.edn")).unwrap();
+        edn_file.set_len(bytes).unwrap();
+        assert_eq!(run.write_history(&history(ECHO_HISTORY)), [""; 0]);
         assert_eq!(run.file("history.jsonl").exists(), has_copy);
         assert!(run.file("history.txt").exists());
     }
 }
 
 #[test]
-fn history_is_cut_off_if_a_full_disk_left_no_results() {
-    let (_temp_dir, mut run) = directory();
-    run.begin(&record()).unwrap();
-    run.write_history(&history(ECHO));
+fn history_is_truncated_if_disk_was_full() {
+    let (_temp_dir, mut run) = temp_run_directory();
+    run.begin(&echo_record()).unwrap();
+    run.write_history(&history(ECHO_HISTORY));
     for name in ["history.txt", "results.edn", "results.json"] {
         fs::write(run.file(name), "").unwrap();
     }
@@ -341,7 +347,7 @@ fn maelstrom_history_is_truncated_if_a_node_crashed() {
 }
 
 #[test]
-fn maelstrom_run_counts_as_running_while_its_log_is_recent() {
+fn maelstrom_run_with_recent_log_is_running() {
     let temp_dir = tempfile::tempdir().unwrap();
     let run = RunDirectory::open(temp_dir.path());
     fs::write(run.file("jepsen.log"), MAELSTROM_LOG_START).unwrap();

@@ -12,8 +12,8 @@ use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 use std::time::Duration;
 
-use self::failure::without_class;
-use super::{MAELSTROM_LOG, RunDirectory, RunRecord};
+use self::failure::strip_class_name;
+use super::{MAELSTROM_LOG_FILE, RunDirectory, RunRecord};
 use crate::edn::{self, Value};
 use crate::runner::{Warning, WarningKind};
 use crate::text::{counted, cut_off};
@@ -27,14 +27,14 @@ pub const MAELSTROM_STORE: &str = "upstream/store";
 
 /// The number of bytes to search at either end of a log. The options are at the start, and a failure is at the end. The
 /// rest of the log consists of operations.
-const SEARCHED_BYTES: u64 = 256 * 1024;
+const EXCERPT_BYTES: u64 = 256 * 1024;
 
 /// Maelstrom takes no lock, so its run counts as in progress if the log was modified within this time. Even a healthy
 /// run logs nothing during the 10 s before the final reads, or during the analysis.
-const LONGEST_SILENCE: Duration = Duration::from_secs(60);
+const MAX_LOG_IDLE_TIME: Duration = Duration::from_secs(60);
 
 /// The maximum number of characters that a warning quotes from an error. The error contains an entire protocol message.
-const ERROR_CHARS_MAX: usize = 160;
+const MAX_ERROR_CHARS: usize = 160;
 
 /// The names of the workload-specific options.
 const WORKLOAD_OPTIONS: [&str; 4] = [
@@ -47,35 +47,53 @@ const WORKLOAD_OPTIONS: [&str; 4] = [
 /// Reconstructs a run's parameters from its log. Returns `None` if the file does not start like a Maelstrom log.
 pub(super) fn record(log: &Path) -> Option<RunRecord> {
     let text = read_excerpt(log, SeekFrom::Start(0))?;
-    let (_, test) = text.split_once("Running test:\n")?;
-    let test = Options::read(test);
-    let workload = test.text("workload").or_else(|| test.text("name"))?;
-    let words = |name: &str| Some(test.0.get(name)?.as_seq()?.iter().map(word).collect());
-    let arguments: Vec<String> = words("args").unwrap_or_default();
-    let nodes: Vec<String> = words("nodes").unwrap_or_default();
-    let latency = test.0.get("latency");
-    let latency_dist = latency.and_then(|latency| Some(word(latency.get("dist")?)));
+    let (_, test_options) = text.split_once("Running test:\n")?;
+    let test_options = Options::read(test_options);
+    let workload = test_options
+        .text("workload")
+        .or_else(|| test_options.text("name"))?;
+    let string_list = |name: &str| {
+        Some(
+            test_options
+                .0
+                .get(name)?
+                .as_seq()?
+                .iter()
+                .map(to_argument)
+                .collect(),
+        )
+    };
+    let arguments: Vec<String> = string_list("args").unwrap_or_default();
+    let nodes: Vec<String> = string_list("nodes").unwrap_or_default();
+    let latency = test_options.0.get("latency");
+    let latency_dist = latency.and_then(|latency| Some(to_argument(latency.get("dist")?)));
     let latency_ms = latency.and_then(|latency| latency.get("mean")?.as_number());
-    let faults = faults(&words("argv").unwrap_or_default());
-    let interval = test.number("nemesis-interval");
-    let models: Option<Vec<String>> = words("consistency-models");
+    let faults = parse_faults(&string_list("argv").unwrap_or_default());
+    let interval = test_options.number("nemesis-interval");
+    let models: Option<Vec<String>> = string_list("consistency-models");
     let workload_options = WORKLOAD_OPTIONS
         .into_iter()
-        .filter_map(|name| Some((name.to_owned(), test.text(name)?)));
+        .filter_map(|name| Some((name.to_owned(), test_options.text(name)?)));
     let models = models.map(|models| ("consistency-models".to_owned(), models.join(" , ")));
     let mut record = RunRecord {
-        started: test.text("start-time").unwrap_or_default(),
-        command: command(&text),
-        program: test.text("bin").into_iter().chain(arguments).collect(),
-        concurrency: test.number("concurrency").unwrap_or(nodes.len() as f64) as usize,
+        started: test_options.text("start-time").unwrap_or_default(),
+        command: parse_command(&text),
+        program: test_options
+            .text("bin")
+            .into_iter()
+            .chain(arguments)
+            .collect(),
+        concurrency: test_options
+            .number("concurrency")
+            .unwrap_or(nodes.len() as f64) as usize,
         nodes,
-        rate: test.number("rate").unwrap_or_default(),
-        time_limit_s: test.number("time-limit").unwrap_or_default(),
+        rate: test_options.number("rate").unwrap_or_default(),
+        time_limit_s: test_options.number("time-limit").unwrap_or_default(),
         latency_ms: latency_ms.unwrap_or_default(),
         latency_dist,
         fault_interval_s: interval.filter(|_| !faults.is_empty()),
         faults,
-        availability: test.text("availability"),
+        availability: test_options.text("availability"),
         options: workload_options.chain(models).collect(),
         workload,
         ..RunRecord::default()
@@ -94,11 +112,11 @@ impl RunDirectory {
         if let Some(results) = self.results_edn() {
             return MaelstromFailure::of_results(&results);
         }
-        let end_of = |file: &Path| read_excerpt(file, SeekFrom::End(-(SEARCHED_BYTES as i64)));
-        let log = end_of(&self.file(MAELSTROM_LOG))?;
+        let read_tail = |file: &Path| read_excerpt(file, SeekFrom::End(-(EXCERPT_BYTES as i64)));
+        let log = read_tail(&self.file(MAELSTROM_LOG_FILE))?;
         let (_, trace) = log.rsplit_once("jepsen.core: Test crashed!")?;
         MaelstromFailure::of_crash(trace, |node| {
-            end_of(&self.file(&format!("node-logs/{node}.log")))
+            read_tail(&self.file(&format!("node-logs/{node}.log")))
         })
     }
 }
@@ -109,15 +127,15 @@ pub(super) fn warnings(log: &Path) -> Vec<Warning> {
     let lines = File::open(log)
         .into_iter()
         .flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
-    ignored_nodes(lines.map(|line| String::from_utf8_lossy(&line).into_owned()))
+    ignored_node_warnings(lines.map(|line| String::from_utf8_lossy(&line).into_owned()))
 }
 
-fn ignored_nodes(lines: impl Iterator<Item = String>) -> Vec<Warning> {
+fn ignored_node_warnings(lines: impl Iterator<Item = String>) -> Vec<Warning> {
     let mut warnings: Vec<Warning> = Vec::new();
-    let mut previous = String::new();
+    let mut previous_line = String::new();
     for line in lines {
         // Maelstrom logs `[n1 stdout] maelstrom.process: Error!`, and the exception on the next line.
-        let thread = previous
+        let thread = previous_line
             .split_once(" stdout]")
             .filter(|(_, rest)| rest.contains("Error!"));
         let node = thread.and_then(|(before, _)| Some(before.rsplit_once('[')?.1));
@@ -126,7 +144,7 @@ fn ignored_nodes(lines: impl Iterator<Item = String>) -> Vec<Warning> {
                 .iter()
                 .all(|warning| warning.node.as_deref() != Some(node))
         {
-            let error = without_class(&line).trim_start_matches("Assert failed: ");
+            let error = strip_class_name(&line).trim_start_matches("Assert failed: ");
             let kind = match error {
                 _ if error.starts_with("Invalid source") => WarningKind::UnknownSource,
                 _ if !error.starts_with("Invalid dest") => WarningKind::MalformedLine,
@@ -139,11 +157,11 @@ fn ignored_nodes(lines: impl Iterator<Item = String>) -> Vec<Warning> {
                 count: 1,
                 first: format!(
                     "Maelstrom ignored all output of {node} after this error: {}",
-                    cut_off(error, ERROR_CHARS_MAX)
+                    cut_off(error, MAX_ERROR_CHARS)
                 ),
             });
         }
-        previous = line;
+        previous_line = line;
     }
     warnings
 }
@@ -152,10 +170,10 @@ fn ignored_nodes(lines: impl Iterator<Item = String>) -> Vec<Warning> {
 pub(super) fn is_being_written(log: &Path) -> bool {
     let modified = log.metadata().and_then(|log| log.modified());
     // Treat a modification time in the future as recent. Such a time comes from another machine's clock.
-    modified.is_ok_and(|at| at.elapsed().unwrap_or_default() < LONGEST_SILENCE)
+    modified.is_ok_and(|at| at.elapsed().unwrap_or_default() < MAX_LOG_IDLE_TIME)
 }
 
-/// Reads up to `SEARCHED_BYTES` of a log, starting at `from`. If the log is too short to seek there, reads from the
+/// Reads up to `EXCERPT_BYTES` of a log, starting at `from`. If the log is too short to seek there, reads from the
 /// beginning.
 fn read_excerpt(log: &Path, from: SeekFrom) -> Option<String> {
     let mut file = File::open(log).ok()?;
@@ -163,7 +181,7 @@ fn read_excerpt(log: &Path, from: SeekFrom) -> Option<String> {
         file.rewind().ok()?;
     }
     let mut bytes = Vec::new();
-    file.take(SEARCHED_BYTES).read_to_end(&mut bytes).ok()?;
+    file.take(EXCERPT_BYTES).read_to_end(&mut bytes).ok()?;
     Some(String::from_utf8_lossy(&bytes).into_owned())
 }
 
@@ -172,8 +190,8 @@ struct Options(BTreeMap<String, Value>);
 
 impl Options {
     fn read(text: &str) -> Options {
-        let is_inside = |line: &&str| line.starts_with(['{', ' ']);
-        let lines: Vec<&str> = text.lines().take_while(is_inside).collect();
+        let is_map_line = |line: &&str| line.starts_with(['{', ' ']);
+        let lines: Vec<&str> = text.lines().take_while(is_map_line).collect();
         let text = lines.join("\n");
         let text = text.strip_prefix('{').unwrap_or(&text);
         let text = text.strip_suffix('}').unwrap_or(text);
@@ -194,20 +212,20 @@ impl Options {
     fn text(&self, name: &str) -> Option<String> {
         match self.0.get(name)? {
             Value::Nil => None,
-            Value::Tagged(object) => object.1.as_seq()?.last().map(word),
-            value => Some(word(value)),
+            Value::Tagged(object) => object.1.as_seq()?.last().map(to_argument),
+            value => Some(to_argument(value)),
         }
     }
 }
 
 /// Formats a value as it would appear on a command line.
-fn word(value: &Value) -> String {
+fn to_argument(value: &Value) -> String {
     let name = value.as_str().or_else(|| value.as_keyword());
     name.map_or_else(|| value.to_string(), str::to_owned)
 }
 
 /// Extracts the fault names from a `--nemesis partition` or `--nemesis=partition` argument.
-fn faults(arguments: &[String]) -> Vec<String> {
+fn parse_faults(arguments: &[String]) -> Vec<String> {
     let mut words = arguments.iter().enumerate();
     let names = words.find_map(|(index, word)| match word.as_str() {
         "--nemesis" => arguments.get(index + 1).map(String::as_str),
@@ -219,7 +237,7 @@ fn faults(arguments: &[String]) -> Vec<String> {
 }
 
 /// Returns the command that reproduces the run.
-fn command(text: &str) -> Option<String> {
+fn parse_command(text: &str) -> Option<String> {
     let (_, command) = text.split_once("Command line:\n")?;
     let command = command.lines().next()?.trim();
     Some(command.replacen("lein run", "maelstrom", 1))
@@ -236,7 +254,7 @@ fn describe(record: &RunRecord) -> String {
         record.time_limit_s,
         record.latency_ms,
         record.latency_dist.as_deref().unwrap_or("constant"),
-        record.faults_in_words().unwrap_or("no faults".to_owned()),
+        record.describe_faults().unwrap_or("no faults".to_owned()),
     )
 }
 
@@ -245,11 +263,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn error_in_the_reader_of_stdout_is_one_warning_per_node() {
+    fn stdout_errors_yield_one_warning_per_node() {
         let error = "2026-01-01 10:00:00,000{GMT}\tWARN\t[n1 stdout] maelstrom.process: Error!\n\
                      java.lang.AssertionError: Assert failed: Invalid dest for message {:src \"n1\", :dest \"c9\"}\n";
         let log = format!("INFO\t[n0 stderr] maelstrom.process: Error!\nfine\n{error}{error}");
-        let warnings = ignored_nodes(log.lines().map(str::to_owned));
+        let warnings = ignored_node_warnings(log.lines().map(str::to_owned));
         let [warning] = &warnings[..] else {
             panic!("{warnings:?}");
         };

@@ -84,7 +84,7 @@ pub enum Evidence {
 impl Evidence {
     /// Summarizes the replays in a sentence. Returns `None` if there were no replays.
     fn summary(self) -> Option<String> {
-        let change = |intervention| match intervention {
+        let describe_intervention = |intervention| match intervention {
             Intervention::Deliver(_) => "with the dropped message delivered",
             Intervention::SuspendFaults(..) => "without that fault",
         };
@@ -93,13 +93,13 @@ impl Evidence {
             Evidence::ReplayPasses(intervention) => {
                 format!(
                     "Confirmed by replay: {}, the run passes.",
-                    change(intervention)
+                    describe_intervention(intervention)
                 )
             }
             Evidence::ReplayCures(intervention) => {
                 format!(
                     "Confirmed by replay: {}, this anomaly disappears, and without any fault the run passes.",
-                    change(intervention)
+                    describe_intervention(intervention)
                 )
             }
             Evidence::NeedsFaults => {

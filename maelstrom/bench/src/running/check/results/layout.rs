@@ -9,10 +9,10 @@ use std::fmt::{self, Formatter, Write};
 use crate::edn::{Map, Value};
 
 /// A collection stays on one line if it ends at or before this column.
-const WIDTH: usize = 70;
+const MAX_WIDTH: usize = 70;
 
 /// The key order of each kind of map in Maelstrom's results.
-const ORDERS: &[&str] = &[
+const KEY_ORDERS: &[&str] = &[
     // Common checkers, and operations.
     "latency-graph rate-graph valid?",
     "valid? count ok-count fail-count info-count by-f",
@@ -72,28 +72,28 @@ pub(super) fn write_results(entries: &[(&str, Value)], out: &mut Formatter<'_>) 
 /// value is always written on one line.
 fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     let column = column.filter(|&column| !fits(value, column));
-    let indented = |by: usize| column.map(|column| column + by);
+    let indent_by = |width: usize| column.map(|column| column + width);
     match value {
         Value::Map(map) => {
             out.write_char('{')?;
             for (index, (key, value)) in sorted_entries(map).into_iter().enumerate() {
                 if index > 0 {
                     out.write_char(',')?;
-                    separate(indented(1), out)?;
+                    write_separator(indent_by(1), out)?;
                 }
                 let key = key.to_string();
                 write!(out, "{key} ")?;
-                write_value(value, indented(key.chars().count() + 2), out)?;
+                write_value(value, indent_by(key.chars().count() + 2), out)?;
             }
             out.write_char('}')
         }
         Value::Tagged(tagged) if tagged.1.as_map().is_some() => {
             write!(out, "#{}", tagged.0)?;
-            write_value(&tagged.1, indented(tagged.0.len() + 1), out)
+            write_value(&tagged.1, indent_by(tagged.0.len() + 1), out)
         }
-        Value::List(items) => write_items(["(", ")"], items.iter(), indented(1), out),
-        Value::Vector(items) => write_items(["[", "]"], items.iter(), indented(1), out),
-        Value::Set(items) => write_items(["#{", "}"], items.iter(), indented(2), out),
+        Value::List(items) => write_items(["(", ")"], items.iter(), indent_by(1), out),
+        Value::Vector(items) => write_items(["[", "]"], items.iter(), indent_by(1), out),
+        Value::Set(items) => write_items(["#{", "}"], items.iter(), indent_by(2), out),
         _ => write!(out, "{value}"),
     }
 }
@@ -107,14 +107,14 @@ fn write_items<'a>(
     out.write_str(open)?;
     for (index, item) in items.enumerate() {
         if index > 0 {
-            separate(column, out)?;
+            write_separator(column, out)?;
         }
         write_value(item, column, out)?;
     }
     out.write_str(close)
 }
 
-fn separate(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
+fn write_separator(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     match column {
         None => out.write_char(' '),
         Some(column) => write!(out, "\n{:column$}", ""),
@@ -132,22 +132,22 @@ fn fits(value: &Value, column: usize) -> bool {
         }
     }
 
-    write!(RemainingWidth(WIDTH.saturating_sub(column)), "{value}").is_ok()
+    write!(RemainingWidth(MAX_WIDTH.saturating_sub(column)), "{value}").is_ok()
 }
 
-/// Sorts a map's entries using the list in `ORDERS` that shares the most keys with the map. Keys that are not in that
-/// list come last. Numeric keys, such as quantiles, are in ascending order.
+/// Sorts a map's entries using the list in `KEY_ORDERS` that shares the most keys with the map. Keys that are not in
+/// that list come last. Numeric keys, such as quantiles, are in ascending order.
 fn sorted_entries(map: &Map) -> Vec<(&Value, &Value)> {
     let position_in = |order: &str, key: &Value| {
         let name = key.as_keyword()?;
-        order.split(' ').position(|known| known == name)
+        order.split(' ').position(|known_key| known_key == name)
     };
     let shared_key_count =
         |order: &str| map.keys().filter_map(|key| position_in(order, key)).count();
-    let best = ORDERS
+    let best_order = KEY_ORDERS
         .iter()
         .min_by_key(|order| Reverse(shared_key_count(order)));
-    let order = best.copied().unwrap_or_default();
+    let order = best_order.copied().unwrap_or_default();
     let rank = |key: &Value| position_in(order, key).unwrap_or(usize::MAX);
     let number = |key: &Value| key.as_number().unwrap_or(f64::INFINITY);
     let mut entries: Vec<_> = map.iter().collect();
@@ -163,9 +163,9 @@ mod tests {
     use crate::edn;
 
     /// A parsed results map. Parsing sorts the keys, so the original order is lost.
-    struct Parsed(Value);
+    struct ParsedResults(Value);
 
-    impl fmt::Display for Parsed {
+    impl fmt::Display for ParsedResults {
         fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
             let keys = "perf timeline exceptions stats availability net workload valid?";
             let entry = |key| (key, self.0.get(key).expect(key).clone());
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn results_of_maelstrom_are_written_back_byte_for_byte() {
+    fn maelstrom_results_round_trip_byte_for_byte() {
         let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
         for run in [
             "broadcast-ok",
@@ -192,8 +192,8 @@ mod tests {
             "unique-ids-dup-three",
         ] {
             let text = std::fs::read_to_string(golden.join(run).join("results.edn")).unwrap();
-            let written = Parsed(edn::parse(&text).unwrap()).to_string();
-            assert_eq!(written, text.trim_end(), "{run}");
+            let output = ParsedResults(edn::parse(&text).unwrap()).to_string();
+            assert_eq!(output, text.trim_end(), "{run}");
         }
     }
 }

@@ -3,7 +3,7 @@ use crate::check::CheckerError;
 use crate::workload::{Echo, GSet, LinKv, TxnListAppend};
 use eddy_judge::notation::{history, value};
 
-const ECHO: &str = "0 invoke echo 1\n0 ok echo {:echo 1}";
+const ECHO_HISTORY: &str = "0 invoke echo 1\n0 ok echo {:echo 1}";
 
 fn check(text: &str, workload: impl Workload) -> Results {
     let settings = Settings::of_history(&workload);
@@ -14,7 +14,7 @@ fn check(text: &str, workload: impl Workload) -> Results {
 fn results_include_every_checker() {
     let net = value("{:valid? true, :all {:msg-count 2}}");
     let settings = Settings::of_history(&Echo);
-    let mut results = super::check(&history(ECHO), &Echo, &settings, Some(net.clone()));
+    let mut results = super::check(&history(ECHO_HISTORY), &Echo, &settings, Some(net.clone()));
     results.attach("timeline", value("{:valid? true}"));
     assert_eq!(results.attached("net"), Some(&net));
     assert_eq!(
@@ -35,27 +35,27 @@ fn results_include_every_checker() {
 
 #[test]
 fn overall_verdict_is_the_worst_of_all_checkers() {
-    let unknown = check("0 invoke add 1\n0 ok add 1", GSet);
-    assert_eq!(unknown.verdict(), Verdict::Unknown);
+    let unknown_results = check("0 invoke add 1\n0 ok add 1", GSet);
+    assert_eq!(unknown_results.verdict(), Verdict::Unknown);
     // No operation succeeded, so the `stats` checker's invalid verdict overrides the workload's unknown verdict.
-    let invalid = check("0 invoke add 1\n0 info add 1", GSet);
-    assert_eq!(invalid.workload().verdict(), Verdict::Unknown);
-    assert_eq!(invalid.verdict(), Verdict::Invalid);
-    let text = invalid.explanation().unwrap();
+    let invalid_results = check("0 invoke add 1\n0 info add 1", GSet);
+    assert_eq!(invalid_results.workload().verdict(), Verdict::Unknown);
+    assert_eq!(invalid_results.verdict(), Verdict::Invalid);
+    let text = invalid_results.explanation().unwrap();
     assert!(
         text.contains("\nworkload: no value became stable"),
         "{text}"
     );
     assert!(text.starts_with("stats: no add succeeded"), "{text}");
 
-    let mut attached = check(ECHO, Echo);
-    assert_eq!(attached.verdict(), Verdict::Valid);
-    attached.attach("perf", value("{:valid? :unknown}"));
-    assert_eq!(attached.verdict(), Verdict::Unknown);
+    let mut results = check(ECHO_HISTORY, Echo);
+    assert_eq!(results.verdict(), Verdict::Valid);
+    results.attach("perf", value("{:valid? :unknown}"));
+    assert_eq!(results.verdict(), Verdict::Unknown);
 }
 
 #[test]
-fn history_that_is_not_well_formed_gets_no_verdict() {
+fn malformed_history_has_unknown_verdict() {
     let well_formed = "0 invoke add 1\n1 invoke add 2\n0 fail add 1\n1 fail add 2";
     assert_eq!(check(well_formed, GSet).verdict(), Verdict::Invalid);
     let results = check(&well_formed.replace('1', "0"), GSet);
@@ -69,7 +69,7 @@ fn history_that_is_not_well_formed_gets_no_verdict() {
 }
 
 #[test]
-fn failure_of_only_the_statistics_reports_the_workload_as_valid() {
+fn stats_failure_notes_that_workload_is_valid() {
     let results = check("0 invoke cas [0 [1 2]]\n0 fail cas [0 [1 2]]", LinKv);
     assert_eq!(results.verdict(), Verdict::Invalid);
     let text = results.explanation().unwrap();
@@ -82,7 +82,7 @@ fn failure_of_only_the_statistics_reports_the_workload_as_valid() {
 
 #[test]
 fn alternate_format_is_indented() {
-    let text = format!("{:#}", check(ECHO, Echo));
+    let text = format!("{:#}", check(ECHO_HISTORY, Echo));
     assert!(
         text.ends_with(",\n :workload {:valid? true, :errors ()},\n :valid? true}"),
         "{text}"
@@ -94,7 +94,7 @@ fn alternate_format_is_indented() {
 }
 
 #[test]
-fn only_a_fatal_checker_error_makes_the_whole_run_undecided() {
+fn only_fatal_checker_error_forces_unknown_verdict() {
     let mut results = check("0 invoke txn []\n0 fail txn []", TxnListAppend);
     results.workload = Rc::new(CheckerError::new("odd"));
     assert_eq!(results.verdict(), Verdict::Invalid);
@@ -106,7 +106,7 @@ fn only_a_fatal_checker_error_makes_the_whole_run_undecided() {
 
 #[test]
 fn interrupted_run_is_invalid_only_with_a_proven_anomaly() {
-    let interrupted = |text: &str, workload: &dyn Workload| {
+    let check_interrupted = |text: &str, workload: &dyn Workload| {
         let settings = Settings::of_history(workload);
         let mut results = super::check(&history(text), workload, &settings, None);
         results.interrupt(Duration::from_millis(1_500));
@@ -115,22 +115,27 @@ fn interrupted_run_is_invalid_only_with_a_proven_anomaly() {
     // The missing value may still have been in flight to the reading node, so a later read might have returned it.
     let text = "0 invoke add 1\n0 ok add 1\n1 invoke read nil\n1 ok read []\n0 invoke read nil\n0 info \
                 read nil";
-    let missing = interrupted(text, &GSet);
-    assert_eq!(missing.workload().verdict(), Verdict::Invalid);
-    assert_eq!(missing.verdict(), Verdict::Unknown);
-    let text = missing.explanation().unwrap();
+    let missing_value_results = check_interrupted(text, &GSet);
+    assert_eq!(missing_value_results.workload().verdict(), Verdict::Invalid);
+    assert_eq!(missing_value_results.verdict(), Verdict::Unknown);
+    let text = missing_value_results.explanation().unwrap();
     assert!(text.starts_with("interrupted after 1.5 s: "), "{text}");
     assert_eq!(text.lines().count(), 1, "there is no other text");
-    assert!(missing.failures().is_empty() && missing.findings().is_empty());
-    let edn = missing.to_edn();
+    assert!(
+        missing_value_results.failures().is_empty() && missing_value_results.findings().is_empty()
+    );
+    let edn = missing_value_results.to_edn();
     let unknown = Verdict::Unknown.to_edn();
     assert_eq!(edn.get("workload").unwrap().get("valid?"), Some(&unknown));
     assert_eq!(edn.get("interrupted"), Some(&true.into()));
 
-    let wrong = interrupted("0 invoke echo 1\n0 ok echo {:echo 2}", &Echo);
-    assert_eq!(wrong.verdict(), Verdict::Invalid);
-    let text = wrong.explanation().unwrap();
+    let wrong_echo_results = check_interrupted("0 invoke echo 1\n0 ok echo {:echo 2}", &Echo);
+    assert_eq!(wrong_echo_results.verdict(), Verdict::Invalid);
+    let text = wrong_echo_results.explanation().unwrap();
     assert!(text.starts_with("workload: echoes"), "{text}");
     assert!(text.ends_with("\ninterrupted after 1.5 s"), "{text}");
-    assert_eq!(interrupted(ECHO, &Echo).verdict(), Verdict::Unknown);
+    assert_eq!(
+        check_interrupted(ECHO_HISTORY, &Echo).verdict(),
+        Verdict::Unknown
+    );
 }

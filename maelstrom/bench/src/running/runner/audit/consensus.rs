@@ -6,41 +6,41 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::{Finding, WarningKind, quoted, seconds};
+use super::{Finding, WarningKind, format_seconds, short_excerpt};
 use crate::trace::LEADING;
 
 /// A log entry that a node reported as committed.
 #[derive(Clone)]
-struct Committed {
+struct CommittedEntry {
     at: Duration,
     node: usize,
     entry: Json,
 }
 
 /// Two different entries that were reported as committed at one index.
-struct Change {
+struct EntryChange {
     index: u64,
-    old: Committed,
-    new: Committed,
+    old: CommittedEntry,
+    new: CommittedEntry,
 }
 
 #[derive(Default)]
-pub(super) struct Consensus {
+pub(super) struct ConsensusCheck {
     /// The nodes that claimed to lead each term, with the time of each node's first claim, in chronological order.
     leaders: BTreeMap<u64, Vec<(usize, Duration)>>,
     /// The first report of each committed entry, keyed by log owner and index. Nodes that report a term share one
     /// replicated log, whose owner is `None`. A node that reports no term may have a log of its own.
-    committed: BTreeMap<(Option<usize>, u64), Committed>,
+    committed: BTreeMap<(Option<usize>, u64), CommittedEntry>,
     changed_indices: BTreeSet<u64>,
-    first_change: Option<Change>,
-    longest_log: usize,
+    first_change: Option<EntryChange>,
+    max_log_len: usize,
     /// Whether entry indices are unknown, because a node reports only the tail of its log without the `before` field
     /// that gives the tail's offset.
     has_unknown_indices: bool,
 }
 
-impl Consensus {
-    pub fn reported(&mut self, at: Duration, node: usize, state: &str) {
+impl ConsensusCheck {
+    pub fn record_state(&mut self, at: Duration, node: usize, state: &str) {
         if !state.contains("\"term\"") && !state.contains("\"committed\"") {
             return;
         }
@@ -55,65 +55,70 @@ impl Consensus {
                 leaders.push((node, at));
             }
         }
-        let (Some(log), Some(committed)) = (state["log"].as_array(), state["committed"].as_u64())
+        let (Some(log), Some(commit_count)) =
+            (state["log"].as_array(), state["committed"].as_u64())
         else {
             return;
         };
-        let before = state["before"].as_u64();
-        self.longest_log = self.longest_log.max(log.len());
-        self.has_unknown_indices |=
-            before.is_none() && committed > log.len() as u64 && log.len() == self.longest_log;
+        let log_offset = state["before"].as_u64();
+        self.max_log_len = self.max_log_len.max(log.len());
+        self.has_unknown_indices |= log_offset.is_none()
+            && commit_count > log.len() as u64
+            && log.len() == self.max_log_len;
         let owner = term.is_none().then_some(node);
-        for (index, entry) in (before.unwrap_or(0)..committed).zip(log) {
-            let report = || Committed {
+        for (index, entry) in (log_offset.unwrap_or(0)..commit_count).zip(log) {
+            let make_entry = || CommittedEntry {
                 at,
                 node,
                 entry: entry.clone(),
             };
-            let old = self.committed.entry((owner, index)).or_insert_with(report);
-            if differ(&old.entry, entry) {
+            let old = self
+                .committed
+                .entry((owner, index))
+                .or_insert_with(make_entry);
+            if entries_differ(&old.entry, entry) {
                 self.changed_indices.insert(index);
-                self.first_change.get_or_insert_with(|| Change {
+                self.first_change.get_or_insert_with(|| EntryChange {
                     index,
                     old: old.clone(),
-                    new: report(),
+                    new: make_entry(),
                 });
             }
         }
     }
 
     pub fn findings(&self, nodes: &[String]) -> impl Iterator<Item = Finding> {
-        self.two_leaders(nodes)
+        self.two_leaders_finding(nodes)
             .into_iter()
-            .chain(self.changed_entry(nodes))
+            .chain(self.changed_entry_finding(nodes))
     }
 
-    fn two_leaders(&self, nodes: &[String]) -> Option<Finding> {
-        let contested = self.leaders.iter().filter(|(_, leaders)| leaders.len() > 1);
-        let (term, leaders) = contested.clone().next()?;
+    fn two_leaders_finding(&self, nodes: &[String]) -> Option<Finding> {
+        let contested_terms = self.leaders.iter().filter(|(_, leaders)| leaders.len() > 1);
+        let (term, leaders) = contested_terms.clone().next()?;
         let [a, b] = [0, 1].map(|rank| {
             let (node, at) = leaders[rank];
-            format!("{} (at {})", nodes[node], seconds(at))
+            format!("{} (at {})", nodes[node], format_seconds(at))
         });
         Some(Finding {
             kind: WarningKind::TwoLeaders,
             node: None,
-            count: contested.count() as u64,
+            count: contested_terms.count() as u64,
             text: format!("{a} and {b} both reported that they lead term {term}"),
         })
     }
 
-    fn changed_entry(&self, nodes: &[String]) -> Option<Finding> {
+    fn changed_entry_finding(&self, nodes: &[String]) -> Option<Finding> {
         let change = self
             .first_change
             .as_ref()
             .filter(|_| !self.has_unknown_indices)?;
         let [old, new] = [&change.old, &change.new].map(|report| {
-            let entry = quoted(&report.entry.to_string());
+            let entry = short_excerpt(&report.entry.to_string());
             format!(
                 "{entry} on {} at {}",
                 nodes[report.node],
-                seconds(report.at)
+                format_seconds(report.at)
             )
         });
         Some(Finding {
@@ -130,7 +135,7 @@ impl Consensus {
 
 /// Returns whether two reports for the same index describe different entries. An entry is identified by its index and
 /// term, so other fields, such as an "applied" flag, may vary.
-fn differ(a: &Json, b: &Json) -> bool {
+fn entries_differ(a: &Json, b: &Json) -> bool {
     match (a.get("term"), b.get("term")) {
         (Some(a), Some(b)) => a != b,
         _ => a != b,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use super::{CompletedRun, Finding, Link, WarningKind, quoted, seconds};
+use super::{CompletedRun, Finding, Link, WarningKind, format_seconds, short_excerpt};
 use crate::check::silence::is_answered;
 use crate::check::stats::NEVER_OK;
 use crate::history::Process;
@@ -11,10 +11,10 @@ use crate::net::Body;
 
 /// The minimum time that a node must wait to be considered deadlocked. Correct nodes also wait for elections and lease
 /// expiries, but not this long.
-const WAIT_MIN: Duration = Duration::from_secs(3);
+const MIN_WAIT: Duration = Duration::from_secs(3);
 
 /// The maximum number of unanswered requests kept per link. Only the oldest is reported.
-const REQUESTS_MAX: usize = 32;
+const MAX_REQUESTS_PER_LINK: usize = 32;
 
 /// A request that was delivered but has not been answered.
 struct Request {
@@ -24,22 +24,22 @@ struct Request {
 }
 
 #[derive(Default)]
-pub(super) struct Waits {
+pub(super) struct WaitForGraph {
     /// For each link, the requests that were delivered after the last answered request.
     requests: BTreeMap<Link, VecDeque<Request>>,
     /// For each node, the time at which a new message from that node was last delivered. Retries and heartbeats do not
     /// count as new.
-    progress: BTreeMap<usize, Duration>,
+    last_progress: BTreeMap<usize, Duration>,
 }
 
-impl Waits {
-    pub fn made_progress(&mut self, at: Duration, node: usize) {
-        self.progress.insert(node, at);
+impl WaitForGraph {
+    pub fn record_progress(&mut self, at: Duration, node: usize) {
+        self.last_progress.insert(node, at);
     }
 
-    pub fn delivered(&mut self, at: Duration, link: Link, id: u64, body: &Body) {
+    pub fn record_delivery(&mut self, at: Duration, link: Link, id: u64, body: &Body) {
         let requests = self.requests.entry(link).or_default();
-        if requests.len() < REQUESTS_MAX {
+        if requests.len() < MAX_REQUESTS_PER_LINK {
             requests.push_back(Request {
                 id,
                 at,
@@ -48,66 +48,66 @@ impl Waits {
         }
     }
 
-    pub fn answered(&mut self, link: Link, id: u64) {
+    pub fn record_reply(&mut self, link: Link, id: u64) {
         let Some(requests) = self.requests.get_mut(&link) else {
             return;
         };
         match requests.iter().position(|request| request.id == id) {
             Some(position) => drop(requests.drain(..=position)),
             // The reply may belong to a later request that did not fit into the queue.
-            None if requests.len() == REQUESTS_MAX => requests.clear(),
+            None if requests.len() == MAX_REQUESTS_PER_LINK => requests.clear(),
             None => {}
         }
     }
 
-    pub fn forget(&mut self, node: usize) {
+    pub fn forget_node(&mut self, node: usize) {
         self.requests.retain(|link, _| !link.contains(&node));
     }
 
     /// Returns a finding that describes the shortest cycle in the wait-for graph, if there is a cycle.
     pub fn finding(&self, run: &CompletedRun<'_>) -> Option<Finding> {
-        let oldest = self
+        let oldest_requests = self
             .requests
             .iter()
             .filter_map(|(link, requests)| Some((*link, requests.front()?)));
-        let mut waits: BTreeMap<Link, &Request> = oldest
-            .filter(|(_, request)| request.at + WAIT_MIN <= run.at)
+        let mut waits: BTreeMap<Link, &Request> = oldest_requests
+            .filter(|(_, request)| request.at + MIN_WAIT <= run.ended_at)
             .collect();
         if waits.is_empty() {
             return None;
         }
-        let stuck = stuck_nodes(run);
+        let candidates = stuck_nodes(run);
         // A node that keeps sending new messages is not blocked, even if earlier requests are unanswered.
         let is_blocked = |node: &usize| {
-            self.progress
+            self.last_progress
                 .get(node)
-                .is_none_or(|at| *at + WAIT_MIN <= run.at)
+                .is_none_or(|at| *at + MIN_WAIT <= run.ended_at)
         };
-        waits.retain(|[from, _], _| stuck.contains(from) && is_blocked(from));
-        let cycles = stuck
+        waits.retain(|[from, _], _| candidates.contains(from) && is_blocked(from));
+        let cycles = candidates
             .iter()
             .filter_map(|&node| shortest_cycle(&waits, node));
         let cycle = cycles.min_by_key(Vec::len)?;
-        let steps = cycle.iter().map(|link| {
+        let descriptions = cycle.iter().map(|link| {
             let (request, [from, to]) = (waits[link], link.map(|node| &run.settings.nodes[node]));
             format!(
                 "{from} has waited since {} for {to} to answer {}",
-                seconds(request.at),
-                quoted(&request.body)
+                format_seconds(request.at),
+                short_excerpt(&request.body)
             )
         });
         Some(Finding {
             kind: WarningKind::Deadlock,
             node: None,
             count: 1,
-            text: steps.collect::<Vec<_>>().join(", and "),
+            text: descriptions.collect::<Vec<_>>().join(", and "),
         })
     }
 }
 
 /// Returns the nodes that left some kind of client request unanswered after the last fault had ended.
 fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
-    let faults_ended = run
+    let last_fault_end = run
         .faults
         .iter()
         .map(|fault| fault.to)
@@ -125,12 +125,12 @@ fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
         };
         if is_answered(completion) {
             unanswered.remove(&(node, &*invocation.f));
-        } else if invocation.time >= faults_ended && !NEVER_OK.contains(&&*invocation.f) {
+        } else if invocation.time >= last_fault_end && !NEVER_OK.contains(&&*invocation.f) {
             let span = unanswered.entry((node, &*invocation.f));
             span.or_insert((invocation.time, completion.time)).1 = completion.time;
         }
     }
-    unanswered.retain(|_, (from, to)| *from + WAIT_MIN <= *to);
+    unanswered.retain(|_, (from, to)| *from + MIN_WAIT <= *to);
     let position = |name: &str| run.settings.nodes.iter().position(|node| node == name);
     unanswered
         .keys()
@@ -145,11 +145,11 @@ fn shortest_cycle(waits: &BTreeMap<Link, &Request>, start: usize) -> Option<Vec<
     while let Some((node, path)) = paths.pop_front() {
         for (&link, _) in waits.range([node, 0]..=[node, usize::MAX]) {
             if visited.insert(link[1]) {
-                let longer = [&path[..], &[link]].concat();
+                let extended_path = [&path[..], &[link]].concat();
                 if link[1] == start {
-                    return Some(longer);
+                    return Some(extended_path);
                 }
-                paths.push_back((link[1], longer));
+                paths.push_back((link[1], extended_path));
             }
         }
     }

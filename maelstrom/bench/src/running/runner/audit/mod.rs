@@ -82,7 +82,7 @@ pub(super) struct CompletedRun<'a> {
     settings: &'a Settings,
     faults: Vec<FaultInterval>,
     fault_counts: FaultCounts,
-    at: Duration,
+    ended_at: Duration,
 }
 
 impl<'a> CompletedRun<'a> {
@@ -90,7 +90,7 @@ impl<'a> CompletedRun<'a> {
         history: &'a History,
         settings: &'a Settings,
         fault_counts: FaultCounts,
-        at: Duration,
+        ended_at: Duration,
     ) -> Self {
         let faults = fault_intervals(history);
         CompletedRun {
@@ -98,18 +98,18 @@ impl<'a> CompletedRun<'a> {
             settings,
             faults,
             fault_counts,
-            at,
+            ended_at,
         }
     }
 }
 
 /// The observations of the audit so far. All times are relative to the start of the history.
 pub(super) struct Audit {
-    consensus: consensus::Consensus,
-    offsets: offsets::Offsets,
-    retries: retries::Retries,
-    side_channels: side_channel::SideChannels,
-    waits: deadlock::Waits,
+    consensus: consensus::ConsensusCheck,
+    offsets: offsets::OffsetCheck,
+    retries: retries::RetryCheck,
+    side_channels: side_channel::SideChannelCheck,
+    wait_for_graph: deadlock::WaitForGraph,
     /// Whether any node sent a message to another node.
     has_peer_traffic: bool,
 }
@@ -117,84 +117,89 @@ pub(super) struct Audit {
 impl Audit {
     pub fn new(settings: &Settings) -> Audit {
         Audit {
-            consensus: consensus::Consensus::default(),
-            offsets: offsets::Offsets::new(settings),
-            retries: retries::Retries::default(),
-            side_channels: side_channel::SideChannels::default(),
-            waits: deadlock::Waits::default(),
+            consensus: consensus::ConsensusCheck::default(),
+            offsets: offsets::OffsetCheck::new(settings),
+            retries: retries::RetryCheck::default(),
+            side_channels: side_channel::SideChannelCheck::default(),
+            wait_for_graph: deadlock::WaitForGraph::default(),
             has_peer_traffic: false,
         }
     }
 
     /// Enables side-channel detection, if the named workload supports it.
-    pub fn look_for_side_channels(&mut self, workload: &str) {
-        self.side_channels = side_channel::SideChannels::new(workload);
+    pub fn enable_side_channel_check(&mut self, workload: &str) {
+        self.side_channels = side_channel::SideChannelCheck::new(workload);
     }
 
     /// Records that an operation was invoked on `node`. The invocation must be the last entry of the history.
-    pub fn invoked(&mut self, node: usize, history: &History) {
+    pub fn record_invocation(&mut self, node: usize, history: &History) {
         if let Some(invocation) = history.iter().next_back() {
-            self.side_channels.invoked(node, invocation);
+            self.side_channels.record_invocation(node, invocation);
         }
     }
 
     /// Records that an operation completed on `node`. The completion must be the last entry of the history. `past` is
     /// the causal past of the operation's client.
-    pub fn completed(&mut self, node: usize, history: &History, past: &CausalPast) {
+    pub fn record_completion(&mut self, node: usize, history: &History, past: &CausalPast) {
         if let Some(completion) = history.iter().next_back() {
             self.side_channels
-                .completed(node, completion, past, history);
+                .record_completion(node, completion, past, history);
         }
     }
 
     /// Records that a message was sent.
-    pub fn sent(&mut self, at: Duration, route: Route, body: &Body) {
+    pub fn record_sent(&mut self, at: Duration, route: Route, body: &Body) {
         match route {
             Route::Peers { from, to } if from != to => {
                 self.has_peer_traffic = true;
-                if let Some(id) = Id::find(body, &IN_REPLY_TO) {
-                    self.retries.answered([to, from], id.value);
-                    self.waits.answered([to, from], id.value);
+                if let Some(id) = IdField::find(body, &IN_REPLY_TO) {
+                    self.retries.record_reply([to, from], id.value);
+                    self.wait_for_graph.record_reply([to, from], id.value);
                 }
             }
             Route::Peers { .. } => {}
             Route::Request { client, node } => {
                 self.retries
-                    .requested(at, Id::find(body, &MSG_ID).as_ref(), body);
-                self.offsets.requested(at, client, node, body);
+                    .record_request(at, IdField::find(body, &MSG_ID).as_ref(), body);
+                self.offsets.record_request(at, client, node, body);
             }
             Route::Reply { node, client } => {
-                self.retries.replied_to_client(node, body);
-                self.offsets.replied(at, client, body);
+                self.retries.record_client_reply(node, body);
+                self.offsets.record_reply(at, client, body);
             }
         }
     }
 
     /// Records that a message was delivered.
-    pub fn delivered(&mut self, at: Duration, route: Route, body: &Body) {
+    pub fn record_delivery(&mut self, at: Duration, route: Route, body: &Body) {
         if let Route::Peers { from, to } = route
             && from != to
-            && !answers_request(body)
+            && !is_reply_body(body)
         {
-            let id = Id::find(body, &MSG_ID);
-            if self.retries.delivered(at, [from, to], id.as_ref(), body) == 1 {
-                self.waits.made_progress(at, from);
+            let id = IdField::find(body, &MSG_ID);
+            if self
+                .retries
+                .record_delivery(at, [from, to], id.as_ref(), body)
+                == 1
+            {
+                self.wait_for_graph.record_progress(at, from);
             }
             if let Some(id) = id {
-                self.waits.delivered(at, [from, to], id.value, body);
+                self.wait_for_graph
+                    .record_delivery(at, [from, to], id.value, body);
             }
         }
     }
 
     /// Records a state that a node reported on stderr.
-    pub fn state(&mut self, at: Duration, node: usize, state: &str) {
-        self.consensus.reported(at, node, state);
+    pub fn record_state(&mut self, at: Duration, node: usize, state: &str) {
+        self.consensus.record_state(at, node, state);
     }
 
     /// Records that a node was killed and lost its in-memory state.
-    pub fn killed(&mut self, node: usize) {
-        self.offsets.forget(node);
-        self.waits.forget(node);
+    pub fn record_kill(&mut self, node: usize) {
+        self.offsets.forget_node(node);
+        self.wait_for_graph.forget_node(node);
     }
 
     /// Returns the safety violations. They hold even if the run did not complete.
@@ -221,7 +226,7 @@ impl Audit {
     /// Returns findings about expected events that never happened. They are only meaningful if the run completed.
     pub fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Finding> {
         let mut findings = writes::findings(run);
-        match self.waits.finding(run) {
+        match self.wait_for_graph.finding(run) {
             // Deadlocked nodes also retry endlessly. Report only the deadlock.
             Some(deadlock) => findings.push(deadlock),
             None => findings.extend(self.endless_retries(run)),
@@ -247,39 +252,39 @@ fn has_field(body: &str, name: &Finder<'_>) -> bool {
 }
 
 /// Returns whether a body is a reply. The body is parsed only if a text search cannot find a numeric `in_reply_to`.
-fn answers_request(body: &str) -> bool {
+fn is_reply_body(body: &str) -> bool {
     has_field(body, &IN_REPLY_TO)
-        && Id::find(body, &IN_REPLY_TO).map_or_else(|| is_reply(body), |id| id.value != 0)
+        && IdField::find(body, &IN_REPLY_TO).map_or_else(|| is_reply(body), |id| id.value != 0)
 }
 
 /// The value of a numeric field such as `msg_id`, and the body text before and after the field.
-struct Id<'a> {
+struct IdField<'a> {
     value: u64,
-    around: [&'a str; 2],
+    surrounding_text: [&'a str; 2],
 }
 
-impl<'a> Id<'a> {
+impl<'a> IdField<'a> {
     /// Finds a field by its quoted name. This searches the text, because parsing every body would make simulations
     /// several times slower. Returns `None` if the name appears twice, as in a body that wraps another message.
-    fn find(body: &'a str, name: &Finder<'_>) -> Option<Id<'a>> {
+    fn find(body: &'a str, name: &Finder<'_>) -> Option<IdField<'a>> {
         let start = name.find(body.as_bytes())?;
         let (before, rest) = (&body[..start], &body[start + name.needle().len()..]);
         let rest = rest.trim_start().strip_prefix(':')?.trim_start();
         let (digits, after) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);
         let value = digits.parse().ok()?;
-        (!has_field(after, name)).then_some(Id {
+        (!has_field(after, name)).then_some(IdField {
             value,
-            around: [before, after],
+            surrounding_text: [before, after],
         })
     }
 }
 
 /// Formats a time for a warning, such as `1.204 s`.
-fn seconds(at: Duration) -> String {
+fn format_seconds(at: Duration) -> String {
     format!("{:.3} s", at.as_secs_f64())
 }
 
 /// Truncates a message body or a log entry so that it fits in a one-line warning.
-pub(super) fn quoted(text: &str) -> String {
+pub(super) fn short_excerpt(text: &str) -> String {
     crate::text::shortened(text, 70)
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use super::{Finding, WarningKind, seconds};
+use super::{Finding, WarningKind, format_seconds};
 use crate::net::Body;
 use crate::trace::FaultInterval;
 use crate::workload::Settings;
@@ -14,11 +14,11 @@ use crate::workload::Settings;
 /// The time allowed, in addition to two round trips, for a node to forward an acknowledged commit to the key's owner.
 /// At the official request rate, the workload stops using a key after about a second, so a much longer time would leave
 /// nothing to check.
-const HANDOVER: Duration = Duration::from_millis(100);
+const FORWARDING_TIME: Duration = Duration::from_millis(100);
 
 /// The time allowed for replicating a commit. Because of this delay, an older commit on one node may overwrite a newer
 /// commit on another node.
-const REPLICATION: Duration = Duration::from_secs(1);
+const REPLICATION_TIME: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -48,10 +48,10 @@ impl Message {
 }
 
 /// The endpoint of a client, and the `msg_id` of its request.
-type Call = (usize, u64);
+type RequestId = (usize, u64);
 
 /// A request that has no reply yet.
-struct Pending {
+struct PendingRequest {
     at: Duration,
     node: usize,
     keys: Vec<String>,
@@ -60,58 +60,58 @@ struct Pending {
 /// A request to commit the offset of one key.
 #[derive(Clone)]
 struct Commit {
-    call: Call,
+    request_id: RequestId,
     /// The node that received the request, or `None` once that node has been killed.
     node: Option<usize>,
     offset: i64,
-    requested: Duration,
-    acknowledged: Option<Duration>,
+    requested_at: Duration,
+    acknowledged_at: Option<Duration>,
 }
 
 /// A `list_committed_offsets` reply that contradicts an acknowledged commit.
 struct Regression {
     key: String,
     commit: Commit,
-    listed: Option<i64>,
+    listed_offset: Option<i64>,
     at: Duration,
 }
 
-pub(super) struct Offsets {
+pub(super) struct OffsetCheck {
     /// The time after an acknowledgement at which a node must start listing the committed offset.
-    grace: Duration,
+    grace_period: Duration,
     /// The maximum time by which an overwriting commit may be older than the overwritten commit.
-    reordering: Duration,
-    pending: BTreeMap<Call, Pending>,
+    reordering_window: Duration,
+    pending: BTreeMap<RequestId, PendingRequest>,
     commits: BTreeMap<String, Vec<Commit>>,
     /// For each node, the number of regressions and the first regression.
     regressions: BTreeMap<usize, (u64, Regression)>,
 }
 
-impl Offsets {
-    pub fn new(settings: &Settings) -> Offsets {
-        let in_cluster = |time: Duration| match settings.nodes.len() {
+impl OffsetCheck {
+    pub fn new(settings: &Settings) -> OffsetCheck {
+        let with_network_delay = |time: Duration| match settings.nodes.len() {
             1 => Duration::ZERO,
             _ => time.saturating_add(settings.latency.saturating_mul(4)),
         };
-        Offsets {
-            grace: in_cluster(HANDOVER),
-            reordering: in_cluster(REPLICATION),
+        OffsetCheck {
+            grace_period: with_network_delay(FORWARDING_TIME),
+            reordering_window: with_network_delay(REPLICATION_TIME),
             pending: BTreeMap::new(),
             commits: BTreeMap::new(),
             regressions: BTreeMap::new(),
         }
     }
 
-    pub fn requested(&mut self, at: Duration, client: usize, node: usize, body: &Body) {
+    pub fn record_request(&mut self, at: Duration, client: usize, node: usize, body: &Body) {
         let (keys, msg_id) = match Message::parse(body) {
             Some(Message::CommitOffsets { offsets, msg_id }) => {
                 for (key, &offset) in &offsets {
                     self.commits.entry(key.clone()).or_default().push(Commit {
-                        call: (client, msg_id),
+                        request_id: (client, msg_id),
                         node: Some(node),
                         offset,
-                        requested: at,
-                        acknowledged: None,
+                        requested_at: at,
+                        acknowledged_at: None,
                     });
                 }
                 (offsets.into_keys().collect(), msg_id)
@@ -120,11 +120,11 @@ impl Offsets {
             _ => return,
         };
         self.pending
-            .insert((client, msg_id), Pending { at, node, keys });
+            .insert((client, msg_id), PendingRequest { at, node, keys });
     }
 
-    pub fn replied(&mut self, at: Duration, client: usize, body: &Body) {
-        let (id, listed) = match Message::parse(body) {
+    pub fn record_reply(&mut self, at: Duration, client: usize, body: &Body) {
+        let (id, listed_offsets) = match Message::parse(body) {
             Some(Message::CommitOffsetsOk { in_reply_to }) => (in_reply_to, None),
             Some(Message::ListCommittedOffsetsOk {
                 offsets,
@@ -136,8 +136,10 @@ impl Offsets {
             return;
         };
         for key in &request.keys {
-            if let Some(listed) = &listed {
-                if let Some(regression) = self.regression(&request, key, listed.get(key).copied()) {
+            if let Some(listed_offsets) = &listed_offsets {
+                if let Some(regression) =
+                    self.find_regression(&request, key, listed_offsets.get(key).copied())
+                {
                     self.regressions
                         .entry(request.node)
                         .or_insert((0, regression))
@@ -146,37 +148,47 @@ impl Offsets {
             } else if let Some(commits) = self.commits.get_mut(key)
                 && let Some(commit) = commits
                     .iter_mut()
-                    .rfind(|commit| commit.call == (client, id))
+                    .rfind(|commit| commit.request_id == (client, id))
             {
-                commit.acknowledged = Some(at);
+                commit.acknowledged_at = Some(at);
             }
         }
     }
 
     /// Compares a listed offset with the last commit that the same node had acknowledged, and returns the regression,
     /// if any.
-    fn regression(&self, list: &Pending, key: &str, listed: Option<i64>) -> Option<Regression> {
+    fn find_regression(
+        &self,
+        list_request: &PendingRequest,
+        key: &str,
+        listed_offset: Option<i64>,
+    ) -> Option<Regression> {
         let commits = self.commits.get(key)?;
         let commit = commits.iter().rfind(|commit| {
-            let is_due = |at: Duration| at.saturating_add(self.grace) < list.at;
-            commit.node == Some(list.node) && commit.acknowledged.is_some_and(is_due)
+            let is_past_grace_period =
+                |at: Duration| at.saturating_add(self.grace_period) < list_request.at;
+            commit.node == Some(list_request.node)
+                && commit.acknowledged_at.is_some_and(is_past_grace_period)
         })?;
         // A lower offset is not always a bug: clients may commit a lower offset, and a node may keep either the highest
         // or the latest offset.
-        let may_be_last = |other: &Commit| {
-            let is_recent = |at: Duration| at.saturating_add(self.reordering) >= commit.requested;
-            Some(other.offset) == listed && other.acknowledged.is_none_or(is_recent)
+        let explains_listed_offset = |other: &Commit| {
+            let is_recent =
+                |at: Duration| at.saturating_add(self.reordering_window) >= commit.requested_at;
+            Some(other.offset) == listed_offset && other.acknowledged_at.is_none_or(is_recent)
         };
-        (listed < Some(commit.offset) && !commits.iter().any(may_be_last)).then(|| Regression {
-            key: key.to_owned(),
-            commit: commit.clone(),
-            listed,
-            at: list.at,
-        })
+        (listed_offset < Some(commit.offset) && !commits.iter().any(explains_listed_offset)).then(
+            || Regression {
+                key: key.to_owned(),
+                commit: commit.clone(),
+                listed_offset,
+                at: list_request.at,
+            },
+        )
     }
 
     /// Stops checking a killed node's commits, because no challenge requires committed offsets to be durable.
-    pub fn forget(&mut self, node: usize) {
+    pub fn forget_node(&mut self, node: usize) {
         for commit in self.commits.values_mut().flatten() {
             commit.node = commit.node.filter(|receiver| *receiver != node);
         }
@@ -190,24 +202,24 @@ impl Offsets {
         nodes: &[String],
         faults: &[FaultInterval],
     ) -> impl Iterator<Item = Finding> {
-        let is_excused = move |Regression { commit, at, .. }: &Regression| {
-            let overlaps = |fault: &FaultInterval| fault.is_between(commit.requested, *at);
+        let is_explained_by_fault = move |Regression { commit, at, .. }: &Regression| {
+            let overlaps = |fault: &FaultInterval| fault.is_between(commit.requested_at, *at);
             nodes.len() > 1 && faults.iter().any(overlaps)
         };
         let regressions = self.regressions.iter();
-        regressions.filter(move |(_, (_, first))| !is_excused(first)).map(|(&node, (count, regression))| {
-            let Regression { key, commit, listed, at } = regression;
-            let listed = listed.map_or("no offset".to_owned(), |offset| format!("offset {offset}"));
+        regressions.filter(move |(_, (_, first))| !is_explained_by_fault(first)).map(|(&node, (count, regression))| {
+            let Regression { key, commit, listed_offset, at } = regression;
+            let listed_offset = listed_offset.map_or("no offset".to_owned(), |offset| format!("offset {offset}"));
             Finding {
                 kind: WarningKind::CommittedOffsetLost,
                 node: Some(node),
                 count: *count,
                 text: format!(
-                    "{} acknowledged the commit of offset {} for key {key} at {}, but listed {listed} at {}",
+                    "{} acknowledged the commit of offset {} for key {key} at {}, but listed {listed_offset} at {}",
                     nodes[node],
                     commit.offset,
-                    seconds(commit.acknowledged.unwrap_or_default()),
-                    seconds(*at)
+                    format_seconds(commit.acknowledged_at.unwrap_or_default()),
+                    format_seconds(*at)
                 ),
             }
         })

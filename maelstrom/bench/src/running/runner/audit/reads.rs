@@ -4,50 +4,53 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::txn::{Step, returned, steps};
-use super::{Finding, WarningKind, quoted, seconds};
+use super::txn::{MicroOp, micro_ops, read_values};
+use super::{Finding, WarningKind, format_seconds, short_excerpt};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 use crate::workload::Settings;
 
 /// Returns a finding for each kind of impossible read that occurs in the history.
 pub(super) fn findings(workload: &str, history: &History, settings: &Settings) -> Vec<Finding> {
-    let mut reads = Reads {
+    let mut check = ReadCheck {
         history,
         settings,
-        found: BTreeMap::new(),
+        findings: BTreeMap::new(),
     };
     match workload {
-        "broadcast" | "g-set" => reads.check_set(),
-        "txn-rw-register" | "txn-list-append" => reads.check_transactions(),
+        "broadcast" | "g-set" => check.check_set(),
+        "txn-rw-register" | "txn-list-append" => check.check_transactions(),
         _ => {}
     }
-    reads.found.into_values().collect()
+    check.findings.into_values().collect()
 }
 
-struct Reads<'a> {
+struct ReadCheck<'a> {
     history: &'a History,
     settings: &'a Settings,
-    found: BTreeMap<WarningKind, Finding>,
+    findings: BTreeMap<WarningKind, Finding>,
 }
 
-impl<'a> Reads<'a> {
+impl<'a> ReadCheck<'a> {
     /// Checks only the last read of each client. That is enough because sets only grow, and checking every read would
     /// take quadratic time.
     fn check_set(&mut self) {
         let clients = || self.history.clients();
-        let added: BTreeSet<Cow<'_, Value>> = clients()
+        let added_elements: BTreeSet<Cow<'_, Value>> = clients()
             .filter(|op| op.kind == Kind::Invoke && op.f != "read")
-            .map(|op| normalized(&op.value))
+            .map(|op| normalize(&op.value))
             .collect();
-        let mut seen = BTreeSet::new();
+        let mut seen_processes = BTreeSet::new();
         let last_reads: Vec<&Operation> = clients()
             .rev()
-            .filter(|op| op.kind == Kind::Ok && op.f == "read" && seen.insert(op.process))
+            .filter(|op| op.kind == Kind::Ok && op.f == "read" && seen_processes.insert(op.process))
             .collect();
         for read in last_reads {
             let elements = read.value.as_seq().unwrap_or_default();
-            if let Some(element) = elements.iter().find(|it| !added.contains(&normalized(it))) {
+            if let Some(element) = elements
+                .iter()
+                .find(|element| !added_elements.contains(&normalize(element)))
+            {
                 self.report(WarningKind::UnwrittenValue, read, || {
                     format!(
                         "returned value {}, which no client had added",
@@ -64,8 +67,10 @@ impl<'a> Reads<'a> {
         for txn in self.history.clients().filter(|op| op.f == "txn") {
             match txn.kind {
                 Kind::Invoke => {
-                    let writes = steps(txn).filter(|step| !step.is_read);
-                    writers.extend(writes.map(|step| ((step.key, normalized(step.value)), txn)));
+                    let writes = micro_ops(txn).filter(|micro_op| !micro_op.is_read);
+                    writers.extend(
+                        writes.map(|micro_op| ((micro_op.key, normalize(micro_op.value)), txn)),
+                    );
                 }
                 Kind::Ok => self.check_transaction(txn, &writers),
                 _ => {}
@@ -79,37 +84,37 @@ impl<'a> Reads<'a> {
         writers: &BTreeMap<(&'a Value, Cow<'a, Value>), &'a Operation>,
     ) {
         let mut own_writes: BTreeMap<&Value, &Value> = BTreeMap::new();
-        for Step {
+        for MicroOp {
             is_read,
             key,
             value,
-        } in steps(txn)
+        } in micro_ops(txn)
         {
             if !is_read {
                 own_writes.insert(key, value);
                 continue;
             }
-            let values = returned(value);
-            let writer = |value: &'a Value| writers.get(&(key, normalized(value))).copied();
-            if let Some(unwritten) = values.iter().find(|value| writer(value).is_none()) {
+            let values = read_values(value);
+            let writer_of = |value: &'a Value| writers.get(&(key, normalize(value))).copied();
+            if let Some(unwritten_value) = values.iter().find(|value| writer_of(value).is_none()) {
                 self.report(WarningKind::UnwrittenValue, txn, || {
                     format!(
                         "read value {} from key {}, which no transaction had written",
-                        json_excerpt(unwritten),
+                        json_excerpt(unwritten_value),
                         json_excerpt(key)
                     )
                 });
-            } else if let Some(own) = own_writes.get(key)
+            } else if let Some(own_value) = own_writes.get(key)
                 && values
                     .iter()
-                    .all(|value| normalized(value) != normalized(own))
+                    .all(|value| normalize(value) != normalize(own_value))
                 && (value.as_seq().is_some()
-                    || !writer(value).is_some_and(|other| self.may_interleave(other, txn)))
+                    || !writer_of(value).is_some_and(|other| self.may_interleave(other, txn)))
             {
                 self.report(WarningKind::OwnWriteMissed, txn, || {
                     format!(
                         "wrote value {} to key {}, and then read {} from that key",
-                        json_excerpt(own),
+                        json_excerpt(own_value),
                         json_excerpt(key),
                         json_excerpt(value)
                     )
@@ -121,15 +126,15 @@ impl<'a> Reads<'a> {
     /// Returns whether a write of transaction `other` may have been applied between two micro-operations of `txn`,
     /// which read uncommitted allows. A write from another node can arrive at any time.
     fn may_interleave(&self, other: &Operation, txn: &Operation) -> bool {
-        let began = self.history.invocation(txn).unwrap_or(txn).index;
-        let had_ended = self
-            .history
-            .completion(other)
-            .is_some_and(|end| end.kind == Kind::Ok && end.index < began);
-        other.index != began && !(had_ended && self.node(other) == self.node(txn))
+        let invocation_index = self.history.invocation(txn).unwrap_or(txn).index;
+        let other_completed_first = self.history.completion(other).is_some_and(|completion| {
+            completion.kind == Kind::Ok && completion.index < invocation_index
+        });
+        other.index != invocation_index
+            && !(other_completed_first && self.node_of(other) == self.node_of(txn))
     }
 
-    fn node(&self, operation: &Operation) -> Option<&'a str> {
+    fn node_of(&self, operation: &Operation) -> Option<&'a str> {
         match operation.process {
             Process::Client(process) => self.settings.node_of(process),
             Process::Nemesis => None,
@@ -144,8 +149,8 @@ impl<'a> Reads<'a> {
         operation: &Operation,
         describe: impl FnOnce() -> String,
     ) {
-        let node = self.node(operation);
-        let first = || Finding {
+        let node = self.node_of(operation);
+        let new_finding = || Finding {
             kind,
             node: None,
             count: 0,
@@ -153,16 +158,16 @@ impl<'a> Reads<'a> {
                 "operation {}{} at {} {}",
                 operation.index,
                 node.map_or_else(String::new, |node| format!(" on {node}")),
-                seconds(operation.time),
+                format_seconds(operation.time),
                 describe()
             ),
         };
-        self.found.entry(kind).or_insert_with(first).count += 1;
+        self.findings.entry(kind).or_insert_with(new_finding).count += 1;
     }
 }
 
 /// Converts a float without a fractional part to an integer, because some JSON libraries turn `7` into `7.0`.
-fn normalized(value: &Value) -> Cow<'_, Value> {
+fn normalize(value: &Value) -> Cow<'_, Value> {
     match (value, value.as_number()) {
         (Value::Float(_), Some(number)) if number.fract() == 0.0 => {
             Cow::Owned((number as i64).into())
@@ -173,5 +178,5 @@ fn normalized(value: &Value) -> Cow<'_, Value> {
 
 /// Formats a value as truncated JSON, so that `"7"` can be distinguished from `7`.
 fn json_excerpt(value: &Value) -> String {
-    quoted(&value.to_plain_json().to_string())
+    short_excerpt(&value.to_plain_json().to_string())
 }

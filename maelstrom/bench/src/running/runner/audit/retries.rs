@@ -12,23 +12,26 @@ use std::time::Duration;
 use foldhash::fast::FixedState;
 use serde_json::Value as Json;
 
-use super::{CompletedRun, Finding, Id, Link, MSG_ID, WarningKind, has_field, quoted, seconds};
+use super::{
+    CompletedRun, Finding, IdField, Link, MSG_ID, WarningKind, format_seconds, has_field,
+    short_excerpt,
+};
 use crate::net::Body;
 use crate::trace::scalars;
 
 /// The minimum number of deliveries of an endless retry. Duplication and slow replies can explain two or three.
-const DELIVERIES_MIN: u32 = 5;
+const MIN_DELIVERIES: u32 = 5;
 
 /// The minimum time between the first and last delivery of an endless retry. This excludes short bursts of identical
 /// messages, such as the same increment from several clients.
-const DURATION_MIN: Duration = Duration::from_secs(3);
+const MIN_RETRY_DURATION: Duration = Duration::from_secs(3);
 
 /// If a message is not delivered again within this time, its sender is assumed to have stopped retrying.
-const PAUSE_MAX: Duration = Duration::from_secs(5);
+const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// If at least this many distinct messages repeat on one link, they all count as retries. Heartbeats for a handful of
 /// shards stay below this number.
-const PILE_UP_MIN: usize = 16;
+const MIN_RETRY_BACKLOG: usize = 16;
 
 /// The table of deliveries is pruned only when it has more entries than this.
 const PRUNE_THRESHOLD: usize = 1024;
@@ -42,8 +45,8 @@ type MessageKey = (Link, u64);
 /// The deliveries of one message.
 struct Deliveries {
     count: u32,
-    first: Duration,
-    last: Duration,
+    first_at: Duration,
+    last_at: Duration,
     /// The message body. It is stored only after the second delivery.
     body: Option<Body>,
     has_id: bool,
@@ -51,68 +54,75 @@ struct Deliveries {
 }
 
 #[derive(Default)]
-pub(super) struct Retries {
-    seen: foldhash::HashMap<MessageKey, Deliveries>,
+pub(super) struct RetryCheck {
+    by_message: foldhash::HashMap<MessageKey, Deliveries>,
     /// The repeated requests that may still get a reply, by link and `msg_id`.
-    open: foldhash::HashMap<(Link, u64), MessageKey>,
+    awaiting_reply: foldhash::HashMap<(Link, u64), MessageKey>,
     size_after_pruning: usize,
     /// The nodes that include a `msg_id` even in their replies. For such a node, a `msg_id` does not imply that the
     /// node expects a reply.
     nodes_with_ids_in_replies: BTreeSet<usize>,
 }
 
-impl Retries {
+impl RetryCheck {
     /// Records a client request.
-    pub fn requested(&mut self, at: Duration, id: Option<&Id<'_>>, body: &Body) {
-        self.delivered(at, FROM_CLIENTS, id, body);
+    pub fn record_request(&mut self, at: Duration, id: Option<&IdField<'_>>, body: &Body) {
+        self.record_delivery(at, FROM_CLIENTS, id, body);
     }
 
     /// Records a delivery, and returns the number of times that the message has been delivered so far.
-    pub fn delivered(&mut self, at: Duration, link: Link, id: Option<&Id<'_>>, body: &Body) -> u32 {
-        let content = (
+    pub fn record_delivery(
+        &mut self,
+        at: Duration,
+        link: Link,
+        id: Option<&IdField<'_>>,
+        body: &Body,
+    ) -> u32 {
+        let key = (
             link,
-            FixedState::default().hash_one(id.map_or([&**body, ""], |id| id.around)),
+            FixedState::default().hash_one(id.map_or([&**body, ""], |id| id.surrounding_text)),
         );
-        let new = || Deliveries {
+        let new_entry = || Deliveries {
             count: 0,
-            first: at,
-            last: at,
+            first_at: at,
+            last_at: at,
             body: None,
             has_id: id.is_some(),
             is_answered: false,
         };
-        let deliveries = self.seen.entry(content).or_insert_with(new);
-        if at.saturating_sub(deliveries.last) > PAUSE_MAX {
-            *deliveries = new();
+        let deliveries = self.by_message.entry(key).or_insert_with(new_entry);
+        if at.saturating_sub(deliveries.last_at) > MAX_RETRY_INTERVAL {
+            *deliveries = new_entry();
         }
         deliveries.count += 1;
-        deliveries.last = at;
+        deliveries.last_at = at;
         let count = deliveries.count;
         if count > 1 {
             deliveries.body.get_or_insert_with(|| body.clone());
             if let Some(id) = id.filter(|_| !deliveries.is_answered && link != FROM_CLIENTS) {
-                self.open.insert((link, id.value), content);
+                self.awaiting_reply.insert((link, id.value), key);
             }
         }
-        if self.seen.len() > PRUNE_THRESHOLD.max(2 * self.size_after_pruning) {
-            self.seen
-                .retain(|_, deliveries| at.saturating_sub(deliveries.last) <= PAUSE_MAX);
-            self.open
-                .retain(|_, content| self.seen.contains_key(content));
-            self.size_after_pruning = self.seen.len();
+        if self.by_message.len() > PRUNE_THRESHOLD.max(2 * self.size_after_pruning) {
+            self.by_message.retain(|_, deliveries| {
+                at.saturating_sub(deliveries.last_at) <= MAX_RETRY_INTERVAL
+            });
+            self.awaiting_reply
+                .retain(|_, key| self.by_message.contains_key(key));
+            self.size_after_pruning = self.by_message.len();
         }
         count
     }
 
-    pub fn answered(&mut self, link: Link, id: u64) {
-        if let Some(content) = self.open.remove(&(link, id))
-            && let Some(deliveries) = self.seen.get_mut(&content)
+    pub fn record_reply(&mut self, link: Link, id: u64) {
+        if let Some(key) = self.awaiting_reply.remove(&(link, id))
+            && let Some(deliveries) = self.by_message.get_mut(&key)
         {
             deliveries.is_answered = true;
         }
     }
 
-    pub fn replied_to_client(&mut self, node: usize, body: &Body) {
+    pub fn record_client_reply(&mut self, node: usize, body: &Body) {
         if has_field(body, &MSG_ID) {
             self.nodes_with_ids_in_replies.insert(node);
         }
@@ -122,7 +132,7 @@ impl Retries {
         let nodes = &run.settings.nodes;
         let mut by_link: BTreeMap<Link, Vec<&Deliveries>> = BTreeMap::new();
         let (requests, messages): (Vec<_>, Vec<_>) = self
-            .seen
+            .by_message
             .iter()
             .partition(|((link, _), _)| *link == FROM_CLIENTS);
         let requests: Vec<(Json, u32)> = requests
@@ -132,18 +142,23 @@ impl Retries {
         for ((link, _), deliveries) in messages {
             // Messages to a paused node are delivered, but the node cannot reply.
             let was_paused = run.faults.iter().any(|fault| {
-                fault.name == "pause" && fault.hits(&nodes[link[1]]) && fault.to >= deliveries.last
+                fault.name == "pause"
+                    && fault.hits(&nodes[link[1]])
+                    && fault.to >= deliveries.last_at
             });
-            if deliveries.lasts_until(run.at) && !was_paused && !deliveries.forwards(&requests) {
+            if deliveries.repeats_until(run.ended_at)
+                && !was_paused
+                && !deliveries.is_forwarded_request(&requests)
+            {
                 by_link.entry(*link).or_default().push(deliveries);
             }
         }
-        let findings = by_link.into_iter().filter_map(|([from, to], mut repeated)| {
-            if repeated.len() < PILE_UP_MIN {
+        let findings = by_link.into_iter().filter_map(|([from, to], mut retries)| {
+            if retries.len() < MIN_RETRY_BACKLOG {
                 let expects_replies = !self.nodes_with_ids_in_replies.contains(&from);
-                repeated.retain(|message| expects_replies && message.has_id && !message.is_answered);
+                retries.retain(|message| expects_replies && message.has_id && !message.is_answered);
             }
-            let oldest = repeated.iter().min_by_key(|message| (message.first, &message.body))?;
+            let oldest = retries.iter().min_by_key(|message| (message.first_at, &message.body))?;
             let (sender, receiver) = (&nodes[from], &nodes[to]);
             let outcome = match (oldest.has_id, oldest.is_answered) {
                 (true, true) => format!(", although {receiver} replied"),
@@ -153,12 +168,12 @@ impl Retries {
             Some(Finding {
                 kind: WarningKind::EndlessRetry,
                 node: Some(from),
-                count: repeated.len() as u64,
+                count: retries.len() as u64,
                 text: format!(
                     "{sender} delivered {} to {receiver} {} times from {} until the end of the run{outcome}",
-                    quoted(oldest.body.as_deref()?),
+                    short_excerpt(oldest.body.as_deref()?),
                     oldest.count,
-                    seconds(oldest.first)
+                    format_seconds(oldest.first_at)
                 ),
             })
         });
@@ -173,10 +188,10 @@ impl Deliveries {
 
     /// Returns whether forwarding of identical client requests explains at least half of the deliveries. `requests`
     /// holds each client request with the number of times that it was sent.
-    fn forwards(&self, requests: &[(Json, u32)]) -> bool {
+    fn is_forwarded_request(&self, requests: &[(Json, u32)]) -> bool {
         let message = self.json().unwrap_or_default();
         let content = payload(&message, &["msg_id"]);
-        let is_carried = |request: &Json| {
+        let is_forwarded = |request: &Json| {
             let mut data = payload(request, &["type", "msg_id"]);
             // A request without data, such as a read of a set, can only be recognized by its type.
             if data.is_empty() {
@@ -184,16 +199,16 @@ impl Deliveries {
             }
             data.iter().all(|value| content.contains(value))
         };
-        let carried = requests.iter().filter(|(request, _)| is_carried(request));
-        2 * carried.map(|(_, count)| count).sum::<u32>() >= self.count
+        let forwarded_requests = requests.iter().filter(|(request, _)| is_forwarded(request));
+        2 * forwarded_requests.map(|(_, count)| count).sum::<u32>() >= self.count
     }
 
     /// Returns whether the message was repeated often, and was still being repeated when the run ended.
-    fn lasts_until(&self, end: Duration) -> bool {
-        let duration = self.last.saturating_sub(self.first);
-        self.count >= DELIVERIES_MIN
-            && duration >= DURATION_MIN
-            && end.saturating_sub(self.last) <= 3 * duration / (self.count - 1)
+    fn repeats_until(&self, end: Duration) -> bool {
+        let duration = self.last_at.saturating_sub(self.first_at);
+        self.count >= MIN_DELIVERIES
+            && duration >= MIN_RETRY_DURATION
+            && end.saturating_sub(self.last_at) <= 3 * duration / (self.count - 1)
     }
 }
 

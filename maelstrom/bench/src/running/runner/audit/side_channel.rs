@@ -6,15 +6,15 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use super::txn::{returned, steps};
-use super::{Finding, WarningKind, quoted, seconds};
+use super::txn::{micro_ops, read_values};
+use super::{Finding, WarningKind, format_seconds, short_excerpt};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::net::{CausalPast, Request};
 
 /// The data model of a workload, which determines how operations write and return values.
 #[derive(Clone, Copy, PartialEq)]
-enum Model {
+enum DataModel {
     Set,
     Counter,
     Log,
@@ -24,16 +24,16 @@ enum Model {
 
 /// Compares each operation's result with the writes in its client's causal past.
 #[derive(Default)]
-pub(super) struct SideChannels {
+pub(super) struct SideChannelCheck {
     /// `None` if the check is disabled for this run.
-    model: Option<Model>,
+    model: Option<DataModel>,
     /// The requests that wrote each value, by key and value. Set elements are stored under the key `nil`.
     writers: foldhash::HashMap<Value, foldhash::HashMap<Value, Vec<Request>>>,
     /// The requests that added to a counter.
     additions: Vec<Request>,
     /// The vector clock entries (see `Request::entry`) of the nodes whose final counter read has been checked. Only the
     /// first read per entry is checked, because each check scans all additions.
-    checked: BTreeSet<usize>,
+    checked_entries: BTreeSet<usize>,
     count: u64,
     first: Option<Leak>,
 }
@@ -44,29 +44,29 @@ struct Leak {
     /// The index of the read's completion in the history.
     read: usize,
     /// A description of the returned value, such as `value 7 of key 2`.
-    returned: String,
+    value_description: String,
     write: Request,
 }
 
-impl SideChannels {
+impl SideChannelCheck {
     /// Creates the check for the named workload. The check is disabled for workloads that store no values.
-    pub fn new(workload: &str) -> SideChannels {
+    pub fn new(workload: &str) -> SideChannelCheck {
         let model = match workload {
-            "broadcast" | "g-set" => Some(Model::Set),
-            "g-counter" | "pn-counter" => Some(Model::Counter),
-            "kafka" => Some(Model::Log),
-            "lin-kv" => Some(Model::Register),
-            "txn-rw-register" | "txn-list-append" => Some(Model::Transactions),
+            "broadcast" | "g-set" => Some(DataModel::Set),
+            "g-counter" | "pn-counter" => Some(DataModel::Counter),
+            "kafka" => Some(DataModel::Log),
+            "lin-kv" => Some(DataModel::Register),
+            "txn-rw-register" | "txn-list-append" => Some(DataModel::Transactions),
             _ => None,
         };
-        SideChannels {
+        SideChannelCheck {
             model,
-            ..SideChannels::default()
+            ..SideChannelCheck::default()
         }
     }
 
     /// Records the writes of an operation that a client sends to `node`.
-    pub fn invoked(&mut self, node: usize, invocation: &Operation) {
+    pub fn record_invocation(&mut self, node: usize, invocation: &Operation) {
         let request = Request {
             node,
             operation: invocation.index,
@@ -74,18 +74,19 @@ impl SideChannels {
         let value = &invocation.value;
         match (self.model, &*invocation.f) {
             (None, _) | (_, "read") => {}
-            (Some(Model::Set), _) => self.add_writer(&Value::Nil, value, request),
-            (Some(Model::Counter), _) => self.additions.push(request),
-            (Some(Model::Register), f) => match (f, pair(value)) {
-                ("cas", Some((key, change))) => {
-                    let to = pair(change).map_or(change, |(_, to)| to);
-                    self.add_writer(key, to, request);
+            (Some(DataModel::Set), _) => self.add_writer(&Value::Nil, value, request),
+            (Some(DataModel::Counter), _) => self.additions.push(request),
+            (Some(DataModel::Register), f) => match (f, as_pair(value)) {
+                ("cas", Some((key, cas_values))) => {
+                    let new_value =
+                        as_pair(cas_values).map_or(cas_values, |(_, new_value)| new_value);
+                    self.add_writer(key, new_value, request);
                 }
                 (_, Some((key, value))) => self.add_writer(key, value, request),
                 (_, None) => {}
             },
-            (Some(Model::Log | Model::Transactions), _) => {
-                for write in steps(invocation).filter(|step| !step.is_read) {
+            (Some(DataModel::Log | DataModel::Transactions), _) => {
+                for write in micro_ops(invocation).filter(|micro_op| !micro_op.is_read) {
                     self.add_writer(write.key, write.value, request);
                 }
             }
@@ -101,42 +102,52 @@ impl SideChannels {
         let writers_by_value = self.writers.entry(key.clone()).or_default();
         let writers = writers_by_value.entry(value.clone()).or_default();
         // Keep only the first write on each node. A causal past that includes a later write also includes the first.
-        if writers.iter().all(|first| first.entry() != request.entry()) {
+        if writers
+            .iter()
+            .all(|writer| writer.entry() != request.entry())
+        {
             writers.push(request);
         }
     }
 
     /// Checks the result of an operation on `node`. `past` is the causal past of the client after it received the
     /// reply.
-    pub fn completed(&mut self, node: usize, op: &Operation, past: &CausalPast, history: &History) {
+    pub fn record_completion(
+        &mut self,
+        node: usize,
+        op: &Operation,
+        past: &CausalPast,
+        history: &History,
+    ) {
         let Some(model) = self.model.filter(|_| op.kind == Kind::Ok) else {
             return;
         };
-        let found = match (model, &*op.f) {
-            (Model::Set, "read") => self.leaked_value(
+        let leak = match (model, &*op.f) {
+            (DataModel::Set, "read") => self.find_leaked_value(
                 &Value::Nil,
                 op.value.as_seq().unwrap_or_default().iter(),
                 past,
             ),
-            (Model::Counter, "read") if op.is_final() => self.leaked_sum(node, op, past, history),
-            (Model::Register, "read") => {
-                pair(&op.value).and_then(|(key, value)| self.leaked_value(key, [value], past))
+            (DataModel::Counter, "read") if op.is_final() => {
+                self.find_leaked_sum(node, op, past, history)
             }
-            (Model::Log, "poll") => polled(op).find_map(|(key, records)| {
-                let messages = records.iter().filter_map(|record| Some(pair(record)?.1));
-                self.leaked_value(key, messages, past)
+            (DataModel::Register, "read") => as_pair(&op.value)
+                .and_then(|(key, value)| self.find_leaked_value(key, [value], past)),
+            (DataModel::Log, "poll") => polled_records(op).find_map(|(key, records)| {
+                let messages = records.iter().filter_map(|record| Some(as_pair(record)?.1));
+                self.find_leaked_value(key, messages, past)
             }),
-            (Model::Transactions, _) => steps(op)
-                .filter(|step| step.is_read)
-                .find_map(|read| self.leaked_value(read.key, returned(read.value), past)),
+            (DataModel::Transactions, _) => micro_ops(op)
+                .filter(|micro_op| micro_op.is_read)
+                .find_map(|read| self.find_leaked_value(read.key, read_values(read.value), past)),
             _ => None,
         };
-        if let Some((returned, write)) = found {
+        if let Some((value_description, write)) = leak {
             self.count += 1;
             self.first.get_or_insert(Leak {
                 node,
                 read: op.index,
-                returned,
+                value_description,
                 write,
             });
         }
@@ -144,7 +155,7 @@ impl SideChannels {
 
     /// Finds the first of `values` that was written only outside `past`. Returns a description of the value and one of
     /// its writes. Values that nobody wrote are skipped, because they indicate a different bug.
-    fn leaked_value<'a>(
+    fn find_leaked_value<'a>(
         &self,
         key: &Value,
         values: impl IntoIterator<Item = &'a Value>,
@@ -155,9 +166,9 @@ impl SideChannels {
             .into_iter()
             .filter_map(|value| Some((value, writers_by_value.get(value)?)))
             .find(|(_, writers)| !writers.iter().any(|&writer| past.includes(writer)))?;
-        let mut description = format!("value {}", quoted(&value.words()));
+        let mut description = format!("value {}", short_excerpt(&value.words()));
         if !key.is_nil() {
-            description += &format!(" of key {}", quoted(&key.words()));
+            description += &format!(" of key {}", short_excerpt(&key.words()));
         }
         Some((description, writers[0]))
     }
@@ -165,7 +176,7 @@ impl SideChannels {
     /// Checks whether a final counter read returned a correct sum that the additions in `past` cannot explain. If so,
     /// returns a description of the sum and an addition outside `past`. Incorrect sums are left to the workload's
     /// checker.
-    fn leaked_sum(
+    fn find_leaked_sum(
         &mut self,
         node: usize,
         read: &Operation,
@@ -176,34 +187,37 @@ impl SideChannels {
             node,
             operation: read.index,
         };
-        if !self.checked.insert(reader.entry()) {
+        if !self.checked_entries.insert(reader.entry()) {
             return None;
         }
-        let (mut correct, mut explainable) = (0..=0, 0..=0);
-        let mut unknown = None;
+        let (mut correct_sums, mut explainable_sums) = (0..=0, 0..=0);
+        let mut unseen_addition = None;
         for &addition in &self.additions {
             let invocation = history.get(addition.operation)?;
             let delta = i128::from(invocation.value.as_int()?);
-            let outcome = history.completion(invocation).map(|end| end.kind);
+            let outcome = history
+                .completion(invocation)
+                .map(|completion| completion.kind);
             if outcome == Some(Kind::Fail) || delta == 0 {
                 continue;
             }
             let is_acknowledged = outcome == Some(Kind::Ok);
-            add(&mut correct, delta, is_acknowledged);
+            add_delta(&mut correct_sums, delta, is_acknowledged);
             if past.includes(addition) {
                 // The reader may not know about an addition on another node, because the messages from that node need
                 // not have included the addition.
-                add(
-                    &mut explainable,
+                add_delta(
+                    &mut explainable_sums,
                     delta,
                     is_acknowledged && addition.node == node,
                 );
             } else {
-                unknown.get_or_insert(addition);
+                unseen_addition.get_or_insert(addition);
             }
         }
         let sum = i128::from(read.value.as_int()?);
-        let write = unknown.filter(|_| correct.contains(&sum) && !explainable.contains(&sum))?;
+        let write = unseen_addition
+            .filter(|_| correct_sums.contains(&sum) && !explainable_sums.contains(&sum))?;
         Some((format!("the correct sum {sum}"), write))
     }
 
@@ -220,10 +234,10 @@ impl SideChannels {
                  {writer} at {} (operation {}). Unless {reader} guessed, the nodes share a file, a socket or \
                  memory. They may communicate only by messages",
                 read.index,
-                seconds(read.time),
-                leak.returned,
+                format_seconds(read.time),
+                leak.value_description,
                 write.f,
-                seconds(write.time),
+                format_seconds(write.time),
                 write.index,
             ),
         })
@@ -231,7 +245,7 @@ impl SideChannels {
 }
 
 /// Adds a delta to a range of possible sums. If `is_certain` is false, the range also keeps the sums without the delta.
-fn add(sums: &mut RangeInclusive<i128>, delta: i128, is_certain: bool) {
+fn add_delta(sums: &mut RangeInclusive<i128>, delta: i128, is_certain: bool) {
     let (low, high) = if is_certain {
         (delta, delta)
     } else {
@@ -240,7 +254,7 @@ fn add(sums: &mut RangeInclusive<i128>, delta: i128, is_certain: bool) {
     *sums = sums.start() + low..=sums.end() + high;
 }
 
-fn pair(value: &Value) -> Option<(&Value, &Value)> {
+fn as_pair(value: &Value) -> Option<(&Value, &Value)> {
     match value.as_seq()? {
         [first, second] => Some((first, second)),
         _ => None,
@@ -248,10 +262,10 @@ fn pair(value: &Value) -> Option<(&Value, &Value)> {
 }
 
 /// Returns each key of a poll with its records, which are pairs of an offset and a message.
-fn polled(poll: &Operation) -> impl Iterator<Item = (&Value, &[Value])> {
-    let steps = poll.value.as_seq().unwrap_or_default().iter();
-    steps
-        .filter_map(|step| pair(step)?.1.as_map())
+fn polled_records(poll: &Operation) -> impl Iterator<Item = (&Value, &[Value])> {
+    let micro_ops = poll.value.as_seq().unwrap_or_default().iter();
+    micro_ops
+        .filter_map(|micro_op| as_pair(micro_op)?.1.as_map())
         .flat_map(|logs| logs.iter())
         .filter_map(|(key, records)| Some((key, records.as_seq()?)))
 }

@@ -17,10 +17,10 @@ fn settings(nodes: usize) -> Settings {
     Settings::new(&GSet, (0..nodes).map(|node| format!("n{node}")).collect())
 }
 
-fn texts(findings: Vec<Finding>) -> Vec<String> {
+fn warning_texts(findings: Vec<Finding>) -> Vec<String> {
     findings
         .into_iter()
-        .map(|found| format!("{}: {}", found.kind, found.text))
+        .map(|finding| format!("{}: {}", finding.kind, finding.text))
         .collect()
 }
 
@@ -32,7 +32,7 @@ fn omissions(audit: &Audit, text: &str, step: Duration, end: Duration) -> Vec<St
         entry.time = step * entry.index as u32;
         entry
     }));
-    texts(audit.omissions(&CompletedRun::new(
+    warning_texts(audit.omissions(&CompletedRun::new(
         &history,
         &settings(2),
         FaultCounts::default(),
@@ -43,13 +43,13 @@ fn omissions(audit: &Audit, text: &str, step: Duration, end: Duration) -> Vec<St
 fn state_warnings(states: &[(usize, &str)]) -> Vec<String> {
     let mut audit = Audit::new(&settings(2));
     for (second, (node, state)) in (0..).zip(states) {
-        audit.state(secs(second), *node, state);
+        audit.record_state(secs(second), *node, state);
     }
-    texts(audit.violations("lin-kv", &History::default(), &settings(2)))
+    warning_texts(audit.violations("lin-kv", &History::default(), &settings(2)))
 }
 
 #[test]
-fn two_leaders_are_reported_only_within_one_term() {
+fn two_leaders_are_reported_only_in_same_term() {
     let first = (0, r#"{"role":"leader","term":2}"#);
     assert_eq!(
         state_warnings(&[first, (1, first.1)]),
@@ -62,7 +62,7 @@ fn two_leaders_are_reported_only_within_one_term() {
 }
 
 #[test]
-fn replaced_entry_is_reported_only_if_it_was_committed() {
+fn replaced_entry_is_reported_only_if_committed() {
     let first = (
         0,
         r#"{"term":1,"log":[{"term":1},{"term":1}],"committed":2}"#,
@@ -92,7 +92,7 @@ fn replaced_entry_is_reported_only_if_it_was_committed() {
 }
 
 #[test]
-fn sliding_window_without_before_is_not_a_changed_entry() {
+fn log_tail_with_unknown_offset_is_not_reported() {
     let states = [
         (0, r#"{"log":["a","b"],"committed":2}"#),
         (0, r#"{"log":["b","c"],"committed":3}"#),
@@ -101,19 +101,23 @@ fn sliding_window_without_before_is_not_a_changed_entry() {
 }
 
 fn offset_warnings(commits: &[i64], listed: &str) -> Vec<String> {
-    texts(commit_and_list(commits, listed).violations("kafka", &History::default(), &settings(1)))
+    warning_texts(commit_and_list(commits, listed).violations(
+        "kafka",
+        &History::default(),
+        &settings(1),
+    ))
 }
 
 fn commit_and_list(commits: &[i64], listed: &str) -> Audit {
     let mut audit = Audit::new(&settings(1));
     let mut call = |id: u64, request: String, reply: String| {
         let (client, node) = (9, 0);
-        audit.sent(
+        audit.record_sent(
             secs(id),
             Route::Request { client, node },
             &format!(r#"{{{request},"msg_id":{id}}}"#).into(),
         );
-        audit.sent(
+        audit.record_sent(
             secs(id),
             Route::Reply { node, client },
             &format!(r#"{{{reply},"in_reply_to":{id}}}"#).into(),
@@ -133,7 +137,7 @@ fn commit_and_list(commits: &[i64], listed: &str) -> Audit {
 }
 
 #[test]
-fn fault_excuses_a_stale_committed_offset_only_in_a_cluster() {
+fn stale_offset_during_fault_is_allowed_with_multiple_nodes() {
     let partition = history("nemesis info start-partition :one\n0 invoke poll nil");
     let partition = History::new(partition.iter().cloned().map(|mut entry| {
         entry.time += secs(2);
@@ -153,7 +157,7 @@ fn fault_excuses_a_stale_committed_offset_only_in_a_cluster() {
 }
 
 #[test]
-fn committed_offset_must_be_the_highest_or_the_last() {
+fn listed_offset_must_be_highest_or_latest_commit() {
     assert_eq!(
         offset_warnings(&[3], "{}"),
         [
@@ -170,9 +174,9 @@ fn committed_offset_must_be_the_highest_or_the_last() {
 fn repetition_warnings(body: impl Fn(u64) -> String, is_answered: bool, end: u64) -> Vec<String> {
     let mut audit = Audit::new(&settings(2));
     for id in 0..10 {
-        audit.delivered(secs(id), Route::Peers { from: 0, to: 1 }, &body(id).into());
+        audit.record_delivery(secs(id), Route::Peers { from: 0, to: 1 }, &body(id).into());
         if is_answered {
-            audit.sent(
+            audit.record_sent(
                 secs(id),
                 Route::Peers { from: 1, to: 0 },
                 &format!(r#"{{"in_reply_to": {id}}}"#).into(),
@@ -183,7 +187,7 @@ fn repetition_warnings(body: impl Fn(u64) -> String, is_answered: bool, end: u64
 }
 
 #[test]
-fn unanswered_request_is_an_endless_retry_but_a_heartbeat_is_not() {
+fn endless_retry_is_reported_but_heartbeat_is_not() {
     let request = |id| format!(r#"{{"value": 7, "msg_id": {id}}}"#);
     assert_eq!(
         repetition_warnings(request, false, 10),
@@ -200,10 +204,10 @@ fn unanswered_request_is_an_endless_retry_but_a_heartbeat_is_not() {
 }
 
 #[test]
-fn retries_that_pile_up_are_endless_even_without_ids() {
+fn retry_backlog_is_reported_without_msg_ids() {
     let mut audit = Audit::new(&settings(2));
     for (second, value) in (0..10).flat_map(|second| (0..20).map(move |value| (second, value))) {
-        audit.delivered(
+        audit.record_delivery(
             secs(second),
             Route::Peers { from: 0, to: 1 },
             &format!(r#"{{"value":{value}}}"#).into(),
@@ -218,32 +222,32 @@ fn retries_that_pile_up_are_endless_even_without_ids() {
 }
 
 #[test]
-fn mutual_requests_are_a_deadlock_only_if_clients_wait_too() {
+fn request_cycle_is_deadlock_only_if_clients_time_out() {
     let mut audit = Audit::new(&settings(2));
     for (from, to) in [(0, 1), (1, 0)] {
-        audit.delivered(
+        audit.record_delivery(
             secs(1),
             Route::Peers { from, to },
             &r#"{"msg_id":1}"#.into(),
         );
     }
-    let found = |end: &str| {
+    let warnings_for = |end: &str| {
         let text =
             format!("0 invoke add 1\n1 invoke add 2\n0 info add 1 :error :net-timeout\n1 {end}");
         omissions(&audit, &text, secs(2), secs(10))
     };
     assert_eq!(
-        found("info add 2 :error :net-timeout"),
+        warnings_for("info add 2 :error :net-timeout"),
         [
             r#"deadlock: n0 has waited since 1.000 s for n1 to answer {"msg_id":1}, and n1 has waited since 1.000 s for n0 to answer {"msg_id":1}"#
         ]
     );
-    assert_eq!(found("ok add 2"), [""; 0]);
+    assert_eq!(warnings_for("ok add 2"), [""; 0]);
 }
 
 #[test]
-fn writes_must_become_readable_on_their_node_and_on_others() {
-    let found = |reader: usize, value: &str| {
+fn writes_must_become_readable_on_all_nodes() {
+    let warnings_for = |reader: usize, value: &str| {
         let read = format!("{reader} invoke txn [[:r 1 nil]]\n{reader} ok txn [[:r 1 {value}]]\n");
         let text = format!(
             "0 invoke txn [[:w 1 7]]\n0 ok txn [[:w 1 7]]\n{}",
@@ -252,16 +256,16 @@ fn writes_must_become_readable_on_their_node_and_on_others() {
         omissions(&Audit::new(&settings(2)), &text, ms(200), secs(9)).concat()
     };
     assert_eq!(
-        found(0, "nil"),
+        warnings_for(0, "nil"),
         "unreadable-writes: no read on n0 ever saw a write of another transaction: n0 acknowledged the write of value 7 to \
          key 1 at 0.200 s, and a read on n0 at 0.400 s did not see it"
     );
-    assert!(found(1, "nil").contains("no read on n1 ever saw a write from another node"));
-    assert_eq!([found(0, "7"), found(1, "7")], ["", ""]);
+    assert!(warnings_for(1, "nil").contains("no read on n1 ever saw a write from another node"));
+    assert_eq!([warnings_for(0, "7"), warnings_for(1, "7")], ["", ""]);
 }
 
 #[test]
-fn write_must_be_readable_during_a_partition_if_it_had_time_to_spread_before() {
+fn replicated_write_must_be_readable_during_partition() {
     let is_reported = |fault_free_entries: usize, blocked: &str| {
         let text = format!(
             "0 invoke txn [[:w 1 7]]\n0 ok txn [[:w 1 7]]\n{}\
@@ -269,8 +273,8 @@ fn write_must_be_readable_during_a_partition_if_it_had_time_to_spread_before() {
             "0 invoke txn []\n0 ok txn []\n".repeat(fault_free_entries / 2),
             "1 invoke txn [[:r 1 nil]]\n1 ok txn [[:r 1 nil]]\n".repeat(20)
         );
-        let found = omissions(&Audit::new(&settings(2)), &text, ms(200), secs(20));
-        found.concat().contains("a write from another node")
+        let warnings = omissions(&Audit::new(&settings(2)), &text, ms(200), secs(20));
+        warnings.concat().contains("a write from another node")
     };
     assert!(!is_reported(0, "\"n0\""));
     assert!(is_reported(12, "\"n0\""));
@@ -278,74 +282,74 @@ fn write_must_be_readable_during_a_partition_if_it_had_time_to_spread_before() {
 }
 
 #[test]
-fn partition_that_drops_nothing_is_reported_if_nodes_talk() {
+fn untested_partition_is_reported_only_with_peer_traffic() {
     let partition = "nemesis info start-partition :one\nnemesis info start-partition [:isolated {\"n1\" #{\"n0\"}}]";
     let mut audit = Audit::new(&settings(2));
     assert_eq!(omissions(&audit, partition, ms(1), secs(1)), [""; 0]);
-    audit.sent(ms(9), Route::Peers { from: 0, to: 1 }, &"{}".into());
-    let found = omissions(&audit, partition, ms(1), secs(1)).concat();
+    audit.record_sent(ms(9), Route::Peers { from: 0, to: 1 }, &"{}".into());
+    let warnings = omissions(&audit, partition, ms(1), secs(1)).concat();
     assert!(
-        found.starts_with("untested-fault: the partition at "),
-        "{found}"
+        warnings.starts_with("untested-fault: the partition at "),
+        "{warnings}"
     );
 }
 
 #[test]
-fn node_that_keeps_forwarding_new_requests_is_not_deadlocked() {
+fn node_sending_new_requests_is_not_deadlocked() {
     let timeouts = "0 invoke add 1\n1 invoke add 2\n0 info add 1 :error :net-timeout\n1 info add 2 :error :net-timeout";
     let mut audit = Audit::new(&settings(2));
     for (second, (from, to)) in [(1, (0, 1)), (1, (1, 0)), (9, (0, 1))] {
         let body = format!(r#"{{"element":{second},"msg_id":{second}}}"#);
-        audit.delivered(secs(second), Route::Peers { from, to }, &body.into());
+        audit.record_delivery(secs(second), Route::Peers { from, to }, &body.into());
     }
     assert_eq!(omissions(&audit, timeouts, secs(2), secs(10)), [""; 0]);
 }
 
 #[test]
-fn forwards_of_equal_client_requests_are_not_retries() {
-    let found = |requested_key: u64| {
+fn forwarded_client_requests_are_not_retries() {
+    let warning_count = |requested_key: u64| {
         let mut audit = Audit::new(&settings(2));
         for id in 0..10 {
             let request = format!(r#"{{"type":"read","key":{requested_key},"msg_id":{id}}}"#);
-            audit.sent(
+            audit.record_sent(
                 secs(id),
                 Route::Request { client: 9, node: 0 },
                 &request.into(),
             );
             let forward = format!(r#"{{"type":"forward","op":{{"key":70}},"msg_id":{id}}}"#);
-            audit.delivered(secs(id), Route::Peers { from: 0, to: 1 }, &forward.into());
+            audit.record_delivery(secs(id), Route::Peers { from: 0, to: 1 }, &forward.into());
         }
         omissions(&audit, "", ms(1), secs(10)).len()
     };
-    assert_eq!([found(70), found(71)], [0, 1]);
+    assert_eq!([warning_count(70), warning_count(71)], [0, 1]);
 }
 
-fn wrong_reads(workload: &str, text: &str) -> Vec<String> {
-    texts(reads::findings(workload, &history(text), &settings(2)))
+fn read_warnings(workload: &str, text: &str) -> Vec<String> {
+    warning_texts(reads::findings(workload, &history(text), &settings(2)))
 }
 
 #[test]
-fn element_that_no_client_added_is_reported() {
-    let found = |read: &str| {
+fn unwritten_set_element_is_reported() {
+    let warnings_for = |read: &str| {
         let text = format!("0 invoke add 1\n1 invoke read nil\n1 ok read {read}");
-        wrong_reads("g-set", &text)
+        read_warnings("g-set", &text)
     };
     assert_eq!(
-        found("[0 1]"),
+        warnings_for("[0 1]"),
         [
             "unwritten-value: operation 2 on n1 at 0.020 s returned value 0, which no client had added"
         ]
     );
-    assert_eq!([found("[1]"), found("[1.0]")], [[""; 0]; 2]);
+    assert_eq!([warnings_for("[1]"), warnings_for("[1.0]")], [[""; 0]; 2]);
 }
 
 #[test]
-fn own_write_may_be_hidden_only_by_a_write_that_can_interleave() {
+fn missed_own_write_is_allowed_only_with_concurrent_write() {
     let is_reported = |other: &str, read: &str| {
         let text = format!(
             "{other}\n0 invoke txn [[:w 1 8] [:r 1 nil]]\n0 ok txn [[:w 1 8] [:r 1 {read}]]"
         );
-        wrong_reads("txn-rw-register", &text)
+        read_warnings("txn-rw-register", &text)
             .concat()
             .starts_with("own-write-missed")
     };

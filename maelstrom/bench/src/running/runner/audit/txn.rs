@@ -4,16 +4,16 @@ use crate::edn::Value;
 use crate::history::Operation;
 
 /// One read or write of a transaction.
-pub struct Step<'a> {
+pub struct MicroOp<'a> {
     pub is_read: bool,
     pub key: &'a Value,
     pub value: &'a Value,
 }
 
-pub fn steps(transaction: &Operation) -> impl Iterator<Item = Step<'_>> + Clone {
-    let steps = transaction.value.as_seq().unwrap_or_default().iter();
-    steps.filter_map(|step| match step.as_seq()? {
-        [name, key, value] => Some(Step {
+pub fn micro_ops(transaction: &Operation) -> impl Iterator<Item = MicroOp<'_>> + Clone {
+    let micro_ops = transaction.value.as_seq().unwrap_or_default().iter();
+    micro_ops.filter_map(|micro_op| match micro_op.as_seq()? {
+        [name, key, value] => Some(MicroOp {
             is_read: name.as_keyword()? == "r",
             key,
             value,
@@ -23,7 +23,7 @@ pub fn steps(transaction: &Operation) -> impl Iterator<Item = Step<'_>> + Clone 
 }
 
 /// Returns the result of a read as a slice: the elements of a list, or the single value of a register.
-pub(super) fn returned(value: &Value) -> &[Value] {
+pub(super) fn read_values(value: &Value) -> &[Value] {
     match value {
         Value::Nil => &[],
         _ => value.as_seq().unwrap_or(std::slice::from_ref(value)),

@@ -3,40 +3,42 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::query::{AckedWrite, Agreement, Log, Query, Shape, Sum, Values, Write};
-use super::store::Store;
+use super::query::{
+    AckedWrite, AgreementQuery, LogQuery, Query, ReadKind, SumQuery, ValuesQuery, Write,
+};
+use super::store::DataKind;
 use crate::check::counter;
 use crate::edn::Value;
 use crate::generator::Access;
 use crate::history::{History, Kind, Operation};
-use crate::runner::audit::txn::steps;
+use crate::runner::audit::txn::micro_ops;
 
 /// The first key and value for the check's own writes, if the keys and values that the run used are unknown.
-const FIRST_UNUSED: u64 = 1_000_000;
+const FALLBACK_FIRST_KEY: u64 = 1_000_000;
 
 /// The number of registers per read request. It is small enough to avoid a timeout even if the node calls a service
 /// once per key.
 const REGISTERS_PER_REQUEST: usize = 20;
 
 /// The maximum number of registers that are compared. The official tests write about 2,000.
-const REGISTERS_MAX: usize = 4_000;
+const MAX_REGISTERS: usize = 4_000;
 
 /// The number of lists per read request. It equals the maximum length of the workload's transactions.
 const LISTS_PER_REQUEST: usize = 4;
 
 /// The maximum number of lists to read, taken from the most recent keys. The workload uses ten lists at a time.
-const LISTS_MAX: usize = 12;
+const MAX_LISTS: usize = 12;
 
 /// The maximum number of `lin-kv` keys to read, taken from the most recent keys. The adversary uses two keys.
-const KEYS_MAX: usize = 2;
+const MAX_KEYS: usize = 2;
 
 /// The writes that have been made so far.
 pub(super) struct Ledger {
-    store: Store,
+    data_kind: DataKind,
     /// Every write that may have taken effect, by key. Set elements are stored under key 0.
     writes: BTreeMap<i64, Vec<Write>>,
     /// The possible values of a counter, as closed ranges. Empty if there are too many to list.
-    sums: Vec<(i128, i128)>,
+    possible_sums: Vec<(i128, i128)>,
     has_negative_deltas: bool,
     next_key: u64,
     next_value: u64,
@@ -45,41 +47,41 @@ pub(super) struct Ledger {
 impl Ledger {
     /// Collects the writes of a run. `node_of` returns the node that an operation was sent to.
     pub fn new(
-        store: Store,
+        data_kind: DataKind,
         history: &History,
         node_of: impl Fn(&Operation) -> Option<usize>,
     ) -> Ledger {
-        let first = if store == Store::Coordinated {
-            FIRST_UNUSED
+        let first_key = if data_kind == DataKind::AvailabilityOnly {
+            FALLBACK_FIRST_KEY
         } else {
             0
         };
         let mut ledger = Ledger {
-            store,
+            data_kind,
             writes: BTreeMap::new(),
-            sums: Vec::new(),
+            possible_sums: Vec::new(),
             has_negative_deltas: false,
-            next_key: first,
-            next_value: first,
+            next_key: first_key,
+            next_value: first_key,
         };
         for (invocation, completion) in history.pairs() {
             if let Some(node) = node_of(invocation) {
-                ledger.note(node, completion.unwrap_or(invocation));
+                ledger.record_operation(node, completion.unwrap_or(invocation));
             }
         }
-        if store == Store::Counter {
-            ledger.sums = counter::check(history).acceptable.unwrap_or_default();
+        if data_kind == DataKind::Counter {
+            ledger.possible_sums = counter::check(history).acceptable.unwrap_or_default();
         }
         ledger
     }
 
     /// Records the outcome of an operation on a node.
-    pub fn note(&mut self, node: usize, operation: &Operation) {
+    pub fn record_operation(&mut self, node: usize, operation: &Operation) {
         let is_acknowledged = operation.kind == Kind::Ok;
-        if self.store == Store::Counter {
-            return self.note_addition(operation);
+        if self.data_kind == DataKind::Counter {
+            return self.record_addition(operation);
         }
-        for (key, offset, value) in self.written_by(operation) {
+        for (key, offset, value) in self.writes_in(operation) {
             self.next_key = self.next_key.max(key.unsigned_abs() + 1);
             self.next_value = self.next_value.max(value.unsigned_abs() + 1);
             self.writes.entry(key).or_default().push(Write {
@@ -91,13 +93,13 @@ impl Ledger {
         }
     }
 
-    fn note_addition(&mut self, operation: &Operation) {
+    fn record_addition(&mut self, operation: &Operation) {
         let Some(delta) = operation.value.as_int().filter(|_| operation.f == "add") else {
             return;
         };
         self.has_negative_deltas |= delta < 0;
         // The check only adds positive deltas, so an addition with an unknown outcome raises only the upper bounds.
-        for (low, high) in &mut self.sums {
+        for (low, high) in &mut self.possible_sums {
             *high += i128::from(delta);
             if operation.kind == Kind::Ok {
                 *low += i128::from(delta);
@@ -106,25 +108,25 @@ impl Ledger {
     }
 
     /// Returns the writes of an operation as `(key, log offset, value)` tuples.
-    fn written_by(&self, operation: &Operation) -> Vec<(i64, Option<i64>, i64)> {
+    fn writes_in(&self, operation: &Operation) -> Vec<(i64, Option<i64>, i64)> {
         let without_offset = |key: Option<i64>, value: &Value| Some((key?, None, value.as_int()?));
-        match (self.store, &*operation.f, operation.value.as_seq()) {
-            (Store::Set(_), "add" | "broadcast", _) => {
+        match (self.data_kind, &*operation.f, operation.value.as_seq()) {
+            (DataKind::Set(_), "add" | "broadcast", _) => {
                 Vec::from_iter(without_offset(Some(0), &operation.value))
             }
-            (Store::Keys, "write", Some([key, value])) => {
+            (DataKind::Keys, "write", Some([key, value])) => {
                 Vec::from_iter(without_offset(key.as_int(), value))
             }
-            (Store::Lists | Store::Registers, "txn", _) => steps(operation)
-                .filter(|step| !step.is_read)
-                .filter_map(|step| without_offset(step.key.as_int(), step.value))
+            (DataKind::Lists | DataKind::Registers, "txn", _) => micro_ops(operation)
+                .filter(|micro_op| !micro_op.is_read)
+                .filter_map(|micro_op| without_offset(micro_op.key.as_int(), micro_op.value))
                 .collect(),
-            (Store::Logs, "send", _) => steps(operation)
-                .filter_map(|step| {
-                    let key = step.key.as_str()?.parse().ok()?;
-                    match step.value.as_seq() {
+            (DataKind::Logs, "send", _) => micro_ops(operation)
+                .filter_map(|micro_op| {
+                    let key = micro_op.key.as_str()?.parse().ok()?;
+                    match micro_op.value.as_seq() {
                         Some([offset, message]) => Some((key, offset.as_int(), message.as_int()?)),
-                        _ => without_offset(Some(key), step.value),
+                        _ => without_offset(Some(key), micro_op.value),
                     }
                 })
                 .collect(),
@@ -133,7 +135,7 @@ impl Ledger {
     }
 
     /// Discards all recorded writes. Call this if the cluster was allowed to lose them.
-    pub fn forget(&mut self) {
+    pub fn clear_writes(&mut self) {
         self.writes.clear();
     }
 
@@ -164,49 +166,53 @@ impl Ledger {
             .filter(|(_, writes)| writes.iter().any(|write| write.is_acknowledged))
             .map(|(key, writes)| (*key, &writes[..]))
             .collect();
-        let recent = |count: usize| &keys[keys.len().saturating_sub(count)..];
-        match self.store {
-            Store::Set(field) => {
+        let recent_keys = |count: usize| &keys[keys.len().saturating_sub(count)..];
+        match self.data_kind {
+            DataKind::Set(field) => {
                 let elements = self.writes.get(&0).map_or(&[][..], Vec::as_slice);
-                vec![values(Shape::Set(field), &[(0, elements)])]
+                vec![values_query(ReadKind::Set(field), &[(0, elements)])]
             }
-            Store::Counter if self.sums.is_empty() => Vec::new(),
-            Store::Counter => {
-                let sum = Sum::new(self.sums.clone(), !self.has_negative_deltas);
+            DataKind::Counter if self.possible_sums.is_empty() => Vec::new(),
+            DataKind::Counter => {
+                let sum = SumQuery::new(self.possible_sums.clone(), !self.has_negative_deltas);
                 vec![Box::new(sum)]
             }
-            Store::Logs => keys.iter().map(|(key, writes)| log(*key, writes)).collect(),
-            Store::Keys => recent(KEYS_MAX)
+            DataKind::Logs => keys
+                .iter()
+                .map(|(key, writes)| log_query(*key, writes))
+                .collect(),
+            DataKind::Keys => recent_keys(MAX_KEYS)
                 .iter()
                 .map(|(key, writes)| {
                     // Check only the last write, because it or a compare-and-set may have overwritten the earlier
                     // values.
-                    let last = writes.iter().rposition(|write| write.is_acknowledged);
-                    let last = last.expect("only keys with an acknowledged write are read");
-                    values(Shape::Key, &[(*key, &writes[last..=last])])
+                    let last_index = writes.iter().rposition(|write| write.is_acknowledged);
+                    let last_index =
+                        last_index.expect("only keys with an acknowledged write are read");
+                    values_query(ReadKind::Key, &[(*key, &writes[last_index..=last_index])])
                 })
                 .collect(),
-            Store::Lists => recent(LISTS_MAX)
+            DataKind::Lists => recent_keys(MAX_LISTS)
                 .chunks(LISTS_PER_REQUEST)
-                .map(|keys| values(Shape::Lists, keys))
+                .map(|keys| values_query(ReadKind::Lists, keys))
                 .collect(),
-            Store::Registers => {
-                let sampled: Vec<(i64, Vec<Write>)> = keys
+            DataKind::Registers => {
+                let sampled_keys: Vec<(i64, Vec<Write>)> = keys
                     .iter()
-                    .step_by(keys.len().div_ceil(REGISTERS_MAX).max(1))
+                    .step_by(keys.len().div_ceil(MAX_REGISTERS).max(1))
                     .map(|(key, writes)| (*key, writes.to_vec()))
                     .collect();
-                sampled
+                sampled_keys
                     .chunks(REGISTERS_PER_REQUEST)
-                    .map(|keys| Box::new(Agreement::new(keys.to_vec())) as Box<dyn Query>)
+                    .map(|keys| Box::new(AgreementQuery::new(keys.to_vec())) as Box<dyn Query>)
                     .collect()
             }
-            Store::Ids | Store::Coordinated => Vec::new(),
+            DataKind::Ids | DataKind::AvailabilityOnly => Vec::new(),
         }
     }
 }
 
-fn values(shape: Shape, keys: &[(i64, &[Write])]) -> Box<dyn Query> {
+fn values_query(read_kind: ReadKind, keys: &[(i64, &[Write])]) -> Box<dyn Query> {
     let acked_writes = keys.iter().flat_map(|(key, writes)| {
         let acknowledged = writes.iter().filter(|write| write.is_acknowledged);
         acknowledged.map(|write| AckedWrite {
@@ -215,13 +221,13 @@ fn values(shape: Shape, keys: &[(i64, &[Write])]) -> Box<dyn Query> {
             writer: write.node,
         })
     });
-    Box::new(Values::new(shape, acked_writes.collect()))
+    Box::new(ValuesQuery::new(read_kind, acked_writes.collect()))
 }
 
-fn log(key: i64, writes: &[Write]) -> Box<dyn Query> {
+fn log_query(key: i64, writes: &[Write]) -> Box<dyn Query> {
     let messages: BTreeSet<(i64, i64)> = writes
         .iter()
         .filter_map(|write| Some((write.offset?, write.value)))
         .collect();
-    Box::new(Log::new(key, messages))
+    Box::new(LogQuery::new(key, messages))
 }

@@ -28,7 +28,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 
-use super::phases::RECOVERY;
+use super::phases::RECOVERY_PERIOD;
 use super::warnings::Warnings;
 use super::{NoopObserver, Outcome, Run, Warning, WarningKind};
 use crate::history::{History, Kind, Operation, Process};
@@ -38,41 +38,41 @@ use crate::workload::Settings;
 use ledger::Ledger;
 use query::Query;
 use refusals::is_served;
-use store::Store;
+use store::DataKind;
 use wait::WaitOutcome;
 
 pub use outage::Outage;
 pub use recovery::{Failover, Recovery, RecoveryStatus};
-pub(super) use traffic::Activity;
+pub(super) use traffic::TrafficCounts;
 
 /// How long the cluster may go without progress in virtual time. This allows for a dozen election timeouts of 5 s.
-const PATIENCE: Duration = Duration::from_secs(60);
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long the cluster may go without progress in real time. This is shorter because a person is waiting.
-const REAL_TIME_PATIENCE: Duration = Duration::from_secs(15);
+const REAL_TIME_STALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The time allowed for new set elements to propagate before the first read. Reading large sets is the main cost of the
 /// check, and most solutions propagate a value within this time.
-const SPREAD_TIME: Duration = Duration::from_secs(1);
+const PROPAGATION_TIME: Duration = Duration::from_secs(1);
 
 /// A cluster counts as caught up if its nodes sent no messages for this many seconds before the final phase.
 const IDLE_SECONDS: u64 = 8;
 
 /// The state of the check.
-struct Check<'h, 'a> {
+struct ConvergenceCheck<'h, 'a> {
     run: &'h mut Run<'a>,
     history: &'h History,
-    store: Store,
+    data_kind: DataKind,
     ledger: Ledger,
     /// The nodes that had clients in the run.
     nodes: Vec<usize>,
     /// The time at which the run's last fault ended, or `None` if there were no faults.
-    faults_ended: Option<Duration>,
+    last_fault_end: Option<Duration>,
     /// The time without progress after which the cluster is considered stuck.
-    patience: Duration,
+    stall_timeout: Duration,
     /// Whether all nodes have accepted writes during the same period. If so, the program does not redirect clients to a
     /// leader or an owner.
-    serves_everywhere: bool,
+    all_nodes_accept_writes: bool,
     had_endless_retries: bool,
     has_lowered_latency: bool,
     /// Whether a wait reached its time limit while the cluster was still making progress.
@@ -82,58 +82,61 @@ struct Check<'h, 'a> {
 }
 
 /// A recovery period that follows a fault.
-struct Phase {
+struct RecoveryPhase {
     /// The time from which recovery is measured.
-    began: Duration,
+    started_at: Duration,
     /// A description of the start time, such as `after n1 was restarted`.
     when: String,
 }
 
-impl Phase {
-    fn new(began: Duration, when: impl Into<String>) -> Phase {
+impl RecoveryPhase {
+    fn new(started_at: Duration, when: impl Into<String>) -> RecoveryPhase {
         let when = when.into();
-        Phase { began, when }
+        RecoveryPhase { started_at, when }
     }
 }
 
 /// An error that ends the check early, because the check would not add anything to the run's result.
 #[derive(Debug)]
-struct NothingToAdd(&'static str);
+struct RedundantCheck(&'static str);
 
-impl fmt::Display for NothingToAdd {
+impl fmt::Display for RedundantCheck {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.0)
     }
 }
 
-impl std::error::Error for NothingToAdd {}
+impl std::error::Error for RedundantCheck {}
 
 impl Run<'_> {
     /// Checks whether the cluster recovers, and adds the result and its warnings to the outcome.
     pub(super) async fn check_convergence(&mut self, outcome: &mut Outcome) {
-        let mut check = match Check::new(self, outcome) {
+        let mut check = match ConvergenceCheck::new(self, outcome) {
             Ok(check) => check,
             Err(reason) => {
                 outcome.recovery = Err(reason.to_string());
                 return;
             }
         };
-        let result = check.perform(outcome).await;
+        let result = check.run_checks(outcome).await;
         if let Err(error) = &result
             && !is_expected_stop(error)
         {
             let text = format!("after the run, {error:#}");
             check.report(WarningKind::AbortedCheck, 1, &text);
         }
-        let Check {
+        let ConvergenceCheck {
             recovery, warnings, ..
         } = check;
         let warnings = warnings.into_list(&self.plan.settings.nodes);
-        if warnings.iter().any(|it| it.kind == WarningKind::LateValues) {
+        if warnings
+            .iter()
+            .any(|warning| warning.kind == WarningKind::LateValues)
+        {
             // The writes that seemed unreadable during the run have now been read, so drop the `UnreadableWrites`
             // warning.
-            let is_refuted = |it: &Warning| it.kind == WarningKind::UnreadableWrites;
-            outcome.warnings.retain(|it| !is_refuted(it));
+            let is_refuted = |warning: &Warning| warning.kind == WarningKind::UnreadableWrites;
+            outcome.warnings.retain(|warning| !is_refuted(warning));
         }
         outcome.warnings.extend(warnings);
         // After an interruption or a crash, it is unknown whether the cluster recovered.
@@ -143,75 +146,81 @@ impl Run<'_> {
     }
 }
 
-impl<'h, 'a> Check<'h, 'a> {
+impl<'h, 'a> ConvergenceCheck<'h, 'a> {
     /// Heals all faults and prepares the check.
     ///
     /// # Errors
     ///
     /// Returns an error if the check cannot add anything to this run's result.
-    fn new(run: &'h mut Run<'a>, outcome: &'h Outcome) -> Result<Check<'h, 'a>> {
+    fn new(run: &'h mut Run<'a>, outcome: &'h Outcome) -> Result<ConvergenceCheck<'h, 'a>> {
         let (history, workload) = (&outcome.history, run.plan.workload.name());
-        let store = Store::of(workload)
+        let data_kind = DataKind::of(workload)
             .with_context(|| format!("the check does not know the workload {workload}"))?;
         let is_real_time = run.host.is_real_time();
         // A register write that was never read during the run may only be late, and the check can find out.
-        let can_refute = store == Store::Registers && !is_real_time;
+        let may_find_late_writes = data_kind == DataKind::Registers && !is_real_time;
         let allows_check = |kind: WarningKind| match kind {
-            WarningKind::UnreadableWrites => can_refute,
+            WarningKind::UnreadableWrites => may_find_late_writes,
             // Nodes that use a side channel can still get stuck, so check them too.
             WarningKind::SideChannel => true,
             _ => !kind.proves_bug(),
         };
         ensure!(
-            outcome.warnings.iter().all(|it| allows_check(it.kind)),
+            outcome
+                .warnings
+                .iter()
+                .all(|warning| allows_check(warning.kind)),
             "a warning already proves a bug"
         );
         ensure!(
-            !is_real_time || history.clients().any(|it| it.kind == Kind::Ok),
+            !is_real_time || history.clients().any(|op| op.kind == Kind::Ok),
             "no operation succeeded"
         );
 
         let faults = fault_intervals(history);
-        let faults_ended = faults.iter().map(|fault| fault.to).max();
+        let last_fault_end = faults.iter().map(|fault| fault.to).max();
         // Allow extra time, because exponential backoff can delay the next retry by the length of the fault.
-        let longest_fault = faults.iter().map(|it| it.to.saturating_sub(it.from)).max();
-        let patience = if is_real_time {
-            REAL_TIME_PATIENCE
+        let longest_fault = faults
+            .iter()
+            .map(|fault| fault.to.saturating_sub(fault.from))
+            .max();
+        let stall_timeout = if is_real_time {
+            REAL_TIME_STALL_TIMEOUT
         } else {
-            PATIENCE
+            STALL_TIMEOUT
         };
         run.observer
             .milestone("Checking that the cluster recovers...");
         run.observer = Box::leak(Box::new(NoopObserver));
-        run.heal()?;
-        run.activity.take_busiest();
+        run.heal_faults()?;
+        run.traffic_counts.take_busiest_node();
 
         let settings = &run.plan.settings;
-        let mut ledger = Ledger::new(store, history, |it| node_of(settings, it));
+        let mut ledger = Ledger::new(data_kind, history, |op| node_of(settings, op));
         // No challenge requires transactional writes to survive a kill.
-        if outcome.kills > 0 && matches!(store, Store::Lists | Store::Registers) {
-            ledger.forget();
+        if outcome.kills > 0 && matches!(data_kind, DataKind::Lists | DataKind::Registers) {
+            ledger.clear_writes();
         }
-        let mut check = Check {
+        let mut check = ConvergenceCheck {
             history,
-            store,
+            data_kind,
             ledger,
             nodes: (0..settings.nodes.len().min(settings.concurrency)).collect(),
-            faults_ended,
-            patience: patience + longest_fault.unwrap_or_default(),
-            serves_everywhere: false,
+            last_fault_end,
+            stall_timeout: stall_timeout + longest_fault.unwrap_or_default(),
+            all_nodes_accept_writes: false,
             had_endless_retries: has_warning(outcome, WarningKind::EndlessRetry),
             has_lowered_latency: false,
             is_unfinished: false,
-            recovery: Recovery::immediate(),
+            recovery: Recovery::initial(),
             warnings: Warnings::default(),
             run,
         };
-        check.serves_everywhere = check.has_served_everywhere();
+        check.all_nodes_accept_writes = check.have_all_nodes_accepted_writes();
         Ok(check)
     }
 
-    async fn perform(&mut self, outcome: &Outcome) -> Result<()> {
+    async fn run_checks(&mut self, outcome: &Outcome) -> Result<()> {
         let has_late_replies = [WarningKind::LateReply, WarningKind::ReplyToGoneClient]
             .into_iter()
             .any(|kind| has_warning(outcome, kind));
@@ -219,8 +228,8 @@ impl<'h, 'a> Check<'h, 'a> {
             self.report(WarningKind::RefusedRequests, 1, &text);
             return Ok(());
         }
-        self.recovery.time = self.outage_in_history();
-        self.recover_from_run(outcome).await?;
+        self.recovery.time = self.recovery_time_in_history();
+        self.await_recovery_from_run(outcome).await?;
         if self.run.host.is_real_time() || !self.is_healthy() {
             return Ok(());
         }
@@ -234,80 +243,80 @@ impl<'h, 'a> Check<'h, 'a> {
 
     /// Returns the recovery time that the history shows: how long nodes kept failing requests after the last fault,
     /// before their first success.
-    fn outage_in_history(&self) -> Duration {
-        let Some(healed) = self.faults_ended else {
+    fn recovery_time_in_history(&self) -> Duration {
+        let Some(healed_at) = self.last_fault_end else {
             return Duration::ZERO;
         };
-        let (mut last_failures, mut outages) = (BTreeMap::new(), BTreeMap::new());
+        let (mut last_failures, mut downtimes) = (BTreeMap::new(), BTreeMap::new());
         for (node, invocation, completion) in self.requests() {
-            let Some(elapsed) = invocation.time.checked_sub(healed) else {
+            let Some(elapsed) = invocation.time.checked_sub(healed_at) else {
                 continue;
             };
             if !is_served(completion) {
                 last_failures.insert(node, elapsed);
             } else if let Some(last_failure) = last_failures.get(&node) {
-                outages.entry(node).or_insert(*last_failure);
+                downtimes.entry(node).or_insert(*last_failure);
             } else {
-                outages.entry(node).or_default();
+                downtimes.entry(node).or_default();
             }
         }
         // If nodes may redirect clients, use the shortest time, because followers keep refusing requests as long as
         // another node is the leader.
-        let outages = outages.into_values();
-        let outage = if self.store.allows_redirects() && !self.serves_everywhere {
-            outages.min()
+        let downtimes = downtimes.into_values();
+        let downtime = if self.data_kind.allows_redirects() && !self.all_nodes_accept_writes {
+            downtimes.min()
         } else {
-            outages.max()
+            downtimes.max()
         };
-        outage.unwrap_or_default()
+        downtime.unwrap_or_default()
     }
 
-    async fn recover_from_run(&mut self, outcome: &Outcome) -> Result<()> {
-        let when = match self.faults_ended {
+    async fn await_recovery_from_run(&mut self, outcome: &Outcome) -> Result<()> {
+        let when = match self.last_fault_end {
             Some(_) => "after the faults ended",
             None => "after a run without faults",
         };
-        let last_success = self.history.clients().rfind(|it| it.kind == Kind::Ok);
-        let last_event = last_success.map(|it| it.time).max(self.faults_ended);
-        let final_wait = self
+        let last_success = self.history.clients().rfind(|op| op.kind == Kind::Ok);
+        let last_event = last_success.map(|op| op.time).max(self.last_fault_end);
+        let final_wait_start = self
             .run
-            .final_wait_began
-            .filter(|_| self.store.has_final_reads());
-        let phase = Phase::new(final_wait.or(last_event).unwrap_or_default(), when);
+            .final_wait_start
+            .filter(|_| self.data_kind.has_final_reads());
+        let phase = RecoveryPhase::new(final_wait_start.or(last_event).unwrap_or_default(), when);
 
         let mut queries = self.ledger.queries(0);
-        if final_wait.is_some() {
+        if final_wait_start.is_some() {
             self.observe_final_reads(&mut queries);
             if self.lacks_values(&queries) {
-                let redundant =
-                    NothingToAdd("the final reads lack values, which the verdict shows");
+                let redundant_check =
+                    RedundantCheck("the final reads lack values, which the verdict shows");
                 let may_wait = !self.run.host.is_real_time() || self.run.plan.awaits_late_values;
-                ensure!(may_wait, redundant);
+                ensure!(may_wait, redundant_check);
                 if !self.has_stale_reads(outcome) {
                     return self.await_late_values(&phase, queries).await;
                 }
                 let wait_outcome @ WaitOutcome::Failed(..) = self.await_values(queries).await?
                 else {
-                    bail!(redundant);
+                    bail!(redundant_check);
                 };
-                self.conclude(&phase, wait_outcome);
+                self.record_wait_outcome(&phase, wait_outcome);
                 return Ok(());
             }
         } else if has_warning(outcome, WarningKind::UnreadableWrites) {
             ensure!(
                 !queries.is_empty(),
-                NothingToAdd("a warning already proves a bug")
+                RedundantCheck("a warning already proves a bug")
             );
             return self.await_late_values(&phase, queries).await;
         }
-        self.recover(&phase, queries).await
+        self.await_recovery(&phase, queries).await
     }
 
     /// Passes the run's final reads to the queries, so that the check does not have to read the same values again.
     fn observe_final_reads(&self, queries: &mut [Box<dyn Query>]) {
-        let from = self.run.final_wait_began.unwrap_or_default();
+        let start = self.run.final_wait_start.unwrap_or_default();
         let reads = self.history.clients();
-        for read in reads.filter(|it| it.kind == Kind::Ok && it.time >= from) {
+        for read in reads.filter(|op| op.kind == Kind::Ok && op.time >= start) {
             if let Some(node) = self.node_of(read) {
                 for query in queries.iter_mut() {
                     query.observe_history(node, read);
@@ -328,29 +337,32 @@ impl<'h, 'a> Check<'h, 'a> {
     /// That is the case if the cluster was idle before the reads and sent messages to serve them, for example to
     /// `seq-kv`. A later correct read then does not show that the values arrived late.
     fn has_stale_reads(&self, outcome: &Outcome) -> bool {
-        let Some(began) = self.run.final_wait_began else {
+        let Some(started_at) = self.run.final_wait_start else {
             return false;
         };
-        let (activity, second_of_reads) = (&self.run.activity, (began + RECOVERY).as_secs());
-        let final_reads = || self.history.clients().filter(|it| it.is_final());
-        self.store != Store::Logs
-            && final_reads().all(|it| matches!(it.kind, Kind::Invoke | Kind::Ok))
+        let (traffic_counts, final_read_second) = (
+            &self.run.traffic_counts,
+            (started_at + RECOVERY_PERIOD).as_secs(),
+        );
+        let final_reads = || self.history.clients().filter(|op| op.is_final());
+        self.data_kind != DataKind::Logs
+            && final_reads().all(|op| matches!(op.kind, Kind::Invoke | Kind::Ok))
             && outcome.fault_counts.dropped + outcome.fault_counts.lost == 0
-            && activity.count(second_of_reads - IDLE_SECONDS, IDLE_SECONDS) == 0
-            && activity.count(second_of_reads, u64::MAX) > 0
+            && traffic_counts.count(final_read_second - IDLE_SECONDS, IDLE_SECONDS) == 0
+            && traffic_counts.count(final_read_second, u64::MAX) > 0
     }
 
     /// Waits for the values that were missing from the reads during the run. Adds a warning if the values arrive late
     /// or never.
     async fn await_late_values(
         &mut self,
-        phase: &Phase,
+        phase: &RecoveryPhase,
         queries: Vec<Box<dyn Query>>,
     ) -> Result<()> {
         let wait_outcome = self.await_values(queries).await?;
         let text = match wait_outcome {
-            WaitOutcome::Done(done) => {
-                let time = done.at + done.duration - phase.began;
+            WaitOutcome::Succeeded(timing) => {
+                let time = timing.at + timing.duration - phase.started_at;
                 self.recovery.time = self.recovery.time.max(time);
                 format!(
                     "the run's reads missed values, but every acknowledged value was readable on every node {:.1} s {}",
@@ -360,7 +372,7 @@ impl<'h, 'a> Check<'h, 'a> {
             }
             WaitOutcome::Unfinished => {
                 self.is_unfinished = true;
-                let time = self.run.now() - phase.began;
+                let time = self.run.now() - phase.started_at;
                 self.recovery.time = self.recovery.time.max(time);
                 format!(
                     "the run's reads missed values, which were still arriving when Eddy stopped waiting, {} s {}",
@@ -369,7 +381,7 @@ impl<'h, 'a> Check<'h, 'a> {
                 )
             }
             WaitOutcome::Failed(..) => {
-                self.conclude(phase, wait_outcome);
+                self.record_wait_outcome(phase, wait_outcome);
                 return Ok(());
             }
         };
@@ -377,58 +389,77 @@ impl<'h, 'a> Check<'h, 'a> {
         if self.is_unfinished {
             return Ok(());
         }
-        self.recover(&Phase::new(self.run.now(), &*phase.when), Vec::new())
-            .await
+        self.await_recovery(
+            &RecoveryPhase::new(self.run.now(), &*phase.when),
+            Vec::new(),
+        )
+        .await
     }
 
     /// Waits until every node returns the values that `queries` expect, accepts a new write, and returns the new
     /// writes.
-    async fn recover(&mut self, phase: &Phase, queries: Vec<Box<dyn Query>>) -> Result<()> {
+    async fn await_recovery(
+        &mut self,
+        phase: &RecoveryPhase,
+        queries: Vec<Box<dyn Query>>,
+    ) -> Result<()> {
         // If the first attempt succeeds, its time is only meaningful if the fault has just ended. Otherwise the cluster
         // may have recovered much earlier.
-        let is_informative = |wait_outcome: &WaitOutcome| !matches!(wait_outcome, WaitOutcome::Done(done) if done.is_first_round && done.at > phase.began);
-        let reads = self.await_values(queries).await?;
-        if is_informative(&reads) && !self.conclude(phase, reads) {
+        let is_informative = |wait_outcome: &WaitOutcome| match wait_outcome {
+            WaitOutcome::Succeeded(timing) => {
+                !timing.is_first_round || timing.at <= phase.started_at
+            }
+            _ => true,
+        };
+        let read_outcome = self.await_values(queries).await?;
+        if is_informative(&read_outcome) && !self.record_wait_outcome(phase, read_outcome) {
             return Ok(());
         }
         let first_key = self.ledger.next_key();
-        let writes = self
-            .await_service(&self.nodes.clone(), self.patience)
+        let write_outcome = self
+            .await_accepted_writes(&self.nodes.clone(), self.stall_timeout)
             .await?;
-        if is_informative(&writes) && !self.conclude(phase, writes) {
+        if is_informative(&write_outcome) && !self.record_wait_outcome(phase, write_outcome) {
             return Ok(());
         }
 
         // Stop here in a real-time run, where waiting for a second round of gossip would take too long.
-        if self.run.host.is_real_time() && matches!(self.store, Store::Set(_) | Store::Counter) {
+        if self.run.host.is_real_time()
+            && matches!(self.data_kind, DataKind::Set(_) | DataKind::Counter)
+        {
             return Ok(());
         }
         let mut queries = self.ledger.queries(first_key);
         let is_replicated = self.nodes.len() > 1;
-        if is_replicated && self.store == Store::Logs && self.run.kills == 0 {
+        if is_replicated && self.data_kind == DataKind::Logs && self.run.kills == 0 {
             let offsets = self.send_to_new_keys().await?;
-            queries.extend(self.commit(offsets).await?);
+            queries.extend(self.commit_offsets(offsets).await?);
         }
-        if is_replicated && matches!(self.store, Store::Set(_)) {
-            self.run.idle_until(self.run.now() + SPREAD_TIME).await?;
+        if is_replicated && matches!(self.data_kind, DataKind::Set(_)) {
+            self.run
+                .idle_until(self.run.now() + PROPAGATION_TIME)
+                .await?;
         }
         // Record the outcome only if the wait failed. The time that a new write takes to propagate is latency, not
         // recovery time.
-        let spread = self.await_values(queries).await?;
-        if !matches!(spread, WaitOutcome::Done(_)) {
+        let propagation_outcome = self.await_values(queries).await?;
+        if !matches!(propagation_outcome, WaitOutcome::Succeeded(_)) {
             let when = format!("after new writes, made {}", phase.when);
-            self.conclude(&Phase::new(phase.began, when), spread);
+            self.record_wait_outcome(
+                &RecoveryPhase::new(phase.started_at, when),
+                propagation_outcome,
+            );
         }
         Ok(())
     }
 
     /// Records the outcome of a wait, and returns whether the wait succeeded.
-    fn conclude(&mut self, phase: &Phase, wait_outcome: WaitOutcome) -> bool {
+    fn record_wait_outcome(&mut self, phase: &RecoveryPhase, wait_outcome: WaitOutcome) -> bool {
         match wait_outcome {
-            WaitOutcome::Done(done) => {
-                let time = (done.at + done.duration).saturating_sub(phase.began);
+            WaitOutcome::Succeeded(timing) => {
+                let time = (timing.at + timing.duration).saturating_sub(phase.started_at);
                 self.recovery.time = self.recovery.time.max(time);
-                if time > RECOVERY {
+                if time > RECOVERY_PERIOD {
                     let text = format!(
                         "full service returned {:.1} s {}{}",
                         time.as_secs_f64(),
@@ -441,7 +472,7 @@ impl<'h, 'a> Check<'h, 'a> {
             }
             WaitOutcome::Unfinished => {
                 self.is_unfinished = true;
-                let time = self.run.now() - phase.began;
+                let time = self.run.now() - phase.started_at;
                 self.recovery.time = self.recovery.time.max(time);
                 let text = format!(
                     "the cluster was still making progress when Eddy stopped waiting, {} s {}",
@@ -451,9 +482,9 @@ impl<'h, 'a> Check<'h, 'a> {
                 self.report(WarningKind::SlowRecovery, 1, &text);
                 false
             }
-            WaitOutcome::Failed(waited, failure) => {
-                let gap = failure.describe(waited, &phase.when, self.names());
-                self.report(gap.kind, gap.count, &gap.text);
+            WaitOutcome::Failed(stall_time, failure) => {
+                let discrepancy = failure.describe(stall_time, &phase.when, self.node_names());
+                self.report(discrepancy.kind, discrepancy.count, &discrepancy.text);
                 false
             }
         }
@@ -479,14 +510,14 @@ impl<'h, 'a> Check<'h, 'a> {
         self.warnings.add_many(kind, None, count, text);
         if let Some(status) = kind
             .recovery_status()
-            .filter(|it| *it > self.recovery.status)
+            .filter(|status| *status > self.recovery.status)
         {
             self.recovery.status = status;
             self.recovery.evidence = Some(text.to_owned());
         }
     }
 
-    fn names(&self) -> &[String] {
+    fn node_names(&self) -> &[String] {
         &self.run.plan.settings.nodes
     }
 
@@ -515,5 +546,5 @@ fn is_expected_stop(error: &anyhow::Error) -> bool {
     if error.is::<crate::host::TooManyMessages>() {
         return true;
     }
-    error.is::<NothingToAdd>() || error.is::<Interrupted>()
+    error.is::<RedundantCheck>() || error.is::<Interrupted>()
 }

@@ -11,9 +11,9 @@ use anyhow::Result;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
-use super::store::Store;
+use super::store::DataKind;
 use super::wait::WaitOutcome;
-use super::{Check, Failover, PATIENCE, Phase};
+use super::{ConvergenceCheck, Failover, RecoveryPhase, STALL_TIMEOUT};
 use crate::nemesis::Action;
 use crate::net::{Blocked, Cut, EndpointId};
 use crate::runner::WarningKind;
@@ -23,18 +23,18 @@ use crate::text::list;
 
 /// The time allowed for the majority to resume serving requests. Election timeouts of 2 to 4 s are common, and a split
 /// vote costs another timeout.
-const FAILOVER_PATIENCE: Duration = Duration::from_secs(20);
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The latency between nodes during [`Outage::Lag`].
 const LAG: Duration = Duration::from_millis(600);
 
 /// The number of writes during [`Outage::Lag`], and the time between them. The audit needs 16 different messages on a
 /// link to distinguish endless retries from heartbeats.
-const LAGGING_WRITES: usize = 20;
-const LAGGING_WRITE_INTERVAL: Duration = Duration::from_millis(250);
+const LAG_WRITE_COUNT: usize = 20;
+const LAG_WRITE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The time for which nodes may keep retrying after the last write of [`Outage::Lag`].
-const LAG_SILENCE: Duration = Duration::from_secs(10);
+const LAG_RETRY_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 /// In swarm testing, only one in this many seeds has outages, because outages make a run up to twice as long.
 const SEEDS_PER_OUTAGE: u64 = 4;
@@ -86,27 +86,27 @@ impl Outage {
         if survives_kills {
             choices.extend([Outage::Restart; 3]);
         }
-        let first = *choices.choose(&mut rng).expect("a lag is always possible");
+        let first_outage = *choices.choose(&mut rng).expect("a lag is always possible");
         let crash = (survives_partitions || survives_kills).then_some(Outage::Crash);
-        [first].into_iter().chain(crash).collect()
+        [first_outage].into_iter().chain(crash).collect()
     }
 
     /// Describes the effect of this outage on the nodes in `minority`.
     fn describe(self, minority: &[String]) -> String {
         let names = list(minority.iter().cloned());
-        let was = if minority.len() == 1 { "was" } else { "were" };
+        let verb = if minority.len() == 1 { "was" } else { "were" };
         match self {
-            Outage::Partition(_) => format!("{names} {was} cut off"),
+            Outage::Partition(_) => format!("{names} {verb} cut off"),
             Outage::Deaf(_) => format!("{names} could send but not receive"),
             Outage::Mute(_) => format!("{names} could receive but not send"),
             Outage::Lag => format!("round trips took {} ms", 2 * LAG.as_millis()),
-            Outage::Restart => format!("{names} {was} restarted"),
-            Outage::Crash => format!("{names} {was} down"),
+            Outage::Restart => format!("{names} {verb} restarted"),
+            Outage::Crash => format!("{names} {verb} down"),
         }
     }
 
     /// Returns the links that this outage cuts.
-    fn blocked(self, minority: &[usize], majority: &[usize]) -> Blocked {
+    fn blocked_links(self, minority: &[usize], majority: &[usize]) -> Blocked {
         let directions = match self {
             Outage::Partition(_) => vec![(minority, majority), (majority, minority)],
             Outage::Deaf(_) => vec![(minority, majority)],
@@ -124,7 +124,7 @@ impl Outage {
     }
 }
 
-impl Check<'_, '_> {
+impl ConvergenceCheck<'_, '_> {
     /// Injects the plan's outages in order. Stops early if the cluster fails to recover from an outage.
     pub(super) async fn inject_outages(&mut self) -> Result<()> {
         let mut rng = self.run.plan.seed.stream("victims");
@@ -135,13 +135,13 @@ impl Check<'_, '_> {
             let minority = self.choose_minority(outage, &mut rng);
             match outage {
                 Outage::Partition(length) | Outage::Deaf(length) | Outage::Mute(length) => {
-                    self.partition(outage, &minority, length).await?;
+                    self.inject_partition(outage, &minority, length).await?;
                 }
-                Outage::Lag => self.lag().await?,
-                Outage::Restart => self.restart(&minority).await?,
+                Outage::Lag => self.inject_lag().await?,
+                Outage::Restart => self.inject_restart(&minority).await?,
                 Outage::Crash => {
                     for node in &minority {
-                        self.run.take_action(Action::Kill(*node))?;
+                        self.run.apply_nemesis_action(Action::Kill(*node))?;
                     }
                     return self.await_failover(outage, &minority).await;
                 }
@@ -153,24 +153,26 @@ impl Check<'_, '_> {
     /// Chooses the nodes that an outage affects. Their indices are consecutive, because programs usually choose
     /// replicas and fallbacks in node order.
     fn choose_minority(&mut self, outage: Outage, rng: &mut ChaCha8Rng) -> Vec<usize> {
-        let count = self.nodes.len();
-        let largest = ((count - 1) / 2).max(1);
+        let node_count = self.nodes.len();
+        let max_size = ((node_count - 1) / 2).max(1);
         let size = match outage {
-            Outage::Restart => largest,
-            _ => rng.random_range(1..=largest),
+            Outage::Restart => max_size,
+            _ => rng.random_range(1..=max_size),
         };
-        let busiest = self.run.activity.take_busiest();
-        let first = if rng.random() {
-            busiest
+        let busiest_node = self.run.traffic_counts.take_busiest_node();
+        let first_node = if rng.random() {
+            busiest_node
         } else {
-            rng.random_range(0..count)
+            rng.random_range(0..node_count)
         };
-        let mut minority: Vec<usize> = (first..first + size).map(|node| node % count).collect();
+        let mut minority: Vec<usize> = (first_node..first_node + size)
+            .map(|node| node % node_count)
+            .collect();
         minority.sort_unstable();
         minority
     }
 
-    fn others(&self, minority: &[usize]) -> Vec<usize> {
+    fn other_nodes(&self, minority: &[usize]) -> Vec<usize> {
         let nodes = self.nodes.iter().copied();
         nodes.filter(|node| !minority.contains(node)).collect()
     }
@@ -178,51 +180,60 @@ impl Check<'_, '_> {
     fn names_of(&self, nodes: &[usize]) -> Vec<String> {
         nodes
             .iter()
-            .map(|node| self.names()[*node].clone())
+            .map(|node| self.node_names()[*node].clone())
             .collect()
     }
 
-    async fn partition(
+    async fn inject_partition(
         &mut self,
         outage: Outage,
         minority: &[usize],
         length: Duration,
     ) -> Result<()> {
-        let (began, first_key) = (self.run.now(), self.ledger.next_key());
-        let majority = self.others(minority);
-        let cut = Cut::new(self.run.net.faults(), outage.blocked(minority, &majority));
+        let (started_at, first_key) = (self.run.now(), self.ledger.next_key());
+        let majority = self.other_nodes(minority);
+        let cut = Cut::new(
+            self.run.net.faults(),
+            outage.blocked_links(minority, &majority),
+        );
         self.await_failover(outage, minority).await?;
         // Write on both sides of the partition, so that each side that accepts writes has a value that the other lacks.
-        let mut wait = self.begin_wait(self.patience);
+        let mut wait = self.begin_wait(self.stall_timeout);
         self.write_on(&self.nodes.clone(), &mut wait).await?;
-        self.run.idle_until(began + length).await?;
+        self.run.idle_until(started_at + length).await?;
         drop(cut);
         let now = self.run.now();
         // Allow extra time, because exponential backoff can delay the next retry by the duration of the fault.
-        self.patience = self.patience.max(PATIENCE + (now - began));
+        self.stall_timeout = self.stall_timeout.max(STALL_TIMEOUT + (now - started_at));
         let when = format!(
             "after a partition in which {} for {} s",
             outage.describe(&self.names_of(minority)),
-            (now - began).as_secs()
+            (now - started_at).as_secs()
         );
-        self.recover(&Phase::new(now, when), self.ledger.queries(first_key))
-            .await
+        self.await_recovery(
+            &RecoveryPhase::new(now, when),
+            self.ledger.queries(first_key),
+        )
+        .await
     }
 
     /// Measures how long the majority takes to accept writes, and adds a warning if the majority never accepts any.
     async fn await_failover(&mut self, outage: Outage, minority: &[usize]) -> Result<()> {
-        let (began, majority) = (self.run.now(), self.others(minority));
+        let (started_at, majority) = (self.run.now(), self.other_nodes(minority));
         if majority.len() <= minority.len() {
             return Ok(());
         }
         let minority = self.names_of(minority);
-        let time = match self.await_service(&majority, FAILOVER_PATIENCE).await? {
-            WaitOutcome::Done(done) => Some(done.at + done.duration - began),
+        let time = match self
+            .await_accepted_writes(&majority, FAILOVER_TIMEOUT)
+            .await?
+        {
+            WaitOutcome::Succeeded(timing) => Some(timing.at + timing.duration - started_at),
             WaitOutcome::Unfinished => None,
-            WaitOutcome::Failed(waited, failure) => {
+            WaitOutcome::Failed(stall_time, failure) => {
                 let when = format!("while {}", outage.describe(&minority));
-                let gap = failure.describe(waited, &when, self.names());
-                self.report(WarningKind::UnavailableMajority, 1, &gap.text);
+                let discrepancy = failure.describe(stall_time, &when, self.node_names());
+                self.report(WarningKind::UnavailableMajority, 1, &discrepancy.text);
                 None
             }
         };
@@ -234,42 +245,51 @@ impl Check<'_, '_> {
         Ok(())
     }
 
-    async fn lag(&mut self) -> Result<()> {
-        let (began, first_key) = (self.run.now(), self.ledger.next_key());
+    async fn inject_lag(&mut self) -> Result<()> {
+        let (started_at, first_key) = (self.run.now(), self.ledger.next_key());
         self.run.net.set_lag(LAG);
-        for _ in 0..LAGGING_WRITES {
+        for _ in 0..LAG_WRITE_COUNT {
             let mut wait = self
-                .begin_wait(self.patience)
-                .with_timeout(LAGGING_WRITE_INTERVAL);
-            let next = self.run.now() + LAGGING_WRITE_INTERVAL;
+                .begin_wait(self.stall_timeout)
+                .with_timeout(LAG_WRITE_INTERVAL);
+            let next_write_at = self.run.now() + LAG_WRITE_INTERVAL;
             self.write_on(&[0], &mut wait).await?;
-            self.run.idle_until(next).await?;
+            self.run.idle_until(next_write_at).await?;
         }
-        self.run.idle_until(self.run.now() + LAG_SILENCE).await?;
+        self.run
+            .idle_until(self.run.now() + LAG_RETRY_GRACE_PERIOD)
+            .await?;
         self.run.net.set_lag(Duration::ZERO);
 
         let (now, description) = (self.run.now(), Outage::Lag.describe(&[]));
         let fault_counts = self.run.net.faults().borrow().counts();
-        let ended = CompletedRun::new(self.history, &self.run.plan.settings, fault_counts, now);
-        let retries = self.run.audit.endless_retries(&ended);
+        let completed_run =
+            CompletedRun::new(self.history, &self.run.plan.settings, fault_counts, now);
+        let retries = self.run.audit.endless_retries(&completed_run);
         if let Some(first) = retries.first().filter(|_| !self.had_endless_retries) {
             let text = format!("while {description} after the run, {}", first.text);
             self.report(WarningKind::EndlessRetry, first.count, &text);
         }
-        let when = format!("after {} s in which {description}", (now - began).as_secs());
-        self.recover(&Phase::new(now, when), self.ledger.queries(first_key))
-            .await
+        let when = format!(
+            "after {} s in which {description}",
+            (now - started_at).as_secs()
+        );
+        self.await_recovery(
+            &RecoveryPhase::new(now, when),
+            self.ledger.queries(first_key),
+        )
+        .await
     }
 
-    async fn restart(&mut self, minority: &[usize]) -> Result<()> {
-        let offsets = if self.store == Store::Logs {
+    async fn inject_restart(&mut self, minority: &[usize]) -> Result<()> {
+        let offsets = if self.data_kind == DataKind::Logs {
             self.send_to_new_keys().await?
         } else {
             Vec::new()
         };
         for action in [Action::Kill, Action::Restart] {
             for node in minority {
-                self.run.take_action(action(*node))?;
+                self.run.apply_nemesis_action(action(*node))?;
             }
         }
         self.run.await_calls().await?;
@@ -277,11 +297,11 @@ impl Check<'_, '_> {
             "after {}",
             Outage::Restart.describe(&self.names_of(minority))
         );
-        let phase = Phase::new(self.run.now(), when);
+        let phase = RecoveryPhase::new(self.run.now(), when);
         // Commit the offsets right after the restarted nodes have replied to `init`. Unlike a `send`, a commit does not
         // trigger log repair.
-        let mut queries = self.commit(offsets).await?;
+        let mut queries = self.commit_offsets(offsets).await?;
         queries.extend(self.ledger.queries(0));
-        self.recover(&phase, queries).await
+        self.await_recovery(&phase, queries).await
     }
 }

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use super::query::{Gap, Query};
-use super::wait::{Done, Exchange, Failure, Wait, WaitOutcome};
-use super::{Check, NothingToAdd};
+use super::query::{Discrepancy, Query};
+use super::wait::{Failure, RequestResult, SuccessTiming, Wait, WaitOutcome};
+use super::{ConvergenceCheck, RedundantCheck};
 
 /// A query, and each node's progress toward answering it completely.
 struct QueryState {
@@ -15,7 +15,7 @@ struct QueryState {
     /// The lowest deficit seen so far for each node. The deficit measures how much is missing from a node's replies.
     lowest_deficit: BTreeMap<usize, u64>,
     /// The last request to each node, if that request failed.
-    failed: BTreeMap<usize, Exchange>,
+    failed_requests: BTreeMap<usize, RequestResult>,
 }
 
 impl QueryState {
@@ -25,12 +25,15 @@ impl QueryState {
 
     /// Returns the nodes that still have to be queried because their answer is incomplete. If redirects are allowed, a
     /// node that refuses the query is skipped once another node has answered completely.
-    fn pending(&self, nodes: &[usize], allows_redirects: bool) -> Vec<usize> {
+    fn pending_nodes(&self, nodes: &[usize], allows_redirects: bool) -> Vec<usize> {
         let is_served = nodes.iter().any(|node| self.query.deficit(*node).is_some());
-        let redirects = |node: usize| {
+        let is_redirecting = |node: usize| {
             allows_redirects
                 && is_served
-                && self.failed.get(&node).is_some_and(Exchange::may_redirect)
+                && self
+                    .failed_requests
+                    .get(&node)
+                    .is_some_and(RequestResult::may_be_redirect)
         };
         let is_complete = nodes.iter().any(|node| self.is_complete_on(*node));
         nodes
@@ -38,24 +41,24 @@ impl QueryState {
             .copied()
             // Keep querying a node that refused until some node has answered completely, because the refusing node may
             // have become the leader.
-            .filter(|node| !(is_complete && redirects(*node)))
+            .filter(|node| !(is_complete && is_redirecting(*node)))
             .filter(|node| !self.is_complete_on(*node))
             .collect()
     }
 
     /// Records a completed request, and returns whether the node made progress.
-    fn observe(&mut self, exchange: Exchange) -> Result<bool> {
-        let node = exchange.node;
-        let reply = exchange.reply.as_ref();
+    fn observe(&mut self, result: RequestResult) -> Result<bool> {
+        let node = result.node;
+        let reply = result.reply.as_ref();
         if !reply.is_some_and(|reply| self.query.observe(node, reply)) {
             ensure!(
-                reply.is_none() || exchange.is_error(),
+                reply.is_none() || result.is_error(),
                 "a node sent a malformed reply"
             );
-            self.failed.insert(node, exchange);
+            self.failed_requests.insert(node, result);
             return Ok(false);
         }
-        self.failed.remove(&node);
+        self.failed_requests.remove(&node);
         let deficit = self
             .query
             .deficit(node)
@@ -71,7 +74,7 @@ impl QueryState {
     }
 }
 
-impl Check<'_, '_> {
+impl ConvergenceCheck<'_, '_> {
     /// Repeats the queries until every node has answered them completely. Sends no writes.
     pub(super) async fn await_values(
         &mut self,
@@ -82,32 +85,35 @@ impl Check<'_, '_> {
             .map(|query| QueryState {
                 query,
                 lowest_deficit: BTreeMap::new(),
-                failed: BTreeMap::new(),
+                failed_requests: BTreeMap::new(),
             })
             .collect();
-        let mut wait = self.begin_wait(self.patience);
+        let mut wait = self.begin_wait(self.stall_timeout);
         let mut is_first_round = true;
         loop {
-            let mut done = Done {
+            let mut timing = SuccessTiming {
                 at: self.run.now(),
                 duration: Duration::ZERO,
                 is_first_round,
             };
             for state in &mut states {
-                let duration = self.read(state, &mut wait).await?;
-                done.duration = done.duration.max(duration);
+                let duration = self.send_query(state, &mut wait).await?;
+                timing.duration = timing.duration.max(duration);
                 let now = self.run.now();
                 if wait.stalled_for(now).is_some() || wait.is_at_limit(now) {
                     break;
                 }
             }
-            states.retain(|state| !self.pending(state).is_empty());
+            states.retain(|state| !self.pending_nodes(state).is_empty());
             let now = self.run.now();
             if states.is_empty() {
-                return Ok(WaitOutcome::Done(done));
+                return Ok(WaitOutcome::Succeeded(timing));
             }
-            if let Some(stalled) = wait.stalled_for(now) {
-                return Ok(WaitOutcome::Failed(stalled, self.failure_of(states)?));
+            if let Some(stall_time) = wait.stalled_for(now) {
+                return Ok(WaitOutcome::Failed(
+                    stall_time,
+                    self.diagnose_failure(states)?,
+                ));
             }
             if wait.is_at_limit(now) {
                 return Ok(WaitOutcome::Unfinished);
@@ -117,22 +123,22 @@ impl Check<'_, '_> {
         }
     }
 
-    fn pending(&self, state: &QueryState) -> Vec<usize> {
-        state.pending(&self.nodes, self.store.allows_redirects())
+    fn pending_nodes(&self, state: &QueryState) -> Vec<usize> {
+        state.pending_nodes(&self.nodes, self.data_kind.allows_redirects())
     }
 
     /// Sends a query to the pending nodes, and returns the latency of the slowest request.
-    async fn read(&mut self, state: &mut QueryState, wait: &mut Wait) -> Result<Duration> {
-        let pending = self.pending(state).into_iter();
+    async fn send_query(&mut self, state: &mut QueryState, wait: &mut Wait) -> Result<Duration> {
+        let pending = self.pending_nodes(state).into_iter();
         let requests = pending
             .map(|node| (node, state.query.request(node)))
             .collect();
-        let is_sequential = self.store.has_conflicting_reads();
-        let exchanges = self.ask(wait, requests, is_sequential).await?;
-        let duration = exchanges.iter().map(|exchange| exchange.duration).max();
-        for exchange in exchanges {
-            if state.observe(exchange)? {
-                wait.note_progress(self.run.now());
+        let is_sequential = self.data_kind.has_conflicting_reads();
+        let results = self.send_requests(wait, requests, is_sequential).await?;
+        let duration = results.iter().map(|result| result.duration).max();
+        for result in results {
+            if state.observe(result)? {
+                wait.record_progress(self.run.now());
             }
         }
         Ok(duration.unwrap_or_default())
@@ -140,27 +146,32 @@ impl Check<'_, '_> {
 
     /// Explains why the remaining queries never completed. Unresponsive nodes take precedence over missing values,
     /// because an unresponsive node may hold the values that the other nodes lack.
-    fn failure_of(&self, mut states: Vec<QueryState>) -> Result<Failure> {
-        let mut gaps: Vec<Gap> = Vec::new();
+    fn diagnose_failure(&self, mut states: Vec<QueryState>) -> Result<Failure> {
+        let mut discrepancies: Vec<Discrepancy> = Vec::new();
         for state in &mut states {
-            let pending = self.pending(state);
+            let pending = self.pending_nodes(state);
             let lagging_node = pending.iter().find(|node| {
-                !state.failed.contains_key(node) && state.query.deficit(**node).is_some()
+                !state.failed_requests.contains_key(node) && state.query.deficit(**node).is_some()
             });
-            let is_explained = self.store.allows_redirects() && lagging_node.is_some();
-            let unserved: Vec<Exchange> = pending
+            let is_explained = self.data_kind.allows_redirects() && lagging_node.is_some();
+            let failures: Vec<RequestResult> = pending
                 .iter()
-                .filter_map(|node| state.failed.remove(node))
-                .filter(|exchange| !(is_explained && exchange.may_redirect()))
+                .filter_map(|node| state.failed_requests.remove(node))
+                .filter(|result| !(is_explained && result.may_be_redirect()))
                 .collect();
-            if !unserved.is_empty() {
-                return Ok(Failure::Unserved("read", unserved));
+            if !failures.is_empty() {
+                return Ok(Failure::RequestsFailed("read", failures));
             }
-            gaps.extend(lagging_node.and_then(|node| state.query.gap(*node, self.names())));
+            discrepancies.extend(
+                lagging_node.and_then(|node| state.query.discrepancy(*node, self.node_names())),
+            );
         }
-        let count = gaps.iter().map(|gap| gap.count).sum();
-        let first = gaps.into_iter().next();
-        let first = first.ok_or(NothingToAdd("the nodes agree on a wrong value"))?;
-        Ok(Failure::Behind(Gap { count, ..first }))
+        let count = discrepancies
+            .iter()
+            .map(|discrepancy| discrepancy.count)
+            .sum();
+        let first = discrepancies.into_iter().next();
+        let first = first.ok_or(RedundantCheck("the nodes agree on a wrong value"))?;
+        Ok(Failure::MissingData(Discrepancy { count, ..first }))
     }
 }

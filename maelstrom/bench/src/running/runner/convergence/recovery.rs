@@ -62,7 +62,7 @@ pub struct Failover {
 
 impl Recovery {
     /// Returns the initial result: the cluster recovered, and took no time to do so.
-    pub(super) fn immediate() -> Recovery {
+    pub(super) fn initial() -> Recovery {
         Recovery {
             status: RecoveryStatus::Recovered,
             time: Duration::ZERO,

@@ -5,33 +5,33 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::Check;
-use super::store::Store;
+use super::ConvergenceCheck;
+use super::store::DataKind;
 use crate::check::silence::is_answered;
 use crate::check::stats::NEVER_OK;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
-use crate::runner::phases::RECOVERY;
+use crate::runner::phases::RECOVERY_PERIOD;
 
 /// The minimum number of requests to a node that is needed to compute a failure rate. In challenge 3b, a node gets
 /// about ten requests of each kind in the examined part of a run.
-const REQUESTS_MIN: u64 = 8;
+const MIN_REQUESTS: u64 = 8;
 
 /// If nodes may redirect clients, the history must contain at least this many requests per node to prove excessive
 /// refusals. With this many requests, the summed success rates of a correct sharded cluster are three standard
 /// deviations above the threshold.
-const REQUESTS_FOR_PROOF: u64 = 32;
+const MIN_REQUESTS_WITH_REDIRECTS: u64 = 32;
 
 /// The minimum time span that a history must cover to prove excessive refusals. Swarm test runs are shorter, so a node
 /// that sheds load under their request rate and latency is not reported.
-const WINDOW_MIN: Duration = Duration::from_secs(8);
+const MIN_WINDOW: Duration = Duration::from_secs(8);
 
 /// The number of requests of each kind that are sent to each node of the idle cluster to confirm a high refusal rate.
-const SAMPLES: usize = 16;
+const IDLE_SAMPLE_COUNT: usize = 16;
 
 /// If every node accepts this many writes with no refusal in between, the program does not redirect clients. Leadership
 /// would not move among all nodes that often without causing a refusal.
-const ACCEPTED_MIN: usize = 3;
+const MIN_ACCEPTED_WRITES: usize = 3;
 
 /// The errors that are the regular result of an executed operation, as opposed to a refusal.
 const RESULT_ERRORS: [&str; 5] = [
@@ -57,7 +57,7 @@ struct RequestCounts {
 
 impl RequestCounts {
     /// Returns the fraction of requests that were served, or 0 if there were no requests.
-    fn served(self) -> f64 {
+    fn success_rate(self) -> f64 {
         (self.total - self.failed) as f64 / self.total.max(1) as f64
     }
 }
@@ -74,16 +74,16 @@ impl Tally {
     }
 
     /// Returns a description of the failures if their rate is too high.
-    fn excess(&self, store: Store, names: &[String]) -> Option<String> {
-        if !store.allows_redirects() {
-            let mostly_failed = |request_counts: &RequestCounts| {
-                request_counts.total >= REQUESTS_MIN
+    fn describe_excess_failures(&self, data_kind: DataKind, names: &[String]) -> Option<String> {
+        if !data_kind.allows_redirects() {
+            let is_mostly_failing = |request_counts: &RequestCounts| {
+                request_counts.total >= MIN_REQUESTS
                     && 2 * request_counts.failed > request_counts.total
             };
             let ((node, function), request_counts) = self
                 .0
                 .iter()
-                .find(|(_, request_counts)| mostly_failed(request_counts))?;
+                .find(|(_, request_counts)| is_mostly_failing(request_counts))?;
             return Some(format!(
                 "{} refused or ignored {} of {} {function} requests",
                 names[*node], request_counts.failed, request_counts.total
@@ -92,11 +92,11 @@ impl Tally {
         // Clients do not follow redirects. With one leader, or one owner per key, the per-node success rates therefore
         // add up to 1. The overall success rate would be misleading, because `lin-kv` can send most requests to one
         // node.
-        let served: f64 = (0..names.len())
-            .map(|node| self.counts_for(|it| it == node).served())
+        let success_rate_sum: f64 = (0..names.len())
+            .map(|node| self.counts_for(|index| index == node).success_rate())
             .sum();
         let RequestCounts { failed, total } = self.counts_for(|_| true);
-        (total >= REQUESTS_MIN * names.len() as u64 && served < 0.5)
+        (total >= MIN_REQUESTS * names.len() as u64 && success_rate_sum < 0.5)
             .then(|| format!("the cluster refused or ignored {failed} of {total} requests"))
     }
 
@@ -111,10 +111,10 @@ impl Tally {
     }
 }
 
-impl<'h> Check<'h, '_> {
+impl<'h> ConvergenceCheck<'h, '_> {
     /// Returns the node, the invocation and the completion of each request in the main phase.
     pub(super) fn requests(&self) -> impl Iterator<Item = (usize, &'h Operation, &'h Operation)> {
-        let end = self.run.final_wait_began.unwrap_or(Duration::MAX);
+        let end = self.run.final_wait_start.unwrap_or(Duration::MAX);
         self.history
             .pairs()
             .filter_map(move |(invocation, completion)| {
@@ -125,21 +125,23 @@ impl<'h> Check<'h, '_> {
     }
 
     /// Returns whether the history contains a period in which every node accepted writes and no request was refused.
-    pub(super) fn has_served_everywhere(&self) -> bool {
-        let mut accepted = vec![0; self.nodes.len()];
+    pub(super) fn have_all_nodes_accepted_writes(&self) -> bool {
+        let mut accepted_writes = vec![0; self.nodes.len()];
         self.requests().any(|(node, invocation, completion)| {
             if !is_served(completion) {
-                accepted.fill(0);
+                accepted_writes.fill(0);
             } else if ["write", "send", "txn", "order"].contains(&&*invocation.f) {
-                accepted[node] += 1;
+                accepted_writes[node] += 1;
             }
-            accepted.iter().all(|count| *count >= ACCEPTED_MIN)
+            accepted_writes
+                .iter()
+                .all(|count| *count >= MIN_ACCEPTED_WRITES)
         })
     }
 
     /// Counts the requests in the history that were invoked at or after `from`, and whose completion satisfies
     /// `is_counted`.
-    fn tally_from(&self, from: Duration, is_counted: impl Fn(&Operation) -> bool) -> Tally {
+    fn tally_since(&self, from: Duration, is_counted: impl Fn(&Operation) -> bool) -> Tally {
         let mut tally = Tally::default();
         for (node, invocation, completion) in self.requests() {
             if invocation.time >= from && is_counted(completion) {
@@ -153,37 +155,48 @@ impl<'h> Check<'h, '_> {
     /// because an election may be in progress. Timeouts are excluded if any reply was late, because the nodes may just
     /// be slow.
     pub(super) fn refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
-        let is_long = self.run.plan.settings.time_limit >= RECOVERY + WINDOW_MIN;
-        if self.faults_ended.is_some() || !is_long {
+        let is_long_enough = self.run.plan.settings.time_limit >= RECOVERY_PERIOD + MIN_WINDOW;
+        if self.last_fault_end.is_some() || !is_long_enough {
             return None;
         }
-        let tally = self.tally_from(RECOVERY, |it| !has_late_replies || is_answered(it));
-        let has_few = |node: &usize| tally.counts_for(|it| it == *node).total < REQUESTS_FOR_PROOF;
-        if self.store.allows_redirects() && self.nodes.iter().any(has_few) {
+        let tally = self.tally_since(RECOVERY_PERIOD, |completion| {
+            !has_late_replies || is_answered(completion)
+        });
+        let has_too_few_requests = |node: &usize| {
+            tally.counts_for(|index| index == *node).total < MIN_REQUESTS_WITH_REDIRECTS
+        };
+        if self.data_kind.allows_redirects() && self.nodes.iter().any(has_too_few_requests) {
             return None;
         }
-        let excess = tally.excess(self.store, self.names())?;
+        let description = tally.describe_excess_failures(self.data_kind, self.node_names())?;
         Some(format!(
-            "{excess} after the first {} s of a run without faults",
-            RECOVERY.as_secs()
+            "{description} after the first {} s of a run without faults",
+            RECOVERY_PERIOD.as_secs()
         ))
     }
 
     /// If most requests failed after the run's last fault, tests whether requests also fail on an idle cluster with low
     /// latency. Returns a description if they do.
     pub(super) async fn refusals_when_idle(&mut self) -> Result<Option<String>> {
-        let recent = self.tally_from(self.faults_ended.unwrap_or_default(), |_| true);
-        if recent.excess(self.store, self.names()).is_none() {
+        let recent_tally = self.tally_since(self.last_fault_end.unwrap_or_default(), |_| true);
+        if recent_tally
+            .describe_excess_failures(self.data_kind, self.node_names())
+            .is_none()
+        {
             return Ok(None);
         }
         self.lower_latency();
-        self.run.idle_until(self.run.now() + RECOVERY).await?;
+        self.run
+            .idle_until(self.run.now() + RECOVERY_PERIOD)
+            .await?;
         let (nodes, mut tally) = (self.nodes.clone(), Tally::default());
-        for _ in 0..SAMPLES {
-            let mut wait = self.begin_wait(self.patience).with_timeout(RECOVERY);
+        for _ in 0..IDLE_SAMPLE_COUNT {
+            let mut wait = self
+                .begin_wait(self.stall_timeout)
+                .with_timeout(RECOVERY_PERIOD);
             // If nodes may redirect, write the same key on every node, so that one of the writes reaches the key's
             // owner.
-            let group_size = if self.store.allows_redirects() {
+            let group_size = if self.data_kind.allows_redirects() {
                 nodes.len()
             } else {
                 1
@@ -194,19 +207,19 @@ impl<'h> Check<'h, '_> {
                     tally.add(*node, "write", round.served.contains(node));
                 }
             }
-            if matches!(self.store, Store::Set(_) | Store::Counter) {
+            if matches!(self.data_kind, DataKind::Set(_) | DataKind::Counter) {
                 let reads = nodes
                     .iter()
                     .map(|node| (*node, serde_json::json!({ "type": "read" })));
-                for exchange in self.ask(&mut wait, reads.collect(), true).await? {
-                    let is_served = exchange.reply.is_some() && !exchange.is_error();
-                    tally.add(exchange.node, "read", is_served);
+                for result in self.send_requests(&mut wait, reads.collect(), true).await? {
+                    let is_served = result.reply.is_some() && !result.is_error();
+                    tally.add(result.node, "read", is_served);
                 }
             }
         }
-        let excess = tally.excess(self.store, self.names());
-        Ok(excess.map(|excess| {
-            format!("{excess} after the run, sent one at a time and without any fault")
+        let description = tally.describe_excess_failures(self.data_kind, self.node_names());
+        Ok(description.map(|description| {
+            format!("{description} after the run, sent one at a time and without any fault")
         }))
     }
 }

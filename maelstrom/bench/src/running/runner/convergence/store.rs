@@ -2,7 +2,7 @@
 
 /// The kind of data that clients write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Store {
+pub(super) enum DataKind {
     /// A set. The string names the field of a read reply that holds the elements.
     Set(&'static str),
     Counter,
@@ -18,23 +18,23 @@ pub(super) enum Store {
     Ids,
     /// The state of the `orders` or `leader-election` workload. The workload's final phase already reads this state, so
     /// only availability is checked.
-    Coordinated,
+    AvailabilityOnly,
 }
 
-impl Store {
+impl DataKind {
     /// Returns the kind of data that a workload stores, or `None` if the convergence check does not support the
     /// workload.
-    pub fn of(workload: &str) -> Option<Store> {
+    pub fn of(workload: &str) -> Option<DataKind> {
         Some(match workload {
-            "broadcast" => Store::Set("messages"),
-            "g-set" => Store::Set("value"),
-            "g-counter" | "pn-counter" => Store::Counter,
-            "kafka" => Store::Logs,
-            "lin-kv" => Store::Keys,
-            "txn-list-append" => Store::Lists,
-            "txn-rw-register" => Store::Registers,
-            "unique-ids" => Store::Ids,
-            "orders" | "leader-election" => Store::Coordinated,
+            "broadcast" => DataKind::Set("messages"),
+            "g-set" => DataKind::Set("value"),
+            "g-counter" | "pn-counter" => DataKind::Counter,
+            "kafka" => DataKind::Logs,
+            "lin-kv" => DataKind::Keys,
+            "txn-list-append" => DataKind::Lists,
+            "txn-rw-register" => DataKind::Registers,
+            "unique-ids" => DataKind::Ids,
+            "orders" | "leader-election" => DataKind::AvailabilityOnly,
             _ => return None,
         })
     }
@@ -42,16 +42,16 @@ impl Store {
     /// Returns whether a node may refuse a request because another node is responsible for it, such as the leader or
     /// the owner of a shard.
     pub fn allows_redirects(self) -> bool {
-        !matches!(self, Store::Set(_) | Store::Counter | Store::Ids)
+        !matches!(self, DataKind::Set(_) | DataKind::Counter | DataKind::Ids)
     }
 
     /// Returns whether concurrent reads can abort each other, as happens with transactions and Paxos rounds.
     pub fn has_conflicting_reads(self) -> bool {
-        matches!(self, Store::Keys | Store::Lists | Store::Registers)
+        matches!(self, DataKind::Keys | DataKind::Lists | DataKind::Registers)
     }
 
     /// Returns whether the workload's final phase reads all data, so that the verdict already reflects missing values.
     pub fn has_final_reads(self) -> bool {
-        matches!(self, Store::Set(_) | Store::Counter | Store::Logs)
+        matches!(self, DataKind::Set(_) | DataKind::Counter | DataKind::Logs)
     }
 }

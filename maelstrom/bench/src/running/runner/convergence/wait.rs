@@ -8,32 +8,32 @@ use anyhow::Result;
 use glomers::ErrorCode;
 use serde_json::Value as Json;
 
-use super::Check;
-use super::query::Gap;
+use super::ConvergenceCheck;
+use super::query::Discrepancy;
 use crate::net::Latency;
 use crate::runner::WarningKind;
-use crate::runner::audit::quoted;
+use crate::runner::audit::short_excerpt;
 use crate::runner::calls::Purpose;
 use crate::steering::Response;
 use crate::text::list;
 
 /// The minimum and maximum pause between two rounds of requests. Within these bounds, the pause is a quarter of the
 /// time since the last progress, so a one-minute wait takes about 30 rounds.
-const PAUSE_MIN: Duration = Duration::from_millis(100);
-const PAUSE_MAX: Duration = Duration::from_secs(5);
+const MIN_PAUSE: Duration = Duration::from_millis(100);
+const MAX_PAUSE: Duration = Duration::from_secs(5);
 
 /// The initial request timeout. With a longer timeout, a single request dropped during an election would dominate the
 /// measured recovery time.
-const TIMEOUT_MIN: Duration = Duration::from_secs(1);
+const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum request timeout. The timeout doubles after each late reply, so that a slow node is not mistaken for an
 /// unresponsive one.
-const TIMEOUT_MAX: Duration = Duration::from_secs(30);
+const MAX_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Limits the total duration of a wait to this multiple of `patience`, even if the cluster keeps making progress.
+/// Limits the total duration of a wait to this multiple of `stall_timeout`, even if the cluster keeps making progress.
 const WAIT_LIMIT_FACTOR: u32 = 5;
 
-/// After this long without progress, or after half of `patience` if that is shorter, the check lowers the network
+/// After this long without progress, or after half of `stall_timeout` if that is shorter, the check lowers the network
 /// latency to [`LOW_LATENCY`]. If a program's timeouts are too short for the original latency, the program is then
 /// reported as slow instead of stuck.
 const LOWER_LATENCY_AFTER: Duration = Duration::from_secs(30);
@@ -43,7 +43,7 @@ const LOWER_LATENCY_AFTER: Duration = Duration::from_secs(30);
 const LOW_LATENCY: Duration = Duration::from_millis(5);
 
 /// The result of one request to a node.
-pub(super) struct Exchange {
+pub(super) struct RequestResult {
     pub node: usize,
     /// The reply, which may be an error, or `None` after a timeout.
     pub reply: Option<Json>,
@@ -51,15 +51,17 @@ pub(super) struct Exchange {
     pub duration: Duration,
 }
 
-impl Exchange {
+impl RequestResult {
     /// Returns whether the node replied with an error.
     pub fn is_error(&self) -> bool {
-        self.reply.as_ref().is_some_and(|it| it["type"] == "error")
+        self.reply
+            .as_ref()
+            .is_some_and(|reply| reply["type"] == "error")
     }
 
     /// Returns whether a failed request may have been redirected to another node. That is possible for any reply other
     /// than a timeout error.
-    pub fn may_redirect(&self) -> bool {
+    pub fn may_be_redirect(&self) -> bool {
         self.reply.as_ref().is_some_and(|reply| {
             reply["code"].as_i64().map(ErrorCode::from) != Some(ErrorCode::Timeout)
         })
@@ -69,7 +71,7 @@ impl Exchange {
 /// How a wait ended.
 pub(super) enum WaitOutcome {
     /// The awaited condition was met.
-    Done(Done),
+    Succeeded(SuccessTiming),
     /// The cluster was still making progress when the wait reached its limit.
     Unfinished,
     /// The cluster made no progress for the given duration.
@@ -78,7 +80,7 @@ pub(super) enum WaitOutcome {
 
 /// The timing of a successful wait.
 #[derive(Clone, Copy)]
-pub(super) struct Done {
+pub(super) struct SuccessTiming {
     /// The start time of the successful round of requests.
     pub at: Duration,
     /// The latency of the slowest request in that round.
@@ -90,34 +92,39 @@ pub(super) struct Done {
 pub(super) enum Failure {
     /// Some nodes failed every request of one kind. The fields are the kind (`read` or `write`) and each node's last
     /// attempt.
-    Unserved(&'static str, Vec<Exchange>),
+    RequestsFailed(&'static str, Vec<RequestResult>),
     /// The nodes replied, but their replies lacked acknowledged writes.
-    Behind(Gap),
+    MissingData(Discrepancy),
 }
 
 impl Failure {
-    /// Describes a failure that persisted for `waited`. `when` is a phrase such as `after the faults ended`.
-    pub fn describe(self, waited: Duration, when: &str, names: &[String]) -> Gap {
-        let waited = waited.as_secs();
+    /// Describes a failure that persisted for `stall_time`. `when` is a phrase such as `after the faults ended`.
+    pub fn describe(self, stall_time: Duration, when: &str, names: &[String]) -> Discrepancy {
+        let stall_time = stall_time.as_secs();
         match self {
-            Failure::Behind(gap) => Gap {
-                text: format!("{}, with no progress for {waited} s {when}", gap.text),
-                ..gap
+            Failure::MissingData(discrepancy) => Discrepancy {
+                text: format!(
+                    "{}, with no progress for {stall_time} s {when}",
+                    discrepancy.text
+                ),
+                ..discrepancy
             },
-            Failure::Unserved(request, attempts) => {
-                let mut replies = attempts.iter().filter_map(|it| it.reply.as_ref());
+            Failure::RequestsFailed(request_kind, attempts) => {
+                let mut replies = attempts.iter().filter_map(|attempt| attempt.reply.as_ref());
                 let reply = replies.next();
                 let verb = match reply {
                     None => "ignored",
-                    Some(_) if attempts.iter().all(|it| it.reply.is_some()) => "refused",
+                    Some(_) if attempts.iter().all(|attempt| attempt.reply.is_some()) => "refused",
                     Some(_) => "refused or ignored",
                 };
-                let nodes = list(attempts.iter().map(|it| names[it.node].clone()));
-                let reason = reply.map(reason).unwrap_or_default();
-                Gap {
+                let nodes = list(attempts.iter().map(|attempt| names[attempt.node].clone()));
+                let reason = reply.map(format_reason).unwrap_or_default();
+                Discrepancy {
                     kind: WarningKind::Stuck,
                     count: 1,
-                    text: format!("{nodes} {verb} every {request} for {waited} s {when}{reason}"),
+                    text: format!(
+                        "{nodes} {verb} every {request_kind} for {stall_time} s {when}{reason}"
+                    ),
                 }
             }
         }
@@ -125,22 +132,22 @@ impl Failure {
 }
 
 /// Formats the reply to a failed request as a remark in parentheses.
-fn reason(reply: &Json) -> String {
+fn format_reason(reply: &Json) -> String {
     match (reply.get("code"), reply["text"].as_str()) {
         (Some(code), None | Some("")) => format!(" (error {code})"),
-        (Some(code), Some(text)) => format!(" (error {code}: {})", quoted(text)),
-        (None, _) => format!(" ({})", quoted(&reply.to_string())),
+        (Some(code), Some(text)) => format!(" (error {code}: {})", short_excerpt(text)),
+        (None, _) => format!(" ({})", short_excerpt(&reply.to_string())),
     }
 }
 
 /// The timing state of one wait.
 pub(super) struct Wait {
-    began: Duration,
-    progress_at: Duration,
+    started_at: Duration,
+    last_progress_at: Duration,
     /// The time without progress after which the wait fails.
-    patience: Duration,
+    stall_timeout: Duration,
     timeout: Duration,
-    late_replies: u64,
+    late_reply_count: u64,
 }
 
 impl Wait {
@@ -149,49 +156,49 @@ impl Wait {
         Wait { timeout, ..self }
     }
 
-    pub fn note_progress(&mut self, now: Duration) {
-        self.progress_at = now;
+    pub fn record_progress(&mut self, now: Duration) {
+        self.last_progress_at = now;
     }
 
-    /// Returns the time since the last progress if it is at least `patience`, and `None` otherwise.
+    /// Returns the time since the last progress if it is at least `stall_timeout`, and `None` otherwise.
     pub fn stalled_for(&self, now: Duration) -> Option<Duration> {
-        Some(now - self.progress_at).filter(|stalled| *stalled >= self.patience)
+        Some(now - self.last_progress_at).filter(|stall_time| *stall_time >= self.stall_timeout)
     }
 
     pub fn is_at_limit(&self, now: Duration) -> bool {
-        now - self.began >= self.patience * WAIT_LIMIT_FACTOR
+        now - self.started_at >= self.stall_timeout * WAIT_LIMIT_FACTOR
     }
 }
 
-impl Check<'_, '_> {
-    pub(super) fn begin_wait(&self, patience: Duration) -> Wait {
+impl ConvergenceCheck<'_, '_> {
+    pub(super) fn begin_wait(&self, stall_timeout: Duration) -> Wait {
         let now = self.run.now();
         Wait {
-            began: now,
-            progress_at: now,
-            patience,
-            timeout: TIMEOUT_MIN.max(self.run.plan.latency.mean() * 10),
-            late_replies: self.late_replies(),
+            started_at: now,
+            last_progress_at: now,
+            stall_timeout,
+            timeout: MIN_TIMEOUT.max(self.run.plan.latency.mean() * 10),
+            late_reply_count: self.late_reply_count(),
         }
     }
 
     /// Returns the number of replies that arrived after their client had timed out, counted from the end of the run.
-    fn late_replies(&self) -> u64 {
+    fn late_reply_count(&self) -> u64 {
         let kinds = [WarningKind::LateReply, WarningKind::ReplyToGoneClient];
         kinds.map(|kind| self.run.warnings.count(kind)).iter().sum()
     }
 
     /// Sends each request to its node, concurrently or sequentially, and waits until all requests have completed.
-    pub(super) async fn ask(
+    pub(super) async fn send_requests(
         &mut self,
         wait: &mut Wait,
         requests: Vec<(usize, Json)>,
         is_sequential: bool,
-    ) -> Result<Vec<Exchange>> {
+    ) -> Result<Vec<RequestResult>> {
         let batch_size = if is_sequential { 1 } else { usize::MAX };
-        let mut exchanges = Vec::new();
+        let mut results = Vec::new();
         for batch in requests.chunks(batch_size) {
-            let began = self.run.now();
+            let started_at = self.run.now();
             self.run.rules.timeout = wait.timeout;
             let mut responses = Vec::new();
             for (node, request) in batch {
@@ -201,33 +208,34 @@ impl Check<'_, '_> {
                 responses.push((*node, response));
             }
             self.run.await_calls().await?;
-            exchanges.extend(responses.into_iter().map(|(node, response)| Exchange {
+            results.extend(responses.into_iter().map(|(node, response)| RequestResult {
                 node,
                 reply: match response.try_recv() {
                     Ok(Response::Reply(body)) => Some(body),
                     _ => None,
                 },
-                duration: self.run.now() - began,
+                duration: self.run.now() - started_at,
             }));
         }
         // A late reply counts as progress: the node is slow, or is working through a backlog.
-        let late_replies = self.late_replies();
-        if std::mem::replace(&mut wait.late_replies, late_replies) < late_replies {
-            wait.timeout = (wait.timeout * 2).min(TIMEOUT_MAX);
-            wait.note_progress(self.run.now());
+        let late_reply_count = self.late_reply_count();
+        if std::mem::replace(&mut wait.late_reply_count, late_reply_count) < late_reply_count {
+            wait.timeout = (wait.timeout * 2).min(MAX_TIMEOUT);
+            wait.record_progress(self.run.now());
         }
-        Ok(exchanges)
+        Ok(results)
     }
 
     /// Pauses before the next round of requests, and lowers the latency if there has been no progress for a long time.
     pub(super) async fn pause(&mut self, wait: &Wait) -> Result<()> {
         let now = self.run.now();
-        let stalled = now - wait.progress_at;
-        if stalled >= LOWER_LATENCY_AFTER.min(self.patience / 2) && wait.stalled_for(now).is_none()
+        let stall_time = now - wait.last_progress_at;
+        if stall_time >= LOWER_LATENCY_AFTER.min(self.stall_timeout / 2)
+            && wait.stalled_for(now).is_none()
         {
             self.lower_latency();
         }
-        let pause = (stalled / 4).clamp(PAUSE_MIN, PAUSE_MAX);
+        let pause = (stall_time / 4).clamp(MIN_PAUSE, MAX_PAUSE);
         self.run.idle_until(now + pause).await
     }
 

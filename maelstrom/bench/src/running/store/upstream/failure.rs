@@ -7,10 +7,10 @@ use crate::edn::Value;
 use crate::text::cut_off;
 
 /// The maximum number of characters quoted from an exception's message, which may contain a whole history.
-const MESSAGE_CHARS_MAX: usize = 300;
+const MAX_MESSAGE_CHARS: usize = 300;
 
 /// The number of trailing output lines to show if Maelstrom's output contains no exception.
-const OUTPUT_LINES: usize = 5;
+const OUTPUT_TAIL_LINES: usize = 5;
 
 /// The checkers that only produce plots. A node cannot cause them to fail.
 const PLOT_CHECKERS: [&str; 2] = ["perf", "timeline"];
@@ -31,7 +31,7 @@ impl MaelstromFailure {
         node_log: impl FnOnce(&str) -> Option<String>,
     ) -> Option<MaelstromFailure> {
         let exception = trace.trim_start().lines().next()?;
-        if let Some(crash) = Crash::parse(without_class(trace.trim_start())) {
+        if let Some(crash) = Crash::parse(strip_class_name(trace.trim_start())) {
             let log = node_log(crash.node);
             return Some(MaelstromFailure::Node(crash.describe(log.as_deref())));
         }
@@ -39,11 +39,11 @@ impl MaelstromFailure {
         // directory is also about a node, because Maelstrom sets a working directory only for node processes.
         let is_node_at_fault = exception.starts_with("clojure.lang.ExceptionInfo")
             || exception.contains("(in directory ")
-            || without_class(exception) == exception;
+            || strip_class_name(exception) == exception;
         if !is_node_at_fault {
             return Some(MaelstromFailure::of_exception(exception));
         }
-        let lines: Vec<&str> = without_class(trace.trim_start())
+        let lines: Vec<&str> = strip_class_name(trace.trim_start())
             .lines()
             .take_while(|line| !line.starts_with("\tat "))
             .collect();
@@ -58,24 +58,26 @@ impl MaelstromFailure {
         if Verdict::of_results(results) != Verdict::Unknown {
             return None;
         }
-        let failed: Vec<(&str, &Value)> = results
+        let failed_sections: Vec<(&str, &Value)> = results
             .as_map()?
             .iter()
             .filter_map(|(key, section)| Some((key.as_keyword()?, section)))
             .filter(|(_, section)| section.as_map().is_some())
             .filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid)
             .collect();
-        let exceptions: Vec<String> = failed
+        let exceptions: Vec<String> = failed_sections
             .iter()
             .flat_map(|(_, section)| exceptions(section))
             .collect();
-        let is_environment = |exception: &&String| {
+        let is_environment_error = |exception: &&String| {
             missing_program(exception).is_some() || exception.contains("OutOfMemoryError")
         };
-        let only_plots_failed = failed.iter().all(|(name, _)| PLOT_CHECKERS.contains(name));
+        let only_plots_failed = failed_sections
+            .iter()
+            .all(|(name, _)| PLOT_CHECKERS.contains(name));
         let exception = exceptions
             .iter()
-            .find(is_environment)
+            .find(is_environment_error)
             .or(exceptions.first().filter(|_| only_plots_failed))?;
         Some(MaelstromFailure::of_exception(exception))
     }
@@ -103,10 +105,10 @@ impl MaelstromFailure {
             .map(str::trim)
             .filter(|line| !line.is_empty())
             .collect();
-        let last = &lines[lines.len().saturating_sub(OUTPUT_LINES)..];
-        MaelstromFailure::Harness(match last {
+        let last_lines = &lines[lines.len().saturating_sub(OUTPUT_TAIL_LINES)..];
+        MaelstromFailure::Harness(match last_lines {
             [] => "Maelstrom failed without any output".to_owned(),
-            _ => format!("Maelstrom failed: {}", last.join("\n  ")),
+            _ => format!("Maelstrom failed: {}", last_lines.join("\n  ")),
         })
     }
 
@@ -115,7 +117,7 @@ impl MaelstromFailure {
             Some(program) => format!("Maelstrom cannot run {program}: install it and try again"),
             None => format!(
                 "Maelstrom failed: {}",
-                cut_off(exception.trim_end_matches([':', ' ']), MESSAGE_CHARS_MAX)
+                cut_off(exception.trim_end_matches([':', ' ']), MAX_MESSAGE_CHARS)
             ),
         })
     }
@@ -212,7 +214,7 @@ fn missing_program(exception: &str) -> Option<&str> {
 }
 
 /// Returns the text of a Java exception without the leading class name.
-pub(super) fn without_class(exception: &str) -> &str {
+pub(super) fn strip_class_name(exception: &str) -> &str {
     match exception.split_once(": ") {
         Some((class, text)) if class.contains('.') && !class.contains(char::is_whitespace) => text,
         _ => exception,
@@ -227,18 +229,18 @@ mod tests {
     use super::*;
     use crate::edn;
 
-    fn crash(log: &str, node_log: Option<&str>) -> MaelstromFailure {
+    fn parse_crash(log: &str, node_log: Option<&str>) -> MaelstromFailure {
         let (_, trace) = log.split_once("Test crashed!").unwrap();
         MaelstromFailure::of_crash(trace, |_| node_log.map(str::to_owned)).unwrap()
     }
 
-    fn harness(text: &str) -> MaelstromFailure {
+    fn harness_failure(text: &str) -> MaelstromFailure {
         MaelstromFailure::Harness(text.to_owned())
     }
 
     #[test]
-    fn crash_of_a_node_begins_with_its_error_and_keeps_its_stderr() {
-        let MaelstromFailure::Node(text) = crash(include_str!("logs/crash.txt"), None) else {
+    fn node_crash_report_includes_error_and_stderr() {
+        let MaelstromFailure::Node(text) = parse_crash(include_str!("logs/crash.txt"), None) else {
             panic!("the node is at fault");
         };
         expect![[r#"
@@ -257,18 +259,18 @@ mod tests {
     }
 
     #[test]
-    fn error_before_the_last_lines_is_taken_from_the_log_of_the_node() {
+    fn early_error_is_read_from_node_log() {
         let log = format!(
             "panic: nil map\n\n{}",
             "main.handle()\n\t/n.go:9\n".repeat(40)
         );
-        let text = crash(include_str!("logs/crash.txt"), Some(&log)).to_string();
+        let text = parse_crash(include_str!("logs/crash.txt"), Some(&log)).to_string();
         let first_line = text.lines().next().unwrap();
         assert!(first_line.ends_with("panic: nil map"), "{text}");
     }
 
     #[test]
-    fn node_that_is_silent_or_cannot_be_started_is_at_fault() {
+    fn init_timeout_and_spawn_error_are_node_failures() {
         for (log, cause) in [
             (
                 include_str!("logs/silent.txt"),
@@ -279,7 +281,7 @@ mod tests {
                 "Cannot run program \"/home/ann/noint.py\"",
             ),
         ] {
-            let failure = crash(log, None);
+            let failure = parse_crash(log, None);
             assert!(
                 matches!(&failure, MaelstromFailure::Node(text) if text.starts_with(cause)),
                 "{failure:?}"
@@ -288,25 +290,25 @@ mod tests {
     }
 
     #[test]
-    fn missing_git_is_named_and_is_not_the_fault_of_a_node() {
+    fn missing_git_is_harness_failure() {
         let log = include_str!("logs/no-git.txt");
-        let expected = harness("Maelstrom cannot run git: install it and try again");
-        assert_eq!(crash(log, None), expected);
+        let expected = harness_failure("Maelstrom cannot run git: install it and try again");
+        assert_eq!(parse_crash(log, None), expected);
         assert_eq!(MaelstromFailure::of_output(log), expected);
     }
 
     #[test]
-    fn missing_gnuplot_is_named_unless_the_run_is_invalid_anyway() {
+    fn missing_gnuplot_is_reported_unless_run_is_invalid() {
         let results = include_str!("logs/no-gnuplot.edn");
         let failure = |text: &str| MaelstromFailure::of_results(&edn::parse(text).unwrap());
-        let expected = harness("Maelstrom cannot run gnuplot: install it and try again");
+        let expected = harness_failure("Maelstrom cannot run gnuplot: install it and try again");
         assert_eq!(failure(results), Some(expected));
         let invalid = results.replace("\n :valid? :unknown}", "\n :valid? false}");
         assert_eq!(failure(&invalid), None);
     }
 
     #[test]
-    fn error_of_the_workloads_checker_may_be_the_fault_of_a_node() {
+    fn workload_checker_error_is_ignored_unless_out_of_memory() {
         let results = r#"{:perf {:valid? true}, :valid? :unknown,
             :workload {:valid? :unknown, :error {:via [{:type java.lang.ClassCastException, :message "no order"}]}}}"#;
         let failure = |text: &str| MaelstromFailure::of_results(&edn::parse(text).unwrap());
@@ -315,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn output_is_reduced_to_the_cause_of_its_exception_or_to_its_last_lines() {
+    fn output_is_summarized_by_root_cause_or_last_lines() {
         for (output, expected) in [
             (
                 include_str!("logs/no-display.txt"),
@@ -324,7 +326,10 @@ mod tests {
             ("Can't be negative\n", "Maelstrom failed: Can't be negative"),
             ("", "Maelstrom failed without any output"),
         ] {
-            assert_eq!(MaelstromFailure::of_output(output), harness(expected));
+            assert_eq!(
+                MaelstromFailure::of_output(output),
+                harness_failure(expected)
+            );
         }
     }
 }

@@ -5,20 +5,20 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::{Gap, Query, Write, integer, read_keys, value_of};
+use super::{Discrepancy, Query, Write, parse_integer, read_txn_request, txn_read_value};
 use crate::runner::WarningKind;
-use crate::runner::audit::quoted;
+use crate::runner::audit::short_excerpt;
 
-pub(in super::super) struct Agreement {
+pub(in super::super) struct AgreementQuery {
     /// Each key with all writes that clients requested for it. Each key has at least one acknowledged write.
     keys: Vec<(i64, Vec<Write>)>,
     /// The values in each node's last reply, in the same order as `keys`.
     values: BTreeMap<usize, Vec<Json>>,
 }
 
-impl Agreement {
-    pub fn new(keys: Vec<(i64, Vec<Write>)>) -> Agreement {
-        Agreement {
+impl AgreementQuery {
+    pub fn new(keys: Vec<(i64, Vec<Write>)>) -> AgreementQuery {
+        AgreementQuery {
             keys,
             values: BTreeMap::new(),
         }
@@ -31,7 +31,7 @@ impl Agreement {
     }
 
     /// Returns the positions of the keys that are missing on some node or have different values on different nodes.
-    fn disputed(&self) -> impl Iterator<Item = usize> {
+    fn disputed_positions(&self) -> impl Iterator<Item = usize> {
         (0..self.keys.len()).filter(|position| {
             let first = self.values_at(*position).next().map(|(_, value)| value);
             self.values_at(*position)
@@ -40,15 +40,15 @@ impl Agreement {
     }
 }
 
-impl Query for Agreement {
+impl Query for AgreementQuery {
     fn request(&self, _: usize) -> Json {
-        read_keys(self.keys.iter().map(|(key, _)| *key))
+        read_txn_request(self.keys.iter().map(|(key, _)| *key))
     }
 
     fn observe(&mut self, node: usize, reply: &Json) -> bool {
         let values = self.keys.iter().map(|(key, _)| {
-            let value = value_of(reply, *key)?;
-            Some(integer(value).map_or_else(|| value.clone(), Json::from))
+            let value = txn_read_value(reply, *key)?;
+            Some(parse_integer(value).map_or_else(|| value.clone(), Json::from))
         });
         let Some(values) = values.collect() else {
             return false;
@@ -59,17 +59,17 @@ impl Query for Agreement {
 
     fn deficit(&self, node: usize) -> Option<u64> {
         let has_answered = self.values.contains_key(&node);
-        has_answered.then(|| self.disputed().count() as u64)
+        has_answered.then(|| self.disputed_positions().count() as u64)
     }
 
-    fn gap(&self, _: usize, names: &[String]) -> Option<Gap> {
-        let position = self.disputed().next()?;
+    fn discrepancy(&self, _: usize, names: &[String]) -> Option<Discrepancy> {
+        let position = self.disputed_positions().next()?;
         let (key, writes) = &self.keys[position];
-        let last = writes.iter().rfind(|write| write.is_acknowledged)?;
+        let last_write = writes.iter().rfind(|write| write.is_acknowledged)?;
         let describe = |(node, value): (usize, &Json)| {
             let origin = writes.iter().find(|write| *value == write.value);
             let origin = origin.map(|write| format!(" (written on {})", names[write.node]));
-            let value = quoted(&value.to_string());
+            let value = short_excerpt(&value.to_string());
             format!(
                 "{} had value {value}{}",
                 names[node],
@@ -79,7 +79,7 @@ impl Query for Agreement {
         let text = match self.values_at(position).find(|(_, value)| value.is_null()) {
             Some((node, _)) => format!(
                 "{} had no value for key {key}, although {} had acknowledged the write of value {}",
-                names[node], names[last.node], last.value
+                names[node], names[last_write.node], last_write.value
             ),
             None => {
                 let first = self.values_at(position).next()?;
@@ -89,14 +89,14 @@ impl Query for Agreement {
                 format!("{} and {} for key {key}", describe(first), describe(other))
             }
         };
-        let is_gone = self.values_at(position).all(|(_, value)| value.is_null());
-        Some(Gap {
-            kind: if is_gone {
+        let is_lost = self.values_at(position).all(|(_, value)| value.is_null());
+        Some(Discrepancy {
+            kind: if is_lost {
                 WarningKind::LostValues
             } else {
                 WarningKind::DivergedReplicas
             },
-            count: self.disputed().count() as u64,
+            count: self.disputed_positions().count() as u64,
             text,
         })
     }

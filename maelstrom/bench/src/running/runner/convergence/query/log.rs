@@ -4,52 +4,52 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
-use super::{Gap, Query, holder_clause, integer, items};
+use super::{Discrepancy, Query, holder_clause, parse_array, parse_integer};
 use crate::edn::Value;
 use crate::history::Operation;
 
 /// An `(offset, message)` pair.
 type Message = (i64, i64);
 
-pub(in super::super) struct Log {
+pub(in super::super) struct LogQuery {
     key: String,
-    acknowledged: BTreeSet<Message>,
-    readers: BTreeMap<usize, Reader>,
+    acked_messages: BTreeSet<Message>,
+    readers: BTreeMap<usize, PollProgress>,
 }
 
 /// The progress of the polls on one node.
-struct Reader {
+struct PollProgress {
     missing: BTreeSet<Message>,
     /// The offset at which the next poll starts. As in the workload's client, it is either 0 or the offset just after a
     /// returned message.
     position: i64,
 }
 
-impl Log {
-    pub fn new(key: i64, acknowledged: BTreeSet<Message>) -> Log {
-        Log {
+impl LogQuery {
+    pub fn new(key: i64, acked_messages: BTreeSet<Message>) -> LogQuery {
+        LogQuery {
             key: key.to_string(),
-            acknowledged,
+            acked_messages,
             readers: BTreeMap::new(),
         }
     }
 
-    fn reader(&mut self, node: usize) -> &mut Reader {
-        self.readers.entry(node).or_insert_with(|| Reader {
-            missing: self.acknowledged.clone(),
+    fn reader(&mut self, node: usize) -> &mut PollProgress {
+        self.readers.entry(node).or_insert_with(|| PollProgress {
+            missing: self.acked_messages.clone(),
             position: 0,
         })
     }
 
     fn messages_in(&self, reply: &Json) -> Option<Vec<Message>> {
-        let pairs = items(&reply.get("msgs")?[&self.key])?.iter();
+        let pairs = parse_array(&reply.get("msgs")?[&self.key])?.iter();
         pairs
-            .map(|pair| integer(&pair[0]).zip(integer(&pair[1])))
+            .map(|pair| parse_integer(&pair[0]).zip(parse_integer(&pair[1])))
             .collect()
     }
 }
 
-impl Query for Log {
+impl Query for LogQuery {
     fn request(&self, node: usize) -> Json {
         let position = self.readers.get(&node).map_or(0, |reader| reader.position);
         json!({ "type": "poll", "offsets": { &self.key: position } })
@@ -101,13 +101,13 @@ impl Query for Log {
         Some(reader.missing.len() as u64)
     }
 
-    fn gap(&self, node: usize, names: &[String]) -> Option<Gap> {
+    fn discrepancy(&self, node: usize, names: &[String]) -> Option<Discrepancy> {
         let missing = &self.readers.get(&node)?.missing;
         let first @ (offset, message) = missing.first()?;
         let mut readers = self.readers.iter();
         let holder = readers.find(|(_, reader)| !reader.missing.contains(first));
         let (kind, holder_clause) = holder_clause(holder.map(|(holder, _)| &names[*holder]));
-        Some(Gap {
+        Some(Discrepancy {
             kind,
             count: missing.len() as u64,
             text: format!(

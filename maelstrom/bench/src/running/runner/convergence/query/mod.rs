@@ -11,10 +11,10 @@ use serde_json::Value as Json;
 use crate::history::Operation;
 use crate::runner::WarningKind;
 
-pub(super) use agreement::Agreement;
-pub(super) use log::Log;
-pub(super) use sum::Sum;
-pub(super) use values::{AckedWrite, Shape, Values};
+pub(super) use agreement::AgreementQuery;
+pub(super) use log::LogQuery;
+pub(super) use sum::SumQuery;
+pub(super) use values::{AckedWrite, ReadKind, ValuesQuery};
 
 /// A write that a client requested.
 #[derive(Clone, Copy)]
@@ -27,7 +27,7 @@ pub(super) struct Write {
 }
 
 /// Describes the data that is missing from the replies to a query.
-pub(super) struct Gap {
+pub(super) struct Discrepancy {
     pub kind: WarningKind,
     /// The number of affected values or keys.
     pub count: u64,
@@ -51,17 +51,18 @@ pub(super) trait Query {
 
     /// Describes the data that is missing on `node`. Returns `None` if the reply is wrong in a way that only the
     /// workload's checker can explain.
-    fn gap(&self, node: usize, names: &[String]) -> Option<Gap>;
+    fn discrepancy(&self, node: usize, names: &[String]) -> Option<Discrepancy>;
 }
 
 /// Parses an integer. Also accepts `7.0`, because some JSON libraries turn `7` into a float.
-fn integer(json: &Json) -> Option<i64> {
-    let whole = || json.as_f64().filter(|it| it.fract() == 0.0);
-    json.as_i64().or_else(|| whole().map(|it| it as i64))
+fn parse_integer(json: &Json) -> Option<i64> {
+    let integral_float = || json.as_f64().filter(|number| number.fract() == 0.0);
+    json.as_i64()
+        .or_else(|| integral_float().map(|number| number as i64))
 }
 
 /// Parses an array. Also accepts `null`, because Go encodes an empty slice that way.
-fn items(json: &Json) -> Option<&[Json]> {
+fn parse_array(json: &Json) -> Option<&[Json]> {
     match json {
         Json::Null => Some(&[]),
         json => json.as_array().map(Vec::as_slice),
@@ -69,7 +70,7 @@ fn items(json: &Json) -> Option<&[Json]> {
 }
 
 /// Returns the request body of a transaction that reads these keys.
-fn read_keys(keys: impl Iterator<Item = i64>) -> Json {
+fn read_txn_request(keys: impl Iterator<Item = i64>) -> Json {
     let reads: Json = keys
         .map(|key| serde_json::json!(["r", key, null]))
         .collect();
@@ -77,9 +78,11 @@ fn read_keys(keys: impl Iterator<Item = i64>) -> Json {
 }
 
 /// Returns the value that a transaction read for `key`, according to its reply.
-fn value_of(reply: &Json, key: i64) -> Option<&Json> {
+fn txn_read_value(reply: &Json, key: i64) -> Option<&Json> {
     let reads = reply["txn"].as_array()?;
-    let read = reads.iter().find(|read| integer(&read[1]) == Some(key))?;
+    let read = reads
+        .iter()
+        .find(|read| parse_integer(&read[1]) == Some(key))?;
     Some(&read[2])
 }
 

@@ -4,36 +4,36 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::{Gap, Query, integer};
+use super::{Discrepancy, Query, parse_integer};
 use crate::history::Operation;
 use crate::runner::WarningKind;
 
-pub(in super::super) struct Sum {
+pub(in super::super) struct SumQuery {
     /// The values that the counter may have, as closed ranges in ascending order.
-    acceptable: Vec<(i128, i128)>,
+    acceptable_ranges: Vec<(i128, i128)>,
     /// Whether the counter only grows. If so, a value that is too low proves that an addition is missing.
-    only_grows: bool,
+    is_grow_only: bool,
     /// The last value that each node returned.
     values: BTreeMap<usize, i128>,
 }
 
-impl Sum {
-    pub fn new(acceptable: Vec<(i128, i128)>, only_grows: bool) -> Sum {
-        Sum {
-            acceptable,
-            only_grows,
+impl SumQuery {
+    pub fn new(acceptable_ranges: Vec<(i128, i128)>, is_grow_only: bool) -> SumQuery {
+        SumQuery {
+            acceptable_ranges,
+            is_grow_only,
             values: BTreeMap::new(),
         }
     }
 }
 
-impl Query for Sum {
+impl Query for SumQuery {
     fn request(&self, _: usize) -> Json {
         json!({ "type": "read" })
     }
 
     fn observe(&mut self, node: usize, reply: &Json) -> bool {
-        let Some(value) = integer(&reply["value"]) else {
+        let Some(value) = parse_integer(&reply["value"]) else {
             return false;
         };
         self.values.insert(node, value.into());
@@ -50,13 +50,13 @@ impl Query for Sum {
     fn deficit(&self, node: usize) -> Option<u64> {
         let value = *self.values.get(&node)?;
         let distance = |(low, high): &(i128, i128)| value.abs_diff(value.clamp(*low, *high));
-        let least = self.acceptable.iter().map(distance).min()?;
-        Some(least.try_into().unwrap_or(u64::MAX))
+        let min_distance = self.acceptable_ranges.iter().map(distance).min()?;
+        Some(min_distance.try_into().unwrap_or(u64::MAX))
     }
 
-    fn gap(&self, node: usize, names: &[String]) -> Option<Gap> {
+    fn discrepancy(&self, node: usize, names: &[String]) -> Option<Discrepancy> {
         let value = self.values[&node];
-        let (least, _) = *self.acceptable.first()?;
+        let (min_sum, _) = *self.acceptable_ranges.first()?;
         let other = self.values.iter().find(|(_, other)| **other != value);
         let (kind, text) = match other {
             Some((other, other_value)) => (
@@ -66,13 +66,13 @@ impl Query for Sum {
                     names[node], names[*other]
                 ),
             ),
-            None if self.only_grows && value < least => (
+            None if self.is_grow_only && value < min_sum => (
                 WarningKind::LostValues,
-                format!("every node read {value}, although the acknowledged adds sum to {least}"),
+                format!("every node read {value}, although the acknowledged adds sum to {min_sum}"),
             ),
             None => return None,
         };
-        Some(Gap {
+        Some(Discrepancy {
             kind,
             count: 1,
             text,

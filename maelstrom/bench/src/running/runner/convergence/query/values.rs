@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use glomers::ErrorCode;
 use serde_json::{Value as Json, json};
 
-use super::{Gap, Query, holder_clause, integer, items, read_keys, value_of};
+use super::{
+    Discrepancy, Query, holder_clause, parse_array, parse_integer, read_txn_request, txn_read_value,
+};
 use crate::history::Operation;
 use crate::runner::WarningKind;
 
@@ -19,7 +21,7 @@ pub(in super::super) struct AckedWrite {
 
 /// The kind of data that a query reads. Each kind has its own rule for when a write counts as visible.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in super::super) enum Shape {
+pub(in super::super) enum ReadKind {
     /// A set, returned in the named field. A write is visible if the set contains its value.
     Set(&'static str),
     /// One `lin-kv` register. A write is visible if the key exists.
@@ -30,74 +32,80 @@ pub(in super::super) enum Shape {
     Offsets,
 }
 
-pub(in super::super) struct Values {
-    shape: Shape,
+pub(in super::super) struct ValuesQuery {
+    read_kind: ReadKind,
     acked_writes: Vec<AckedWrite>,
     /// For each node, the indices of the writes that were missing from its last reply.
     missing: BTreeMap<usize, Vec<usize>>,
 }
 
-impl Values {
-    pub fn new(shape: Shape, acked_writes: Vec<AckedWrite>) -> Values {
-        Values {
-            shape,
+impl ValuesQuery {
+    pub fn new(read_kind: ReadKind, acked_writes: Vec<AckedWrite>) -> ValuesQuery {
+        ValuesQuery {
+            read_kind,
             acked_writes,
             missing: BTreeMap::new(),
         }
     }
 
     fn keys(&self) -> BTreeSet<i64> {
-        self.acked_writes.iter().map(|acked| acked.key).collect()
+        self.acked_writes.iter().map(|write| write.key).collect()
     }
 
-    fn positions(&self, is_missing: impl Fn(&AckedWrite) -> bool) -> Vec<usize> {
+    fn missing_positions(&self, is_missing: impl Fn(&AckedWrite) -> bool) -> Vec<usize> {
         let positions = 0..self.acked_writes.len();
         positions
             .filter(|position| is_missing(&self.acked_writes[*position]))
             .collect()
     }
 
-    fn missing_from_set(&self, returned: &BTreeSet<i64>) -> Vec<usize> {
-        self.positions(|acked| !returned.contains(&acked.value))
+    fn missing_from_set(&self, returned_values: &BTreeSet<i64>) -> Vec<usize> {
+        self.missing_positions(|write| !returned_values.contains(&write.value))
     }
 
     fn missing_from(&self, reply: &Json) -> Option<Vec<usize>> {
         if reply["type"] == "error" {
             let code = ErrorCode::from(reply["code"].as_i64()?);
-            let is_absent = self.shape == Shape::Key && code == ErrorCode::KeyDoesNotExist;
-            return is_absent.then(|| self.positions(|_| true));
+            let is_absent = self.read_kind == ReadKind::Key && code == ErrorCode::KeyDoesNotExist;
+            return is_absent.then(|| self.missing_positions(|_| true));
         }
-        match self.shape {
-            Shape::Set(field) => {
-                let returned = items(reply.get(field)?)?.iter().filter_map(integer);
-                Some(self.missing_from_set(&returned.collect()))
+        match self.read_kind {
+            ReadKind::Set(field) => {
+                let returned_values = parse_array(reply.get(field)?)?
+                    .iter()
+                    .filter_map(parse_integer);
+                Some(self.missing_from_set(&returned_values.collect()))
             }
-            Shape::Key => Some(Vec::new()),
-            Shape::Lists => {
-                let mut returned = BTreeSet::new();
+            ReadKind::Key => Some(Vec::new()),
+            ReadKind::Lists => {
+                let mut returned_values = BTreeSet::new();
                 for key in self.keys() {
-                    let values = items(value_of(reply, key)?)?.iter().filter_map(integer);
-                    returned.extend(values.map(|value| (key, value)));
+                    let values = parse_array(txn_read_value(reply, key)?)?
+                        .iter()
+                        .filter_map(parse_integer);
+                    returned_values.extend(values.map(|value| (key, value)));
                 }
-                Some(self.positions(|acked| !returned.contains(&(acked.key, acked.value))))
+                Some(self.missing_positions(|write| {
+                    !returned_values.contains(&(write.key, write.value))
+                }))
             }
-            Shape::Offsets => {
+            ReadKind::Offsets => {
                 let offsets = reply.get("offsets")?;
-                Some(self.positions(|acked| {
-                    integer(&offsets[acked.key.to_string()]) < Some(acked.value)
+                Some(self.missing_positions(|write| {
+                    parse_integer(&offsets[write.key.to_string()]) < Some(write.value)
                 }))
             }
         }
     }
 }
 
-impl Query for Values {
+impl Query for ValuesQuery {
     fn request(&self, _: usize) -> Json {
-        match self.shape {
-            Shape::Set(_) => json!({ "type": "read" }),
-            Shape::Key => json!({ "type": "read", "key": self.keys().first() }),
-            Shape::Lists => read_keys(self.keys().into_iter()),
-            Shape::Offsets => {
+        match self.read_kind {
+            ReadKind::Set(_) => json!({ "type": "read" }),
+            ReadKind::Key => json!({ "type": "read", "key": self.keys().first() }),
+            ReadKind::Lists => read_txn_request(self.keys().into_iter()),
+            ReadKind::Offsets => {
                 let keys: Vec<String> = self.keys().iter().map(i64::to_string).collect();
                 json!({ "type": "list_committed_offsets", "keys": keys })
             }
@@ -116,9 +124,9 @@ impl Query for Values {
         // Keep an incomplete final read even if a later read is complete, because the checker counts every final read.
         if read.is_final() && self.deficit(node).is_none_or(|deficit| deficit == 0) {
             let values = read.value.as_seq().unwrap_or_default().iter();
-            let returned = values.filter_map(|value| Some(value.as_number()? as i64));
+            let returned_values = values.filter_map(|value| Some(value.as_number()? as i64));
             self.missing
-                .insert(node, self.missing_from_set(&returned.collect()));
+                .insert(node, self.missing_from_set(&returned_values.collect()));
         }
     }
 
@@ -126,31 +134,31 @@ impl Query for Values {
         self.missing.get(&node).map(|missing| missing.len() as u64)
     }
 
-    fn gap(&self, node: usize, names: &[String]) -> Option<Gap> {
+    fn discrepancy(&self, node: usize, names: &[String]) -> Option<Discrepancy> {
         let missing = self.missing.get(&node)?;
         let holder = |position: &usize| {
             let mut answers = self.missing.iter();
-            let found = answers.find(|(_, missing)| missing.binary_search(position).is_err());
-            found.map(|(holder, _)| &names[*holder])
+            let entry = answers.find(|(_, missing)| missing.binary_search(position).is_err());
+            entry.map(|(holder, _)| &names[*holder])
         };
-        let lost = missing.iter().find(|position| holder(position).is_none());
-        let position = lost.or(missing.first())?;
+        let lost_position = missing.iter().find(|position| holder(position).is_none());
+        let position = lost_position.or(missing.first())?;
         let (mut kind, holder_clause) = holder_clause(holder(position));
         let AckedWrite { key, value, writer } = self.acked_writes[*position];
         let (name, writer) = (&names[node], &names[writer]);
-        let text = match self.shape {
-            Shape::Set(_) => {
+        let text = match self.read_kind {
+            ReadKind::Set(_) => {
                 format!(
                     "{name} lacked value {value}, which {writer} had acknowledged, and {holder_clause}"
                 )
             }
-            Shape::Key => format!(
+            ReadKind::Key => format!(
                 "{name} did not know key {key}, although {writer} had acknowledged a write of it, and {holder_clause}"
             ),
-            Shape::Lists => format!(
+            ReadKind::Lists => format!(
                 "{name} lacked value {value} in list {key}, which {writer} had acknowledged, and {holder_clause}"
             ),
-            Shape::Offsets => {
+            ReadKind::Offsets => {
                 kind = WarningKind::UnreplicatedOffset;
                 format!(
                     "{name} did not list offset {value} for key {key}, although {writer} had acknowledged its commit"
@@ -158,6 +166,6 @@ impl Query for Values {
             }
         };
         let count = missing.len() as u64;
-        Some(Gap { kind, count, text })
+        Some(Discrepancy { kind, count, text })
     }
 }
