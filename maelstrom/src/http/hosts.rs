@@ -1,7 +1,7 @@
-//! The check of the `Host` header, for all of Eddy's servers.
+//! Validates the `Host` header for all of Eddy's servers.
 //!
-//! Any page that the user has open can point its own domain name at this machine (DNS rebinding), and then read a local
-//! server's responses. Such a request still has the foreign domain in its `Host` header.
+//! Any web page that the user has open can point its own domain name at this machine (DNS rebinding), and then read a
+//! local server's responses. The `Host` header of such a request still contains the attacker's domain.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -10,16 +10,17 @@ use hyper::http::uri::Authority;
 
 use super::{Request, Response};
 
-/// The port that browsers leave out.
+/// The default HTTP port, which browsers omit from the `Host` header.
 const HTTP_PORT: u16 = 80;
 
 /// The values of `Host` that a server accepts.
 pub(crate) enum Hosts {
     /// Only `127.0.0.1` and `localhost`, with this port.
     Exactly(u16),
-    /// `localhost`, any IP address, and this name. Any port is accepted, because a tunnel may change it.
+    /// `localhost`, any IP address, and the given host name. Any port is accepted, because a tunnel may change the
+    /// port.
     Local(String),
-    /// Any name, because the user has opened the server to other machines, which may know it by any name.
+    /// Any host name. The user has exposed the server to other machines, which may reach it under any name.
     Any,
 }
 
@@ -77,18 +78,18 @@ impl Hosts {
 mod tests {
     use super::*;
 
-    fn admits(address: &str, hosts: &[&str]) -> bool {
+    fn is_admitted(address: &str, hosts: &[&str]) -> bool {
         let request = (hosts.iter()).fold(Request::get("/"), |request, host| {
             request.header(HOST, *host)
         });
-        let ours = Hosts::of_server("laptop", address.parse().unwrap());
-        ours.admit(&request.body(()).unwrap()).is_ok()
+        let accepted_hosts = Hosts::of_server("laptop", address.parse().unwrap());
+        accepted_hosts.admit(&request.body(()).unwrap()).is_ok()
     }
 
     #[test]
-    fn local_server_refuses_foreign_missing_and_repeated_hosts() {
+    fn local_server_rejects_invalid_host_headers() {
         for host in ["127.0.0.1:8080", "LOCALHOST:9000", "[::1]:8080", "laptop"] {
-            assert!(admits("127.0.0.1:8080", &[host]), "{host}");
+            assert!(is_admitted("127.0.0.1:8080", &[host]), "{host}");
         }
         for hosts in [
             &[][..],
@@ -98,14 +99,14 @@ mod tests {
             &["example.com@localhost"],
             &["localhost", "localhost"],
         ] {
-            assert!(!admits("127.0.0.1:8080", hosts), "{hosts:?}");
+            assert!(!is_admitted("127.0.0.1:8080", hosts), "{hosts:?}");
         }
     }
 
     #[test]
     fn public_server_accepts_any_single_host() {
-        assert!(admits("0.0.0.0:8080", &["class.example.com"]));
-        assert!(!admits("0.0.0.0:8080", &[]));
-        assert!(!admits("0.0.0.0:8080", &["a", "b"]));
+        assert!(is_admitted("0.0.0.0:8080", &["class.example.com"]));
+        assert!(!is_admitted("0.0.0.0:8080", &[]));
+        assert!(!is_admitted("0.0.0.0:8080", &["a", "b"]));
     }
 }

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 
 use hyper::rt::ReadBufCursor;
 
-/// The timeout for the next request after a response, and for a client to read a response. It keeps idle connections
-/// from using up the connection limit.
+/// How long a client may take to read a response, or to send its next request. The timeout keeps idle connections from
+/// exhausting the connection limit.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a closing connection waits for the client to read the last response.
@@ -22,7 +22,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of bytes that are read at a time.
 const CHUNK_BYTES: usize = 8192;
 
-/// The socket of a connection that one thread serves.
+/// A connection's socket, which is served by a single thread.
 pub(super) struct Socket {
     stream: TcpStream,
     /// The time of the last write to the client.
@@ -70,14 +70,14 @@ impl Socket {
                 self.stream.peek(&mut [0])?;
                 self.is_readable.set(true);
             } else {
-                // The next event comes from another thread.
+                // No input is needed, so wait until another thread wakes this one.
                 thread::park();
             }
         }
     }
 
-    /// Closes the connection. Remaining input is drained for a while, because the client could otherwise lose the
-    /// response.
+    /// Closes the connection. Remaining input is drained for up to `CLOSE_TIMEOUT`, because closing a socket with
+    /// unread input could make the client lose the response.
     ///
     /// # Errors
     ///
@@ -126,8 +126,8 @@ impl hyper::rt::Read for &Socket {
         }
         let mut bytes = [0; CHUNK_BYTES];
         let capacity = buffer.remaining().min(CHUNK_BYTES);
-        let read = (&self.stream).read(&mut bytes[..capacity]);
-        Poll::Ready(read.map(|count| buffer.put_slice(&bytes[..count])))
+        let result = (&self.stream).read(&mut bytes[..capacity]);
+        Poll::Ready(result.map(|count| buffer.put_slice(&bytes[..count])))
     }
 }
 
@@ -137,9 +137,9 @@ impl hyper::rt::Write for &Socket {
         _: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let written = (&self.stream).write(bytes);
+        let result = (&self.stream).write(bytes);
         self.last_write_at.set(now());
-        Poll::Ready(written)
+        Poll::Ready(result)
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -39,6 +39,7 @@ impl Site for EchoSite {
     }
 }
 
+/// An event source that counts down. It yields an event for each even count, and returns `Pending` for each odd count.
 struct Countdown(u8);
 
 impl Events for Countdown {
@@ -55,7 +56,7 @@ impl Events for Countdown {
     }
 }
 
-fn start() -> SocketAddr {
+fn start_server() -> SocketAddr {
     let server = Server::listen("127.0.0.1", 0).unwrap();
     let address = server.address();
     // The thread ends with the test program.
@@ -66,54 +67,60 @@ fn start() -> SocketAddr {
 /// Sends raw bytes, and returns everything that the server sends until the connection closes.
 fn send(address: SocketAddr, text: impl AsRef<[u8]>) -> String {
     let mut connection = TcpStream::connect(address).unwrap();
-    let limit = Some(Duration::from_secs(60));
-    connection.set_read_timeout(limit).unwrap();
+    let timeout = Some(Duration::from_secs(60));
+    connection.set_read_timeout(timeout).unwrap();
     connection.write_all(text.as_ref()).unwrap();
-    let mut answer = String::new();
-    connection.read_to_string(&mut answer).unwrap();
-    answer
+    let mut response = String::new();
+    connection.read_to_string(&mut response).unwrap();
+    response
 }
 
 #[track_caller]
-fn expect(answer: &str, status: &str, end: &str) {
-    let is_expected = answer.starts_with(&format!("HTTP/1.1 {status}")) && answer.ends_with(end);
-    assert!(is_expected, "expected {status} … {end:?} in:\n{answer}");
+fn assert_response(response: &str, status: &str, suffix: &str) {
+    let is_expected =
+        response.starts_with(&format!("HTTP/1.1 {status}")) && response.ends_with(suffix);
+    assert!(
+        is_expected,
+        "expected {status} … {suffix:?} in:\n{response}"
+    );
 }
 
 #[test]
-fn upgrade_header_is_ignored_and_the_request_is_served() {
+fn upgrade_header_is_ignored() {
     // Java's HttpClient and `curl --http2` send these headers with their first request.
-    let upgrade =
+    let upgrade_headers =
         "Upgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\nConnection: Upgrade, HTTP2-Settings";
-    let next = "GET /next HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
-    let answer = send(
-        start(),
-        format!("POST /a HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n{upgrade}\r\n\r\nhello{next}"),
+    let next_request = "GET /next HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
+    let response = send(
+        start_server(),
+        format!(
+            "POST /a HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n{upgrade_headers}\r\n\r\nhello{next_request}"
+        ),
     );
-    assert!(answer.contains("\r\n\r\nPOST /a hello"), "{answer}");
-    expect(&answer, "200 OK\r\n", "\r\n\r\nGET /next ");
+    assert!(response.contains("\r\n\r\nPOST /a hello"), "{response}");
+    assert_response(&response, "200 OK\r\n", "\r\n\r\nGET /next ");
 }
 
 #[test]
 fn oversized_body_is_rejected_before_it_arrives() {
-    let address = start();
+    let address = start_server();
     for (path, status) in [("/a", "413"), ("/foreign", "403")] {
         let head =
             format!("POST {path} HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999999999\r\n\r\n");
-        expect(&send(address, &head), status, "");
-        expect(&send(address, head + "some of it"), status, "");
+        assert_response(&send(address, &head), status, "");
+        assert_response(&send(address, head + "some of it"), status, "");
     }
-    let chunked = "POST /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
+    let chunked_head = "POST /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
     let chunk = format!("{:x}\r\n{}\r\n", 1 << 19, "x".repeat(1 << 19));
-    expect(
-        &send(address, chunked.to_owned() + &chunk.repeat(9)),
+    assert_response(
+        &send(address, chunked_head.to_owned() + &chunk.repeat(9)),
         "413",
         "",
     );
-    expect(
+    assert_response(
         &send(
             address,
-            chunked.replace("Host", "Connection: close\r\nHost") + "3\r\nabc\r\n0\r\n\r\n",
+            chunked_head.replace("Host", "Connection: close\r\nHost") + "3\r\nabc\r\n0\r\n\r\n",
         ),
         "200",
         "POST /a abc",
@@ -121,33 +128,33 @@ fn oversized_body_is_rejected_before_it_arrives() {
 }
 
 #[test]
-fn headers_may_hold_any_bytes() {
+fn non_ascii_header_values_are_accepted() {
     for cookie in [&b"name=\xf6"[..], "name=ö".as_bytes()] {
         let parts = [
             b"GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\nCookie: ",
             cookie,
             b"\r\n\r\n",
         ];
-        expect(&send(start(), parts.concat()), "200", "GET / ");
+        assert_response(&send(start_server(), parts.concat()), "200", "GET / ");
     }
 }
 
 #[test]
-fn event_stream_closes_its_connection_and_head_gets_no_events() {
-    let address = start();
-    let answer = send(address, "GET /events HTTP/1.0\r\nHost: x\r\n\r\n");
+fn event_stream_closes_connection_and_has_no_body_for_head_request() {
+    let address = start_server();
+    let response = send(address, "GET /events HTTP/1.0\r\nHost: x\r\n\r\n");
     assert!(
-        answer.contains("Content-Type: text/event-stream\r\n"),
-        "{answer}"
+        response.contains("Content-Type: text/event-stream\r\n"),
+        "{response}"
     );
-    assert!(answer.ends_with("\r\n\r\ndata: 2\n\n"), "{answer}");
-    let answer = send(address, "HEAD /events HTTP/1.1\r\nHost: x\r\n\r\n");
-    expect(&answer, "200", "\r\n\r\n");
+    assert!(response.ends_with("\r\n\r\ndata: 2\n\n"), "{response}");
+    let response = send(address, "HEAD /events HTTP/1.1\r\nHost: x\r\n\r\n");
+    assert_response(&response, "200", "\r\n\r\n");
 }
 
 #[test]
-fn garbage_ends_only_its_own_connection() {
-    let address = start();
+fn malformed_request_does_not_affect_other_connections() {
+    let address = start_server();
     for garbage in [
         "\r\n\r\n\r\nwhat\r\n\r\n",
         "\x16\x03\x01\x02\0\x01\0",
@@ -160,7 +167,7 @@ fn garbage_ends_only_its_own_connection() {
         .write_all(b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nhalf")
         .unwrap();
     drop(truncated_request);
-    expect(
+    assert_response(
         &send(address, "GET / HTTP/1.1\r\nConnection: close\r\n\r\n"),
         "200",
         "GET / ",

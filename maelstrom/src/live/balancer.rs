@@ -3,38 +3,38 @@
 use std::time::{Duration, Instant};
 
 /// How long a node is avoided after a request to it timed out.
-const AVOID_FOR: Duration = Duration::from_secs(5);
+const AVOID_DURATION: Duration = Duration::from_secs(5);
 
 /// A round-robin load balancer.
 pub(super) struct Balancer {
-    next: usize,
+    next_node: usize,
     /// For each node, the time until which it is avoided.
     avoid_until: Vec<Option<Instant>>,
 }
 
 impl Balancer {
-    pub fn new(nodes: usize) -> Balancer {
+    pub fn new(node_count: usize) -> Balancer {
         Balancer {
-            next: 0,
-            avoid_until: vec![None; nodes],
+            next_node: 0,
+            avoid_until: vec![None; node_count],
         }
     }
 
     /// Returns the running nodes in order of preference. Nodes that recently timed out come last.
     pub fn candidates(&mut self, now: Instant, is_alive: impl Fn(usize) -> bool) -> Vec<usize> {
-        let count = self.avoid_until.len();
-        let order = (0..count).map(|offset| (self.next + offset) % count);
+        let node_count = self.avoid_until.len();
+        let order = (0..node_count).map(|offset| (self.next_node + offset) % node_count);
         let mut candidates: Vec<usize> = order.filter(|&node| is_alive(node)).collect();
         candidates.sort_by_key(|&node| self.avoid_until[node].is_some_and(|until| now < until));
         if let Some(first) = candidates.first() {
-            self.next = (first + 1) % count;
+            self.next_node = (first + 1) % node_count;
         }
         candidates
     }
 
-    /// Records whether a node replied.
-    pub fn record_reply(&mut self, node: usize, has_answered: bool, now: Instant) {
-        self.avoid_until[node] = (!has_answered).then(|| now + AVOID_FOR);
+    /// Records whether a node replied to a request or timed out.
+    pub fn record_reply(&mut self, node: usize, has_replied: bool, now: Instant) {
+        self.avoid_until[node] = (!has_replied).then(|| now + AVOID_DURATION);
     }
 }
 
@@ -44,17 +44,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_take_turns_and_unresponsive_nodes_are_avoided_temporarily() {
+    fn round_robin_temporarily_avoids_unresponsive_nodes() {
         let now = now();
         let mut balancer = Balancer::new(4);
-        let first = |balancer: &mut Balancer, now| {
+        let pick_node = |balancer: &mut Balancer, now| {
             balancer.candidates(now, |node| node != 2).first().copied()
         };
-        let firsts = [(); 4].map(|()| first(&mut balancer, now));
-        assert_eq!(firsts, [Some(0), Some(1), Some(3), Some(0)], "2 is down");
+        let picks = [(); 4].map(|()| pick_node(&mut balancer, now));
+        assert_eq!(
+            picks,
+            [Some(0), Some(1), Some(3), Some(0)],
+            "node 2 is down"
+        );
         balancer.record_reply(1, false, now);
-        let firsts = [(); 3].map(|()| first(&mut balancer, now));
-        assert_eq!(firsts, [Some(3), Some(0), Some(3)]);
+        let picks = [(); 3].map(|()| pick_node(&mut balancer, now));
+        assert_eq!(picks, [Some(3), Some(0), Some(3)]);
         assert_eq!(balancer.candidates(now, |_| false), [0; 0]);
         balancer.record_reply(0, false, now);
         balancer.record_reply(3, false, now);
@@ -63,7 +67,7 @@ mod tests {
             3,
             "all nodes timed out"
         );
-        let later = now + AVOID_FOR;
+        let later = now + AVOID_DURATION;
         balancer.record_reply(3, true, later);
         assert_eq!(balancer.candidates(later, |node| node != 2).len(), 3);
     }

@@ -1,4 +1,4 @@
-//! Converts the faults of a running cluster to the form that the page draws.
+//! Converts the faults of a running cluster to JSON for the web page.
 
 use std::time::Duration;
 
@@ -6,23 +6,25 @@ use eddy_bench::trace::Faults;
 use serde_json::{Value as Json, json};
 
 /// The maximum number of faults that are shown. Older faults are omitted.
-const SHOWN_MAX: usize = 100;
+const DISPLAYED_FAULTS_MAX: usize = 100;
 
-/// Returns the faults so far. Times are in microseconds since the history began. `to` is `null` while a fault is
-/// active.
+/// Returns the faults injected so far. Times are in microseconds since the start of the history. The field `to` is
+/// `null` while a fault is active.
 pub(super) fn to_json(faults: &Faults) -> Json {
     let mut intervals_by_index = faults.clone().intervals(Duration::MAX);
     intervals_by_index.sort_by_key(|fault| fault.index);
-    let recent_faults = intervals_by_index
-        .iter()
-        .skip(intervals_by_index.len().saturating_sub(SHOWN_MAX));
+    let recent_faults = intervals_by_index.iter().skip(
+        intervals_by_index
+            .len()
+            .saturating_sub(DISPLAYED_FAULTS_MAX),
+    );
     let recent_faults = recent_faults.map(|fault| {
         let is_partition = !fault.blocked.is_empty();
         let mut entry = json!({
             "name": fault.name,
             "from": micros(fault.from),
             "to": fault.repair.map(|_| micros(fault.to)),
-            // The nodes that the fault stops. A partition stops none.
+            // The nodes that the fault stops. A partition does not stop any nodes.
             "nodes": if is_partition { &[][..] } else { &fault.nodes },
             "place": fault.place,
         });
@@ -35,12 +37,12 @@ pub(super) fn to_json(faults: &Faults) -> Json {
 }
 
 /// Returns the state of a node: `running`, `killed` or `paused`.
-pub(super) fn state_of(faults: &Faults, node: &str) -> &'static str {
-    let mut stops = faults.in_force();
-    let stop = stops.find(|fault| {
+pub(super) fn node_status(faults: &Faults, node: &str) -> &'static str {
+    let mut active_faults = faults.in_force();
+    let stopping_fault = active_faults.find(|fault| {
         ["kill", "pause"].contains(&&*fault.name) && fault.nodes.iter().any(|name| name == node)
     });
-    match stop.map(|fault| &*fault.name) {
+    match stopping_fault.map(|fault| &*fault.name) {
         None => "running",
         Some("pause") => "paused",
         Some(_) => "killed",
@@ -57,7 +59,7 @@ mod tests {
     use eddy_judge::notation::history;
 
     #[test]
-    fn faults_last_from_their_start_to_their_end() {
+    fn fault_intervals_and_node_statuses_match_history() {
         let mut faults = Faults::default();
         let entries = history(
             "nemesis info kill {\"n1\" :killed}
@@ -66,13 +68,13 @@ mod tests {
              nemesis info start {\"n1\" :started}",
         );
         entries.iter().for_each(|entry| faults.see(entry));
-        let states = ["n0", "n1", "n2"].map(|node| state_of(&faults, node));
-        assert_eq!(states, ["running", "running", "paused"]);
-        let shown = to_json(&faults);
+        let statuses = ["n0", "n1", "n2"].map(|node| node_status(&faults, node));
+        assert_eq!(statuses, ["running", "running", "paused"]);
+        let faults_json = to_json(&faults);
         assert_eq!(
-            [&shown[0]["to"], &shown[1]["to"]],
+            [&faults_json[0]["to"], &faults_json[1]["to"]],
             [&json!(30_000), &Json::Null]
         );
-        assert_eq!(shown[2]["blocked"], json!({ "n0": ["n1"] }));
+        assert_eq!(faults_json[2]["blocked"], json!({ "n0": ["n1"] }));
     }
 }

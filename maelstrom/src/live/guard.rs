@@ -1,7 +1,7 @@
-//! Access control for a live cluster. Only programs and pages that know its URL may use it.
+//! Access control for a live cluster. Only clients that know the cluster's URL may use it.
 //!
 //! Any web page that the user has open can send requests to localhost. The URL therefore contains a secret token.
-//! Requests for another host name are rejected, which prevents DNS rebinding, and so are requests from another origin.
+//! Requests for another host name are rejected to prevent DNS rebinding. Cross-origin requests are also rejected.
 
 use std::net::SocketAddr;
 
@@ -25,7 +25,7 @@ impl Guard {
     }
 
     /// Returns the base URL of all requests, without a trailing slash.
-    pub fn base(&self) -> String {
+    pub fn base_url(&self) -> String {
         format!("http://127.0.0.1:{}/{}", self.port, self.token)
     }
 
@@ -35,25 +35,25 @@ impl Guard {
     ///
     /// Returns a response with the reason if the request is not allowed.
     pub fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
-        let values = |name: &str| {
+        let header_values = |name: &str| {
             let headers_with_name = request.headers().get_all(name).into_iter();
             // A header value that is not valid text becomes empty, and so never matches this server.
             headers_with_name.map(|value| value.to_str().unwrap_or_default())
         };
-        let refuse = |reason| Err(Response::refusal(403, reason));
+        let reject = |reason| Err(Response::refusal(403, reason));
         let hosts = Hosts::Exactly(self.port);
         hosts.admit(request)?;
         let is_same_origin = |origin: &str| {
             let host = origin.strip_prefix("http://");
             host.is_some_and(|host| hosts.accepts(host))
         };
-        if !values("Origin").all(is_same_origin) {
-            return refuse("Pages of other sites cannot control a live cluster.");
+        if !header_values("Origin").all(is_same_origin) {
+            return reject("Pages of other sites cannot control a live cluster.");
         }
         let path = request.uri().path().strip_prefix('/');
         match path.and_then(|path| path.strip_prefix(&*self.token)) {
             Some(rest) if rest.is_empty() || rest.starts_with('/') => Ok(rest),
-            _ => refuse(
+            _ => reject(
                 "The address lacks the token of the cluster: use the one that eddy live printed.",
             ),
         }
@@ -65,10 +65,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_with_a_wrong_host_origin_or_token_are_refused() {
+    fn wrong_host_origin_or_token_is_rejected() {
         let guard = Guard::new("127.0.0.1:4000".parse().unwrap());
-        let base = guard.base();
-        let path = base.strip_prefix("http://127.0.0.1:4000").unwrap();
+        let base_url = guard.base_url();
+        let path = base_url.strip_prefix("http://127.0.0.1:4000").unwrap();
         let check = |url: &str, headers: &[(&str, &str)]| check(&guard, url, headers);
         let own_host = ("Host", "127.0.0.1:4000");
         let url = format!("{path}/state");
@@ -102,8 +102,8 @@ mod tests {
     #[test]
     fn default_http_port_may_be_omitted() {
         let guard = Guard::new("127.0.0.1:80".parse().unwrap());
-        let base = guard.base();
-        let path = base.strip_prefix("http://127.0.0.1:80").unwrap();
+        let base_url = guard.base_url();
+        let path = base_url.strip_prefix("http://127.0.0.1:80").unwrap();
         for host in ["127.0.0.1", "localhost", "127.0.0.1:80"] {
             let origin = format!("http://{host}");
             let headers = [("Host", host), ("Origin", &*origin)];
@@ -117,7 +117,7 @@ mod tests {
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
-        let admitted = guard.admit(&request.body(()).unwrap()).map(str::to_owned);
-        admitted.map_err(|refused| refused.status())
+        let result = guard.admit(&request.body(()).unwrap()).map(str::to_owned);
+        result.map_err(|response| response.status())
     }
 }

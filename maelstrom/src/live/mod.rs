@@ -1,10 +1,10 @@
-//! A live cluster, which users can watch, send requests to, and inject faults into while it runs.
+//! A live cluster. While it runs, users can watch it, send it requests, and inject faults.
 //!
-//! It is an ordinary run that accepts [commands](crate::steering) and reports its events:
+//! A live cluster is an ordinary run that accepts [commands](crate::steering) and reports its events:
 //!
 //! ```text
 //! page, curl → server → commands → run → updates → state → stream → page
-//!                                              ↘ operations → verdict so far
+//!                                              ↘ operations → provisional verdict
 //! ```
 
 mod balancer;
@@ -42,7 +42,7 @@ use state::State;
 use stream::Stream;
 
 /// The interval between updates to the page.
-const TICK: Duration = Duration::from_millis(100);
+const TICK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The maximum time to wait for pages to receive the final update.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -53,18 +53,19 @@ pub(crate) struct Live {
     settings: Settings,
     guard: Guard,
     commands: Sender<Given>,
-    /// The sending end of the update queue, for the run.
+    /// The handle that the run uses to append to the update queue.
     pub reporter: Reporter,
     /// The run's directory, and a function that wakes the run. Set as soon as the run has a host.
-    run: OnceLock<(PathBuf, Wake)>,
+    run: OnceLock<(PathBuf, WakeFn)>,
     state: Mutex<State>,
     stream: Arc<Stream>,
 }
 
-type Wake = Box<dyn Fn() + Send + Sync>;
+type WakeFn = Box<dyn Fn() + Send + Sync>;
 
 impl Live {
-    /// Starts the server on localhost. Also returns the source from which the run reads the user's commands.
+    /// Starts the server on localhost. Returns the cluster, and the source from which the run reads the user's
+    /// commands.
     ///
     /// # Errors
     ///
@@ -75,7 +76,7 @@ impl Live {
         port: u16,
     ) -> Result<(Arc<Live>, Person)> {
         let server = Server::listen("127.0.0.1", port)?;
-        let (commands, person) = Person::new();
+        let (commands, command_source) = Person::new();
         let live = Arc::new(Live {
             workload: workload.clone(),
             settings: settings.clone(),
@@ -87,15 +88,15 @@ impl Live {
             stream: Arc::default(),
         });
         // These threads run until the process exits.
-        let (for_server, for_watcher) = (live.clone(), live.clone());
-        thread::spawn(move || server.run(for_server));
-        thread::spawn(move || for_watcher.watch());
-        Ok((live, person))
+        let (server_handle, updater_handle) = (live.clone(), live.clone());
+        thread::spawn(move || server.run(server_handle));
+        thread::spawn(move || updater_handle.process_updates());
+        Ok((live, command_source))
     }
 
-    /// Returns the URL of the page, which is the base of all other URLs.
+    /// Returns the URL of the page. All other URLs of the cluster are relative to it.
     pub fn address(&self) -> String {
-        self.guard.base()
+        self.guard.base_url()
     }
 
     /// Registers the run's directory, and a function that wakes the run.
@@ -110,11 +111,11 @@ impl Live {
         state.verdict = verdict;
         state.is_over = true;
         drop(state);
-        self.publish(self.reporter.take());
-        self.stream.end();
-        let until = now() + SHUTDOWN_TIMEOUT;
-        while self.stream.has_readers() && now() < until {
-            thread::sleep(TICK / 10);
+        self.publish(self.reporter.take_updates());
+        self.stream.close();
+        let deadline = now() + SHUTDOWN_TIMEOUT;
+        while self.stream.has_readers() && now() < deadline {
+            thread::sleep(TICK_INTERVAL / 10);
         }
     }
 
@@ -125,14 +126,14 @@ impl Live {
     }
 
     /// Processes the run's updates once per tick, until the process exits.
-    fn watch(self: Arc<Live>) {
-        let (operations, unchecked_operations) = channel();
+    fn process_updates(self: Arc<Live>) {
+        let (operation_sender, operation_receiver) = channel();
         let live = self.clone();
         thread::spawn(move || {
             verdict::check_periodically(
                 &live.workload,
                 &live.settings,
-                &unchecked_operations,
+                &operation_receiver,
                 |verdict| {
                     let mut state = live.state();
                     if !state.is_over {
@@ -142,11 +143,11 @@ impl Live {
             );
         });
         loop {
-            thread::sleep(TICK);
-            let updates = self.reporter.take();
+            thread::sleep(TICK_INTERVAL);
+            let updates = self.reporter.take_updates();
             // Sending fails only if the checker thread has died from an uncaught panic.
             if !updates.operations.is_empty() {
-                let _ = operations.send(updates.operations.clone());
+                let _ = operation_sender.send(updates.operations.clone());
             }
             self.publish(updates);
         }
@@ -156,10 +157,10 @@ impl Live {
     fn publish(&self, updates: updates::Updates) {
         let mut state = self.state();
         let changes = state.apply(updates);
-        if self.stream.is_wanted() {
-            let part = changes.with(state.summary(now()));
+        if self.stream.has_recent_readers() {
+            let event = changes.into_event(state.summary(now()));
             drop(state);
-            self.stream.push(&part.to_string());
+            self.stream.push(&event.to_string());
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The HTML skeleton of a live cluster's page. Its JavaScript modules fill in the content.
+//! The HTML skeleton of a live cluster's page. JavaScript modules fill in the content.
 
 use maud::{Markup, html};
 use serde_json::json;
@@ -14,38 +14,39 @@ const MODULES: [Module; 10] = files! {
         "clock.js";
 };
 
-/// The speeds that the page offers, in seconds of cluster time per second of real time, with their labels.
-const PACES: [(&str, &str); 4] = [
+/// The clock speeds that the user can select, with their labels. A speed is in seconds of cluster time per second of
+/// real time.
+const CLOCK_SPEEDS: [(&str, &str); 4] = [
     ("1", "real time"),
     ("0.1", "1/10"),
     ("0.01", "1/100"),
     ("0", "message by message"),
 ];
 
-pub(super) fn page(live: &Live) -> String {
+pub(super) fn render_page(live: &Live) -> String {
     let workload = &live.workload;
     let data = json!({
         "nodes": live.settings.nodes,
         "requests": workload.requests(),
-        // Whether the workload sets its traffic with the `load` option, as the jobs workload does. That option is a
+        // Whether the workload's request rate is set by the `load` option, as in the `jobs` workload. The option is a
         // fraction of the cluster's capacity, and has named levels.
         "load": live.settings.options.iter().any(|(name, _)| name == "load"),
     });
     let content = html! {
-        (bar(workload.name()))
+        (top_bar(workload.name()))
         main {
-            (stage())
-            (side())
+            (cluster_panel())
+            (sidebar())
         }
-        (modules::data("data", &data))
-        (modules::run("live.js", &MODULES))
+        (modules::render_json_data("data", &data))
+        (modules::render_scripts("live.js", &MODULES))
     };
     let title = format!("{}, live", workload.name());
     let style = [CLUSTER_STYLE, STYLE].concat();
     render(&title, &style, &html! {}, &content)
 }
 
-fn bar(workload: &str) -> Markup {
+fn top_bar(workload: &str) -> Markup {
     let metric = |id: &str, label: &str| html! { div { dt { (label) } dd id=(id) { "–" } } };
     html! {
         header {
@@ -63,7 +64,7 @@ fn bar(workload: &str) -> Markup {
     }
 }
 
-fn stage() -> Markup {
+fn cluster_panel() -> Markup {
     html! {
         section id="stage" aria-label="Cluster" {
             div class="tools" role="toolbar" aria-label="Network faults" {
@@ -80,7 +81,7 @@ fn stage() -> Markup {
                 output id="time" { "0.0 s" }
                 fieldset {
                     legend.unseen { "Clock speed" }
-                    @for (pace, name) in PACES {
+                    @for (pace, name) in CLOCK_SPEEDS {
                         label { input type="radio" name="pace" value=(pace) checked[pace == "1"]; (name) }
                     }
                 }
@@ -91,7 +92,7 @@ fn stage() -> Markup {
     }
 }
 
-fn side() -> Markup {
+fn sidebar() -> Markup {
     html! {
         aside {
             section id="selected" aria-live="polite" {}

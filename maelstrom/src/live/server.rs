@@ -3,13 +3,13 @@
 //! | request | response |
 //! |---|---|
 //! | `GET /` | the page |
-//! | `POST /nodes/n3` with a request's body | the body of the node's reply |
+//! | `POST /nodes/n3` with a message body | the body of the node's reply |
 //! | `POST /nodes` | the reply of the next running node |
 //! | `POST /commands` with a [`Command`] | whether the command was executed |
 //! | `GET /state` | the state of the cluster, as JSON |
 //! | `GET /events` | the state and all new events, ten times per second, as server-sent events |
 //! | `GET /nodes/n3/log` | the end of the node's standard error |
-//! | `GET /requests` | the requests of the workload's protocol |
+//! | `GET /requests` | the request types of the workload's protocol |
 //! | `GET /schedule` | the commands so far, in the format of `eddy test --schedule` |
 
 use std::fs::File;
@@ -24,16 +24,16 @@ use super::Live;
 use super::page;
 use super::updates::now;
 use crate::http::{Method, Request, Response, Site};
-use crate::report::decoded;
+use crate::report::percent_decode;
 use crate::steering::{self, Command, Given};
 use eddy_bench::host::file_names;
 
 /// The number of bytes that are shown from the end of a log.
-const LOG_BYTES: u64 = 64 * 1024;
+const LOG_TAIL_BYTES: u64 = 64 * 1024;
 
-/// The maximum real time that a request waits for its outcome. The clients' own timeout is not enough, because it uses
-/// the cluster's clock, which the user can pause.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
+/// The maximum real time that an HTTP request waits for its outcome. The client timeout of the run is not enough,
+/// because that timeout is measured on the cluster's clock, which the user can pause.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Site for Arc<Live> {
     fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
@@ -41,16 +41,16 @@ impl Site for Arc<Live> {
     }
 
     fn answer(&self, path: &str, request: &Request<()>, body: &[u8]) -> Response {
-        let path = decoded(path).unwrap_or_else(|| path.to_owned());
-        let parts: Vec<&str> = path.split('/').skip(1).collect();
+        let path = percent_decode(path).unwrap_or_else(|| path.to_owned());
+        let segments: Vec<&str> = path.split('/').skip(1).collect();
         let is_post = request.method() == Method::POST;
         let is_read = [Method::GET, Method::HEAD].contains(request.method());
-        match parts[..] {
+        match segments[..] {
             ["nodes"] | ["nodes", _] | ["commands"] if !is_post => Response::not_allowed("POST"),
-            ["nodes"] => with_json(body, |body| self.send_to_next_node(body)),
-            ["nodes", node] => with_json(body, |body| self.send_to_node(node, body)),
-            ["commands"] => with_json(body, |body| self.command(body)),
-            _ => match self.read(&parts, request) {
+            ["nodes"] => with_json_body(body, |body| self.send_to_next_node(body)),
+            ["nodes", node] => with_json_body(body, |body| self.send_to_node(node, body)),
+            ["commands"] => with_json_body(body, |body| self.handle_command(body)),
+            _ => match self.handle_get(&segments, request) {
                 Some(response) if is_read => response,
                 Some(_) => Response::not_allowed("GET, HEAD"),
                 None => Response::problem(
@@ -64,27 +64,27 @@ impl Site for Arc<Live> {
 
 impl Live {
     /// Handles a GET request. Returns `None` if the path does not exist.
-    fn read(&self, parts: &[&str], request: &Request<()>) -> Option<Response> {
-        Some(match parts {
-            [] => Response::with_slash(&self.guard.base()),
-            [""] => Response::html(page::page(self)),
+    fn handle_get(&self, segments: &[&str], request: &Request<()>) -> Option<Response> {
+        Some(match segments {
+            [] => Response::with_slash(&self.guard.base_url()),
+            [""] => Response::html(page::render_page(self)),
             ["state"] => Response::json(200, &self.state().summary(now())),
             ["requests"] => Response::json(200, &json!(self.workload.requests())),
             ["schedule"] => Response::text(self.state().schedule()),
-            ["nodes", node, "log"] => self.log(node),
-            ["events"] => Response::events(self.stream.follow(last_event(request))),
+            ["nodes", node, "log"] => self.read_log_tail(node),
+            ["events"] => Response::events(self.stream.subscribe(last_event_id(request))),
             _ => return None,
         })
     }
 
-    /// Sends a request to a node, and returns its reply.
+    /// Sends a request to a node, and returns the node's reply.
     fn send_to_node(&self, node: &str, body: Json) -> Response {
         let node = node.to_owned();
         self.submit(Command::Request { node, body })
     }
 
-    /// Sends a request to the next running node. If the request is rejected because that node has just stopped, tries
-    /// the following node.
+    /// Sends a request to the next running node. If that node has just stopped and the request is rejected, tries the
+    /// next candidate.
     fn send_to_next_node(&self, body: Json) -> Response {
         let nodes = &self.settings.nodes;
         let candidates = self.state().candidates(now());
@@ -92,10 +92,8 @@ impl Live {
             let response = self.send_to_node(&nodes[node], body.clone());
             let status = response.status();
             if [200, 504].contains(&status) {
-                let has_answered = status == 200;
-                self.state()
-                    .balancer
-                    .record_reply(node, has_answered, now());
+                let has_replied = status == 200;
+                self.state().balancer.record_reply(node, has_replied, now());
             }
             if status != 409 {
                 return response;
@@ -104,28 +102,28 @@ impl Live {
         Response::problem(503, "No node is running.")
     }
 
-    fn command(&self, body: Json) -> Response {
+    fn handle_command(&self, body: Json) -> Response {
         match serde_json::from_value(body) {
             Ok(command) => self.submit(command),
             Err(error) => Response::problem(400, &format!("This is not a command: {error}")),
         }
     }
 
-    /// Submits a command to the run, and returns its outcome.
+    /// Submits a command to the run, and returns the command's outcome.
     fn submit(&self, command: Command) -> Response {
         if let Err(reason) = command.validate(&self.settings.nodes) {
             return Response::problem(400, &reason);
         }
-        let (answer_to, answer) = channel();
-        // If the run no longer accepts commands, this drops `answer_to`, and the receive below reports that.
+        let (response_sender, response_receiver) = channel();
+        // If the run no longer accepts commands, the sender is dropped, and `recv_timeout` below fails.
         let _ = self.commands.send(Given {
             command,
-            answer_to: Some(answer_to),
+            answer_to: Some(response_sender),
         });
         if let Some((_, wake)) = self.run.get() {
             wake();
         }
-        match answer.recv_timeout(ANSWER_TIMEOUT) {
+        match response_receiver.recv_timeout(RESPONSE_TIMEOUT) {
             Ok(steering::Response::Done) => Response::json(200, &json!({ "done": true })),
             Ok(steering::Response::Reply(body)) => Response::json(200, &body),
             Ok(steering::Response::Refused(reason)) => Response::problem(409, &reason),
@@ -143,32 +141,33 @@ impl Live {
     }
 
     /// Returns the end of a node's log.
-    fn log(&self, node: &str) -> Response {
+    fn read_log_tail(&self, node: &str) -> Response {
         let nodes = &self.settings.nodes;
-        let number = nodes.iter().position(|name| name == node);
-        let (Some((directory, _)), Some(number)) = (self.run.get(), number) else {
+        let node_index = nodes.iter().position(|name| name == node);
+        let (Some((directory, _)), Some(node_index)) = (self.run.get(), node_index) else {
             return Response::problem(404, "There is no such node.");
         };
-        let file_name = file_names(nodes).swap_remove(number) + ".log";
+        let file_name = file_names(nodes).swap_remove(node_index) + ".log";
         let path = directory.join("node-logs").join(file_name);
-        let read = || -> std::io::Result<Vec<u8>> {
+        let read_tail = || -> std::io::Result<Vec<u8>> {
             let mut file = File::open(&path)?;
             let length = file.metadata()?.len();
-            file.seek(SeekFrom::Start(length.saturating_sub(LOG_BYTES)))?;
+            file.seek(SeekFrom::Start(length.saturating_sub(LOG_TAIL_BYTES)))?;
             let mut text = Vec::new();
-            file.take(LOG_BYTES).read_to_end(&mut text)?;
+            file.take(LOG_TAIL_BYTES).read_to_end(&mut text)?;
             Ok(text)
         };
-        match read() {
+        match read_tail() {
             Ok(text) => Response::text(String::from_utf8_lossy(&text).into_owned()),
             Err(error) => Response::problem(500, &format!("{}: {error}", path.display())),
         }
     }
 }
 
-/// Returns the ID of the last event that a page has received. A browser sends it in the `Last-Event-ID` header when it
-/// reconnects. A page that takes over the stream from another page sends it in the query parameter `after`.
-fn last_event(request: &Request<()>) -> Option<u64> {
+/// Returns the ID of the last event that a page has received. A reconnecting browser sends the ID in the
+/// `Last-Event-ID` header. A page that takes over the stream from another page sends the ID in the query parameter
+/// `after`.
+fn last_event_id(request: &Request<()>) -> Option<u64> {
     let id = request.headers().get("Last-Event-ID");
     let query = request.uri().query().unwrap_or_default();
     let query_id = query
@@ -178,7 +177,7 @@ fn last_event(request: &Request<()>) -> Option<u64> {
     id?.parse().ok()
 }
 
-fn with_json(text: &[u8], handler: impl FnOnce(Json) -> Response) -> Response {
+fn with_json_body(text: &[u8], handler: impl FnOnce(Json) -> Response) -> Response {
     match serde_json::from_slice(text) {
         Ok(body) => handler(body),
         Err(error) => Response::problem(

@@ -1,5 +1,5 @@
-//! Interactive simulated clusters. A run is determined by its seed and its commands, so no cluster is kept running.
-//! After each command, the page requests the whole run again.
+//! Interactive simulated clusters. The seed and the commands fully determine a run, so the server does not keep a
+//! cluster running. After each command, the page requests the whole run again.
 
 use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -15,21 +15,21 @@ use maud::html;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use super::TICK;
+use super::TICK_INTERVAL;
 use super::guard::Guard;
 use crate::Test;
 use crate::http::{Request, Response, Server, Site};
-use crate::report::modules::{Module, data};
-use crate::report::player_page;
+use crate::report::modules::{Module, render_json_data};
+use crate::report::render_player_page;
 use crate::workload::{AnyWorkload, RequestSpec, Settings};
 use eddy_bench::terminal::print;
 
 const MODULES: [Module; 2] = files! { "assets": "simulated.js" "ask.js"; };
 
-/// The initial length of a run, in seconds. The page requests a longer run when it reaches the end.
+/// The initial length of a run, in seconds. The page requests a longer run when playback reaches the end.
 const INITIAL_SECONDS: u64 = 20;
 
-/// The maximum length of a run, in seconds. Runs are limited because the server answers no other request while it
+/// The maximum length of a run, in seconds. The limit exists because the server cannot answer other requests while it
 /// computes a run.
 const MAX_SECONDS: u64 = 3600;
 
@@ -41,8 +41,9 @@ const MAX_RATE: f64 = 1000.0;
 pub(crate) struct PageData {
     #[serde(skip)]
     pub title: String,
-    /// The parameters that the page sends with every request, unless the user changes them.
+    /// The parameters that the page sends with every request. The user can change them.
     pub question: Json,
+    /// The request types of the workload's protocol.
     pub requests: Vec<RequestSpec>,
     /// The programs that the user can choose from, as objects with `name` and `summary`.
     pub steps: Json,
@@ -65,9 +66,9 @@ impl Site for Api {
     fn answer(&self, path: &str, request: &Request<()>, body: &[u8]) -> Response {
         let is_post = request.method() == "POST";
         match path {
-            "" => Response::with_slash(&self.guard.base()),
+            "" => Response::with_slash(&self.guard.base_url()),
             "/" if !is_post => Response::html(self.page.clone()),
-            "/run" if is_post => self.ask(String::from_utf8_lossy(body).into_owned()),
+            "/run" if is_post => self.forward_request(String::from_utf8_lossy(body).into_owned()),
             "/" => Response::not_allowed("GET, HEAD"),
             "/run" => Response::not_allowed("POST"),
             _ => Response::refusal(404, "There is no such address; see POST /run."),
@@ -76,12 +77,12 @@ impl Site for Api {
 }
 
 impl Api {
-    fn ask(&self, question: String) -> Response {
-        let (answer_to, answer) = channel();
-        // If the receiver is gone, this drops `answer_to`, and the receive below reports that.
-        let _ = self.request_sender.send((question, answer_to));
-        match answer.recv() {
-            Ok(answer) => Response::of("application/json", answer),
+    fn forward_request(&self, body: String) -> Response {
+        let (response_sender, response_receiver) = channel();
+        // If the request receiver is gone, the response sender is dropped, and `recv` below fails.
+        let _ = self.request_sender.send((body, response_sender));
+        match response_receiver.recv() {
+            Ok(response) => Response::of("application/json", response),
             Err(_) => Response::problem(503, "Eddy is shutting down."),
         }
     }
@@ -95,26 +96,26 @@ impl Api {
 pub(crate) fn show(
     page_data: &PageData,
     port: u16,
-    mut answer: impl FnMut(&str) -> String,
+    mut handle_request: impl FnMut(&str) -> String,
 ) -> Result<()> {
     let interrupts = Interrupts::watch()?;
     let server = Server::listen("127.0.0.1", port)?;
     let guard = Guard::new(server.address());
     print(&format!(
         "The cluster runs until Ctrl-C. Watch it at\n\n  {}/\n",
-        guard.base()
+        guard.base_url()
     ));
     let (request_sender, pending_requests) = channel();
     let api = Api {
         guard,
-        page: page(page_data),
+        page: render_page(page_data),
         request_sender,
     };
     thread::spawn(move || server.run(api));
     while !interrupts.arrived() {
-        match pending_requests.recv_timeout(TICK) {
-            // The page may have been closed.
-            Ok((question, answer_to)) => drop(answer_to.send(answer(&question))),
+        match pending_requests.recv_timeout(TICK_INTERVAL) {
+            // Ignore send errors, because the page may have been closed.
+            Ok((body, response_sender)) => drop(response_sender.send(handle_request(&body))),
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
         }
@@ -122,13 +123,14 @@ pub(crate) fn show(
     Ok(())
 }
 
-fn page(page_data: &PageData) -> String {
+fn render_page(page_data: &PageData) -> String {
     let nav = html! { nav { b { (page_data.title) } } };
-    let data = data("setting", &json!(page_data));
-    player_page(&page_data.title, &nav, &data, "simulated.js", &MODULES)
+    let data = render_json_data("setting", &json!(page_data));
+    render_player_page(&page_data.title, &nav, &data, "simulated.js", &MODULES)
 }
 
-/// A request from the page: the commands as lines of a schedule, and the settings that differ from the test.
+/// A request from the page to compute a run. It contains the commands in the format of a schedule file, and any
+/// settings that override those of the test.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct RunRequest {
@@ -139,7 +141,8 @@ pub(crate) struct RunRequest {
 }
 
 /// Serves an interactive simulation of Rust nodes in the browser. Users can inject faults at any point in simulated
-/// time, including the past, and watch the consequences. Returns after Ctrl-C, and saves the last run in the store.
+/// time, including the past, and watch the consequences. After Ctrl-C, saves the last run in the `store` directory and
+/// returns.
 ///
 /// `test` is called to create a fresh test for each run.
 ///
@@ -166,7 +169,7 @@ pub(crate) struct RunRequest {
 ///
 /// # Errors
 ///
-/// Returns an error if the test has no simulated nodes, or if its workload cannot run with its settings.
+/// Returns an error if the test has no simulated nodes, or if the settings are invalid for the workload.
 pub fn play(test: impl Fn() -> Test) -> Result<()> {
     let (workload, settings) = test().setting();
     let outcome = play_with(
@@ -182,9 +185,13 @@ pub fn play(test: impl Fn() -> Test) -> Result<()> {
             test.time_limit(secs(parameters.seconds)).watched()
         },
     );
-    let (_, last) = outcome?;
-    let page = crate::write_report(&last, Path::new("store"))?;
-    print(&format!("{}: {}", last.verdict().name(), page.display()));
+    let (_, last_run) = outcome?;
+    let page = crate::write_report(&last_run, Path::new("store"))?;
+    print(&format!(
+        "{}: {}",
+        last_run.verdict().name(),
+        page.display()
+    ));
     Ok(())
 }
 
@@ -193,12 +200,12 @@ pub(crate) struct RunParameters {
     pub commands: Schedule,
     /// The seed, or `None` to use the test's seed.
     pub seed: Option<u64>,
-    /// The length of the main phase.
+    /// The length of the main phase, in seconds.
     pub seconds: u64,
 }
 
-/// Serves an interactive cluster on any deterministic host, starting with the run that `first` describes. `simulate`
-/// computes each run that the page requests. Returns the last run after Ctrl-C.
+/// Serves an interactive cluster on any deterministic host, starting with the run that `first_request` describes.
+/// `simulate` computes each run that the page requests. Returns the last run after Ctrl-C.
 ///
 /// # Errors
 ///
@@ -210,45 +217,45 @@ pub(crate) fn play_with(
     first_request: RunRequest,
     simulate: impl Fn(&RunParameters) -> Result<Run>,
 ) -> Result<(RunParameters, Run)> {
-    let perform = |question: &RunRequest| -> Result<(RunParameters, Run)> {
-        let commands = Schedule::parse(&question.commands, &settings.nodes)
-            .and_then(|all| all.with_rates_up_to(MAX_RATE.max(settings.rate)))
+    let compute_run = |request: &RunRequest| -> Result<(RunParameters, Run)> {
+        let commands = Schedule::parse(&request.commands, &settings.nodes)
+            .and_then(|schedule| schedule.with_rates_up_to(MAX_RATE.max(settings.rate)))
             .map_err(anyhow::Error::msg)?;
-        let seconds = question.seconds.unwrap_or(INITIAL_SECONDS);
+        let seconds = request.seconds.unwrap_or(INITIAL_SECONDS);
         anyhow::ensure!(
             seconds <= MAX_SECONDS,
             "a run can last at most {MAX_SECONDS} s"
         );
         let parameters = RunParameters {
             commands,
-            seed: question.seed,
+            seed: request.seed,
             seconds,
         };
         let run = simulate(&parameters)?;
         Ok((parameters, run))
     };
     // Run once up front, so that configuration errors appear before the user opens the page.
-    let mut last = perform(&first_request)?;
+    let mut last_run = compute_run(&first_request)?;
     let page_data = PageData {
         title: format!("{}, simulated", workload.name()),
         question: json!(RunRequest {
-            seconds: Some(last.0.seconds),
+            seconds: Some(last_run.0.seconds),
             ..first_request
         }),
         requests: workload.requests(),
         steps: json!([]),
     };
-    show(&page_data, port, |question| {
-        let question = serde_json::from_str::<RunRequest>(question).context("invalid request");
-        match question.and_then(|question| perform(&question)) {
+    show(&page_data, port, |body| {
+        let request = serde_json::from_str::<RunRequest>(body).context("invalid request");
+        match request.and_then(|request| compute_run(&request)) {
             Ok(run) => {
-                last = run;
-                run_to_json(&last.1).to_string()
+                last_run = run;
+                run_to_json(&last_run.1).to_string()
             }
-            Err(problem) => json!({ "error": format!("{problem:#}") }).to_string(),
+            Err(error) => json!({ "error": format!("{error:#}") }).to_string(),
         }
     })?;
-    Ok(last)
+    Ok(last_run)
 }
 
 /// Converts a run to the JSON that the page expects.

@@ -17,67 +17,71 @@ use eddy_bench::explanation::value_in_words;
 use eddy_bench::text::shortened;
 use eddy_bench::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
 
-/// The number of warnings that are kept.
+/// The maximum number of warnings and progress messages that are kept.
 const NOTES_MAX: usize = 50;
 
 /// The maximum length of a message body or a value in the stream, in characters.
 const TEXT_CHARS_MAX: usize = 1000;
 
-/// If one part of the stream has more messages than this, only every 2nd, 4th, 8th, etc. message is kept.
+/// If a server-sent event would contain more node messages than this, the messages are sampled: only every 2nd, 4th,
+/// 8th, etc. message is kept.
 const MESSAGES_MAX: u64 = 150;
 
 /// The current state of the run.
 pub(super) struct State {
     settings: Settings,
     workload: AnyWorkload,
-    /// The time at which the history began. Times in the message log are relative to the start of the network instead.
-    origin_us: Option<i64>,
+    /// The start time of the history, in microseconds. Times in the message log are relative to the start of the
+    /// network, so they must be shifted by this offset.
+    history_start_us: Option<i64>,
+    /// The last elapsed time that the run reported, and the real time of that report.
     clock: (Duration, Instant),
     /// The time of the latest event. The clock may have been paused right after that event.
-    latest: Duration,
+    latest_event_time: Duration,
+    /// The speed of the cluster's clock relative to real time.
     pace: f64,
-    traffic: f64,
-    open: BTreeMap<Process, Operation>,
+    request_rate: f64,
+    pending_invocations: BTreeMap<Process, Operation>,
     metrics: Metrics,
     faults: Faults,
     tracker: Box<dyn Tracker>,
     /// The last state that each node reported.
-    reported: BTreeMap<String, Json>,
+    reported_states: BTreeMap<String, Json>,
     notes: Vec<String>,
     commands: Vec<ScheduledCommand>,
     pub balancer: Balancer,
-    /// The verdict so far, and the time up to which the history was checked.
+    /// The provisional verdict, and the time up to which the history was checked.
     pub verdict: Json,
     pub is_over: bool,
 }
 
-/// The events since the previous part of the stream.
+/// The changes since the previous server-sent event.
 #[derive(Default)]
 pub(super) struct Changes {
     messages: Vec<Json>,
-    ended: Vec<Json>,
+    message_outcomes: Vec<Json>,
     operations: Vec<Json>,
     commands: Vec<Json>,
-    /// Only one in this many messages is included.
+    /// The sampling interval: one in every `stride` messages is included.
     stride: u64,
 }
 
 impl State {
     pub fn new(workload: AnyWorkload, settings: Settings, now: Instant) -> State {
         State {
-            tracker: tracker::of(workload.name(), &settings),
-            traffic: workload.traffic(&settings),
+            tracker: tracker::for_workload(workload.name(), &settings),
+            request_rate: workload.traffic(&settings),
             balancer: Balancer::new(settings.nodes.len()),
             workload,
             settings,
-            origin_us: None,
+            history_start_us: None,
             clock: (Duration::ZERO, now),
-            latest: Duration::ZERO,
+            latest_event_time: Duration::ZERO,
             pace: 1.0,
-            open: BTreeMap::new(),
+            pending_invocations: BTreeMap::new(),
             metrics: Metrics::default(),
             faults: Faults::default(),
-            reported: BTreeMap::new(),
+            reported_states: BTreeMap::new(),
             notes: Vec::new(),
             commands: Vec::new(),
             verdict: Json::Null,
@@ -85,11 +89,13 @@ impl State {
         }
     }
 
-    /// Returns the elapsed time of the run, extrapolated from its last update.
-    pub fn now(&self, now: Instant) -> Duration {
-        let (time, at) = self.clock;
-        let elapsed = now.saturating_duration_since(at).mul_f64(self.pace);
-        self.latest.max(time + elapsed)
+    /// Returns the elapsed time of the run, extrapolated from the run's last update.
+    pub fn elapsed_time(&self, now: Instant) -> Duration {
+        let (reported_time, reported_at) = self.clock;
+        let elapsed = now
+            .saturating_duration_since(reported_at)
+            .mul_f64(self.pace);
+        self.latest_event_time.max(reported_time + elapsed)
     }
 
     /// Applies updates, and returns the changes to send to the pages.
@@ -114,7 +120,7 @@ impl State {
         for ScheduledCommand { at, command } in &updates.commands {
             match command {
                 Command::Pace { pace } => self.pace = *pace,
-                Command::Traffic { rate } => self.traffic = *rate,
+                Command::Traffic { rate } => self.request_rate = *rate,
                 _ => {}
             }
             let entry = json!({ "at": micros(*at), "command": command });
@@ -124,19 +130,19 @@ impl State {
         for NodeState { at_us, node, state } in updates.states {
             // A reported state is always a JSON object.
             let state: Json = serde_json::from_str(&state).unwrap_or_default();
-            self.reported
+            self.reported_states
                 .insert(node, json!({ "at": at_us, "state": state }));
         }
         self.notes.extend(updates.notes);
-        let old = self.notes.len().saturating_sub(NOTES_MAX);
-        self.notes.drain(..old);
+        let excess_count = self.notes.len().saturating_sub(NOTES_MAX);
+        self.notes.drain(..excess_count);
         self.clock = updates.clock.unwrap_or(self.clock);
         changes
     }
 
     fn apply_message(&mut self, event: &MessageEvent<'_>, changes: &mut Changes) {
         match event {
-            MessageEvent::HistoryBegan(origin) => self.origin_us = Some(*origin),
+            MessageEvent::HistoryBegan(start_us) => self.history_start_us = Some(*start_us),
             MessageEvent::Sent {
                 at,
                 id,
@@ -145,16 +151,17 @@ impl State {
                 operation,
                 body,
             } => {
-                let at = at - self.origin_us.unwrap_or_default();
+                let at = at - self.history_start_us.unwrap_or_default();
                 let time = Duration::from_micros(u64::try_from(at).unwrap_or_default());
-                if self.origin_us.is_some() {
-                    self.latest = self.latest.max(time);
-                    let is_client = |end| role(end) == EndpointRole::Client;
+                if self.history_start_us.is_some() {
+                    self.latest_event_time = self.latest_event_time.max(time);
+                    let is_client = |endpoint| role(endpoint) == EndpointRole::Client;
                     if !is_client(src) && !is_client(dest) {
-                        self.metrics.message(time);
+                        self.metrics.record_message(time);
                     }
                 }
-                // A client's request links an operation to its client and node, so it is never omitted.
+                // A client request is never omitted, because the page needs it to link an operation to a client and a
+                // node.
                 if id % changes.stride == 0 || operation.is_some() {
                     let body = shortened(body, TEXT_CHARS_MAX);
                     changes
@@ -163,37 +170,40 @@ impl State {
                 }
             }
             MessageEvent::Ended { at, id, fate } => {
-                let at = at - self.origin_us.unwrap_or_default();
-                changes.ended.push(json!([id, at, fate.name()]));
+                let at = at - self.history_start_us.unwrap_or_default();
+                changes.message_outcomes.push(json!([id, at, fate.name()]));
             }
         }
     }
 
     fn apply_operation(&mut self, operation: Operation, changes: &mut Changes) {
-        self.latest = self.latest.max(operation.time);
+        self.latest_event_time = self.latest_event_time.max(operation.time);
         let Process::Client(process) = operation.process else {
             self.faults.see(&operation);
             return;
         };
         let node = self.settings.node_of(process).unwrap_or_default();
-        let invocation = self.open.remove(&operation.process);
+        let invocation = self.pending_invocations.remove(&operation.process);
         let invocation_index = invocation.as_ref().unwrap_or(&operation).index;
         changes
             .operations
-            .push(self.entry(&operation, invocation_index));
+            .push(self.operation_to_json(&operation, invocation_index));
         if let Some(invocation) = invocation {
             let latency = operation.time.saturating_sub(invocation.time);
-            self.metrics.end(operation.time, operation.kind, latency);
-            self.tracker.end(node, &invocation, &operation);
+            self.metrics
+                .record_completion(operation.time, operation.kind, latency);
+            self.tracker
+                .record_completion(node, &invocation, &operation);
         } else {
-            self.metrics.begin(operation.time);
-            self.tracker.begin(node, &operation.f);
-            self.open.insert(operation.process, operation);
+            self.metrics.record_invocation(operation.time);
+            self.tracker.record_invocation(node, &operation.f);
+            self.pending_invocations
+                .insert(operation.process, operation);
         }
     }
 
-    /// Describes an invocation or a completion. `invocation_index` is the index of the invocation.
-    fn entry(&self, operation: &Operation, invocation_index: usize) -> Json {
+    /// Converts an invocation or a completion to JSON. `invocation_index` is the history index of the invocation.
+    fn operation_to_json(&self, operation: &Operation, invocation_index: usize) -> Json {
         let value = match operation.error.as_deref() {
             Some(error) => error.words(),
             None => value_in_words(
@@ -216,12 +226,12 @@ impl State {
 
     /// Returns the indices of the nodes to try for the next request, in order of preference.
     pub fn candidates(&mut self, now: Instant) -> Vec<usize> {
-        let state = |node: usize| faults::state_of(&self.faults, &self.settings.nodes[node]);
+        let status = |node: usize| faults::node_status(&self.faults, &self.settings.nodes[node]);
         self.balancer
-            .candidates(now, |node| state(node) == "running")
+            .candidates(now, |node| status(node) == "running")
     }
 
-    /// Returns the commands so far, one per line.
+    /// Returns the commands executed so far, one per line.
     pub fn schedule(&self) -> String {
         let lines = self.commands.iter().map(ScheduledCommand::to_line);
         lines.map(|line| line + "\n").collect()
@@ -229,14 +239,14 @@ impl State {
 
     /// Returns the whole state as JSON, for the page and for `GET /state`.
     pub fn summary(&mut self, now: Instant) -> Json {
-        let now = self.now(now);
+        let now = self.elapsed_time(now);
         let nodes = self.settings.nodes.iter().map(|node| {
-            let node_summary = self.tracker.of_node(node);
-            let state = faults::state_of(&self.faults, node);
-            let reported = self.reported.get(node);
+            let node_summary = self.tracker.node_summary(node);
+            let state = faults::node_status(&self.faults, node);
+            let reported_state = self.reported_states.get(node);
             (
                 node.clone(),
-                json!({ "state": state, "knows": node_summary, "said": reported }),
+                json!({ "state": state, "knows": node_summary, "said": reported_state }),
             )
         });
         let nodes: serde_json::Map<String, Json> = nodes.collect();
@@ -245,9 +255,9 @@ impl State {
             // Not rounded, so that the latest event does not appear to be in the future.
             "time": now.as_micros() as f64 / 1e6,
             "pace": self.pace,
-            "traffic": self.traffic,
+            "traffic": self.request_rate,
             "nodes": nodes,
-            "figures": self.metrics.at(now),
+            "figures": self.metrics.snapshot(now),
             "faults": faults::to_json(&self.faults),
             "table": self.tracker.table(now),
             "verdict": self.verdict,
@@ -258,10 +268,10 @@ impl State {
 }
 
 impl Changes {
-    /// Adds these changes to a summary of the state, which makes one part of the stream.
-    pub fn with(self, mut summary: Json) -> Json {
+    /// Adds these changes to a summary of the state, and returns the result as the payload of a server-sent event.
+    pub fn into_event(self, mut summary: Json) -> Json {
         summary["messages"] = self.messages.into();
-        summary["ended"] = self.ended.into();
+        summary["ended"] = self.message_outcomes.into();
         summary["operations"] = self.operations.into();
         summary["commands"] = self.commands.into();
         summary["stride"] = self.stride.into();

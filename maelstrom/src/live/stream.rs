@@ -1,4 +1,4 @@
-//! The stream of server-sent events. Each event, called a part, is serialized once and read by any number of pages.
+//! The stream of server-sent events. Each event is serialized once, and can be read by any number of pages.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -8,79 +8,82 @@ use std::time::{Duration, Instant};
 use super::updates::now;
 use crate::http::{Bytes, Events};
 
-/// The number of parts that are kept, which covers half a minute. A page that falls further behind misses some.
-const PARTS_MAX: usize = 300;
+/// The number of events that are buffered, which covers 30 seconds. A page that falls further behind misses events.
+const BUFFERED_EVENTS_MAX: usize = 300;
 
-/// How long parts are still produced after the last reader left, so that another page can take over from a closed page
-/// without a gap.
-const HANDOVER_MAX: Duration = Duration::from_secs(10);
+/// How long events are still produced after the last reader disconnects. This lets another page take over from a closed
+/// page without missing events.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
-struct Parts {
-    parts: VecDeque<Bytes>,
-    /// The ID of the oldest part that is kept.
-    first: u64,
-    readers: usize,
+struct EventBuffer {
+    events: VecDeque<Bytes>,
+    /// The ID of the oldest buffered event.
+    first_id: u64,
+    reader_count: usize,
     last_disconnect_at: Option<Instant>,
     wakers: Vec<Waker>,
-    is_over: bool,
+    is_closed: bool,
 }
 
-impl Parts {
-    /// Returns the ID of the next part.
-    fn end(&self) -> u64 {
-        self.first + self.parts.len() as u64
+impl EventBuffer {
+    /// Returns the ID of the next event.
+    fn next_id(&self) -> u64 {
+        self.first_id + self.events.len() as u64
     }
 }
 
-/// A buffer of the most recent parts of the stream.
+/// A buffer of the most recent events, shared by all readers.
 #[derive(Default)]
-pub(super) struct Stream(Mutex<Parts>);
+pub(super) struct Stream(Mutex<EventBuffer>);
 
 impl Stream {
-    fn parts(&self) -> MutexGuard<'_, Parts> {
+    fn lock(&self) -> MutexGuard<'_, EventBuffer> {
         self.0.lock().expect("reading a stream does not panic")
     }
 
     pub fn has_readers(&self) -> bool {
-        self.parts().readers > 0
+        self.lock().reader_count > 0
     }
 
-    /// Returns whether the stream has a reader, or had one recently enough that another may take over.
-    pub fn is_wanted(&self) -> bool {
-        let parts = self.parts();
-        let is_within_handover = |last_disconnect_at| now() < last_disconnect_at + HANDOVER_MAX;
-        parts.readers > 0 || parts.last_disconnect_at.is_some_and(is_within_handover)
+    /// Returns whether the stream has a reader now, or had one within the last `HANDOVER_TIMEOUT`.
+    pub fn has_recent_readers(&self) -> bool {
+        let buffer = self.lock();
+        let is_within_handover = |last_disconnect_at| now() < last_disconnect_at + HANDOVER_TIMEOUT;
+        buffer.reader_count > 0 || buffer.last_disconnect_at.is_some_and(is_within_handover)
     }
 
-    /// Appends a part, which must be JSON without line breaks.
-    pub fn push(&self, part: &str) {
-        let mut parts = self.parts();
-        let event = format!("id: {}\ndata: {part}\n\n", parts.end());
-        parts.parts.push_back(event.into());
-        if parts.parts.len() > PARTS_MAX {
-            parts.parts.pop_front();
-            parts.first += 1;
+    /// Appends an event. `payload` must be JSON without line breaks.
+    pub fn push(&self, payload: &str) {
+        let mut buffer = self.lock();
+        let event = format!("id: {}\ndata: {payload}\n\n", buffer.next_id());
+        buffer.events.push_back(event.into());
+        if buffer.events.len() > BUFFERED_EVENTS_MAX {
+            buffer.events.pop_front();
+            buffer.first_id += 1;
         }
-        parts.wakers.drain(..).for_each(Waker::wake);
+        buffer.wakers.drain(..).for_each(Waker::wake);
     }
 
-    /// Ends the stream. Readers still receive the buffered parts.
-    pub fn end(&self) {
-        let mut parts = self.parts();
-        parts.is_over = true;
-        parts.wakers.drain(..).for_each(Waker::wake);
+    /// Closes the stream. Readers still receive the buffered events.
+    pub fn close(&self) {
+        let mut buffer = self.lock();
+        buffer.is_closed = true;
+        buffer.wakers.drain(..).for_each(Waker::wake);
     }
 
-    /// Returns a reader that starts after the part with the ID `last`, or at the next new part if `last` is `None`.
-    pub fn follow(self: &Arc<Stream>, last: Option<u64>) -> Reader {
-        let mut parts = self.parts();
-        parts.readers += 1;
-        let next = last.map_or(parts.end(), |last| last.saturating_add(1).min(parts.end()));
-        drop(parts);
+    /// Returns a reader that starts after the event with the ID `last_id`, or at the next new event if `last_id` is
+    /// `None`.
+    pub fn subscribe(self: &Arc<Stream>, last_id: Option<u64>) -> Reader {
+        let mut buffer = self.lock();
+        buffer.reader_count += 1;
+        let next_id = last_id.map_or(buffer.next_id(), |last_id| {
+            last_id.saturating_add(1).min(buffer.next_id())
+        });
+        drop(buffer);
         Reader {
             stream: Arc::clone(self),
-            next,
+            next_id,
         }
     }
 }
@@ -88,31 +91,31 @@ impl Stream {
 /// Reads the stream for one page.
 pub(super) struct Reader {
     stream: Arc<Stream>,
-    next: u64,
+    next_id: u64,
 }
 
 impl Events for Reader {
     fn next(&mut self, waker: &Waker) -> Poll<Option<Bytes>> {
-        let mut parts = self.stream.parts();
-        self.next = self.next.max(parts.first);
-        let part = parts.parts.get((self.next - parts.first) as usize);
-        if let Some(part) = part.cloned() {
-            self.next += 1;
-            return Poll::Ready(Some(part));
+        let mut buffer = self.stream.lock();
+        self.next_id = self.next_id.max(buffer.first_id);
+        let event = buffer.events.get((self.next_id - buffer.first_id) as usize);
+        if let Some(event) = event.cloned() {
+            self.next_id += 1;
+            return Poll::Ready(Some(event));
         }
-        if parts.is_over {
+        if buffer.is_closed {
             return Poll::Ready(None);
         }
-        parts.wakers.push(waker.clone());
+        buffer.wakers.push(waker.clone());
         Poll::Pending
     }
 }
 
 impl Drop for Reader {
     fn drop(&mut self) {
-        let mut parts = self.stream.parts();
-        parts.readers -= 1;
-        parts.last_disconnect_at = Some(now());
+        let mut buffer = self.stream.lock();
+        buffer.reader_count -= 1;
+        buffer.last_disconnect_at = Some(now());
     }
 }
 
@@ -121,24 +124,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_reader_resumes_after_the_last_part_of_a_closed_reader() {
+    fn new_reader_resumes_after_last_event_id() {
         let stream = Arc::new(Stream::default());
         let read = |reader: &mut Reader| match reader.next(Waker::noop()) {
-            Poll::Ready(part) => part.map(|part| String::from_utf8(part.to_vec()).unwrap()),
+            Poll::Ready(event) => event.map(|event| String::from_utf8(event.to_vec()).unwrap()),
             Poll::Pending => Some("nothing yet".to_owned()),
         };
-        assert!(!stream.is_wanted());
-        let mut first = stream.follow(None);
+        assert!(!stream.has_recent_readers());
+        let mut first_reader = stream.subscribe(None);
         stream.push("1");
-        assert_eq!(read(&mut first).unwrap(), "id: 0\ndata: 1\n\n");
-        drop(first);
-        assert!(!stream.has_readers() && stream.is_wanted());
+        assert_eq!(read(&mut first_reader).unwrap(), "id: 0\ndata: 1\n\n");
+        drop(first_reader);
+        assert!(!stream.has_readers() && stream.has_recent_readers());
         stream.push("2");
-        let mut second = stream.follow(Some(0));
-        let mut new = stream.follow(None);
-        assert_eq!(read(&mut second).unwrap(), "id: 1\ndata: 2\n\n");
-        assert_eq!(read(&mut new).unwrap(), "nothing yet");
-        stream.end();
-        assert_eq!([read(&mut second), read(&mut new)], [None, None]);
+        let mut resumed_reader = stream.subscribe(Some(0));
+        let mut fresh_reader = stream.subscribe(None);
+        assert_eq!(read(&mut resumed_reader).unwrap(), "id: 1\ndata: 2\n\n");
+        assert_eq!(read(&mut fresh_reader).unwrap(), "nothing yet");
+        stream.close();
+        assert_eq!(
+            [read(&mut resumed_reader), read(&mut fresh_reader)],
+            [None, None]
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Infers each node's state from its replies to clients. This workload-specific summary is what users look at first.
+//! Infers each node's state from its replies to clients. The result is a workload-specific summary, which is the first
+//! thing that users look at on the page.
 
 mod jobs;
 mod kv;
@@ -16,11 +17,11 @@ use crate::workload::Settings;
 /// A summary of a node's state.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct NodeSummary {
-    /// How full the page draws the node, from 0 to 1. For most workloads, this is the fraction of the data that the
-    /// node has.
+    /// How much of the node's shape is filled in on the page, from 0 to 1. For most workloads, this is the fraction of
+    /// the data that the node has.
     #[serde(rename = "has")]
     pub fill_fraction: f64,
-    /// The fraction of the data that the node should have by now but lacks.
+    /// The fraction of the data that is overdue at the node.
     #[serde(rename = "lacks")]
     pub missing_fraction: f64,
     /// A label of one or two words.
@@ -28,7 +29,7 @@ pub(super) struct NodeSummary {
 }
 
 impl NodeSummary {
-    fn of(fill_fraction: f64, text: String) -> NodeSummary {
+    fn new(fill_fraction: f64, text: String) -> NodeSummary {
         NodeSummary {
             fill_fraction,
             missing_fraction: 0.0,
@@ -37,7 +38,7 @@ impl NodeSummary {
     }
 }
 
-/// A workload-specific table, such as the registers or the stock.
+/// A workload-specific table, such as register values or stock levels.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Table {
     pub title: String,
@@ -64,13 +65,14 @@ impl Row {
 /// Infers the state of the nodes from client operations.
 pub(super) trait Tracker: Send {
     /// Records the invocation of an operation on a node.
-    fn begin(&mut self, _node: &str, _f: &str) {}
+    fn record_invocation(&mut self, _node: &str, _f: &str) {}
 
     /// Records the completion of an operation on a node.
-    fn end(&mut self, _node: &str, _invocation: &Operation, _completion: &Operation) {}
+    fn record_completion(&mut self, _node: &str, _invocation: &Operation, _completion: &Operation) {
+    }
 
-    /// Returns a summary of a node's state, if its replies have revealed any.
-    fn of_node(&self, _node: &str) -> Option<NodeSummary> {
+    /// Returns a summary of a node's state, or `None` if the node's replies have not revealed its state.
+    fn node_summary(&self, _node: &str) -> Option<NodeSummary> {
         None
     }
 
@@ -80,15 +82,15 @@ pub(super) trait Tracker: Send {
     }
 }
 
-/// Returns the tracker for a workload. Other workloads get a tracker that reports nothing.
-pub(super) fn of(workload: &str, settings: &Settings) -> Box<dyn Tracker> {
+/// Returns the tracker for a workload. An unsupported workload gets a tracker that reports nothing.
+pub(super) fn for_workload(workload: &str, settings: &Settings) -> Box<dyn Tracker> {
     match workload {
-        "broadcast" | "g-set" => Box::<values::Values>::default(),
-        "g-counter" | "pn-counter" => Box::<values::Sum>::default(),
-        "leader-election" => Box::new(leader::Leader::of(settings.nodes.clone())),
-        "orders" => Box::<stock::Stock>::default(),
-        "jobs" => Box::new(jobs::WorkerLoad::new(settings)),
-        "lin-kv" => Box::<kv::Registers>::default(),
+        "broadcast" | "g-set" => Box::<values::SetTracker>::default(),
+        "g-counter" | "pn-counter" => Box::<values::CounterTracker>::default(),
+        "leader-election" => Box::new(leader::LeaderTracker::new(settings.nodes.clone())),
+        "orders" => Box::<stock::StockTracker>::default(),
+        "jobs" => Box::new(jobs::JobTracker::new(settings)),
+        "lin-kv" => Box::<kv::RegisterTracker>::default(),
         _ => Box::new(()),
     }
 }
@@ -96,6 +98,6 @@ pub(super) fn of(workload: &str, settings: &Settings) -> Box<dyn Tracker> {
 impl Tracker for () {}
 
 /// Formats the time since `at`, such as `0.3 s ago`.
-fn ago(now: Duration, at: Duration) -> String {
+fn format_age(now: Duration, at: Duration) -> String {
     format!("{:.1} s ago", now.saturating_sub(at).as_secs_f64())
 }

@@ -1,5 +1,5 @@
-//! The queue through which a run reports its events to the live server. The run only appends to the queue, so watching
-//! barely slows it down.
+//! The queue through which a run reports its events to the live server. The run only appends to the queue, so the
+//! overhead of watching a run is small.
 
 use std::io::{self, BufWriter, Write};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -37,12 +37,12 @@ impl Reporter {
         self.0.lock().expect("appending to a queue does not panic")
     }
 
-    /// Takes everything that happened since the last call.
-    pub(super) fn take(&self) -> Updates {
+    /// Drains the queue, and returns all updates since the previous call.
+    pub(super) fn take_updates(&self) -> Updates {
         std::mem::take(&mut *self.updates())
     }
 
-    /// Wraps the file of the message log, so that everything written to it is also added to the queue.
+    /// Wraps the message log file, so that everything written to the file is also added to the queue.
     pub fn with_messages(&self, file: impl Write + 'static) -> impl Write + 'static {
         MessageTee {
             file: BufWriter::new(file),
@@ -86,6 +86,7 @@ impl Observer for Reporter {
     }
 }
 
+/// A writer that copies the message log to both a file and the update queue.
 struct MessageTee<W: Write> {
     file: BufWriter<W>,
     flushed_at: Instant,
@@ -94,14 +95,14 @@ struct MessageTee<W: Write> {
 
 impl<W: Write> Write for MessageTee<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.file.write(bytes)?;
+        let byte_count = self.file.write(bytes)?;
         let mut updates = self.reporter.updates();
-        updates.messages.extend_from_slice(&bytes[..written]);
-        Ok(written)
+        updates.messages.extend_from_slice(&bytes[..byte_count]);
+        Ok(byte_count)
     }
 
-    /// Flushes the file at most once per `FLUSH_INTERVAL`. The message log flushes after every line so that live
-    /// viewers see it at once, but the file can lag behind.
+    /// Flushes the file at most once per `FLUSH_INTERVAL`. The message log calls `flush` after every line so that the
+    /// page shows each line immediately, but the file is allowed to lag behind.
     fn flush(&mut self) -> io::Result<()> {
         let now = now();
         if now < self.flushed_at + FLUSH_INTERVAL {

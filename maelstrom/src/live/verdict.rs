@@ -12,16 +12,17 @@ use crate::history::{History, Operation};
 use crate::workload::{AnyWorkload, Settings};
 
 /// The minimum time between two checks.
-const INTERVAL: Duration = Duration::from_secs(3);
+const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 
-/// The pause after a check is at least this many times as long as the check, which limits the CPU time for checking.
+/// The pause after a check lasts at least this many times as long as the check took. This limits the CPU time spent on
+/// checking.
 const PAUSE_FACTOR: u32 = 20;
 
-/// The verdict for an unfinished history that proves no anomaly so far.
-const NOTHING_WRONG: &str = "nothing wrong";
+/// The verdict for an unfinished history in which no anomaly has been found so far.
+const NO_ANOMALY_VERDICT: &str = "nothing wrong";
 
-/// Repeatedly checks the history so far, and passes each verdict to `publish`. Returns when the sender of `operations`
-/// is dropped.
+/// Repeatedly checks the history recorded so far, and passes each verdict to `publish`. Runs until the `operations`
+/// channel is closed.
 pub(super) fn check_periodically(
     workload: &AnyWorkload,
     settings: &Settings,
@@ -29,35 +30,35 @@ pub(super) fn check_periodically(
     publish: impl Fn(Json),
 ) {
     let mut history = History::default();
-    let mut next_at = now() + INTERVAL;
+    let mut next_check_at = now() + CHECK_INTERVAL;
     loop {
-        match operations.recv_timeout(next_at.saturating_duration_since(now())) {
-            Ok(new) => new.into_iter().for_each(|operation| {
+        match operations.recv_timeout(next_check_at.saturating_duration_since(now())) {
+            Ok(batch) => batch.into_iter().for_each(|operation| {
                 history.push(operation);
             }),
             Err(RecvTimeoutError::Timeout) => {
                 let start_time: Instant = now();
                 let mut results = check(&history, &**workload, settings, None);
-                let until = history.end();
+                let history_end = history.end();
                 // Treat the run as interrupted, because values that are missing now may still be in flight.
-                results.interrupt(until);
-                publish(summary(&results, until));
-                next_at = now() + INTERVAL.max(start_time.elapsed() * PAUSE_FACTOR);
+                results.interrupt(history_end);
+                publish(summary(&results, history_end));
+                next_check_at = now() + CHECK_INTERVAL.max(start_time.elapsed() * PAUSE_FACTOR);
             }
             Err(RecvTimeoutError::Disconnected) => return,
         }
     }
 }
 
-fn summary(results: &Results, until: Duration) -> Json {
+fn summary(results: &Results, history_end: Duration) -> Json {
     let is_invalid = results.verdict() == Verdict::Invalid;
     let headline = results
         .explained()
         .map(|explanation| explanation.headline() + "\n");
     let explanation = results.reasons_so_far().filter(|_| is_invalid);
     let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);
-    // A checker that gave up, for example because an element was appended to a list twice, will also give up on every
-    // longer history.
+    // If the checker gave up on this history, it will also give up on every longer one. For example, it gives up if an
+    // element was appended to a list twice.
     let analysis = results.workload().to_edn();
     let checker_error = analysis.get("error").and_then(Value::as_str);
     let explanation = explanation.or(checker_error.map(str::to_owned));
@@ -65,11 +66,11 @@ fn summary(results: &Results, until: Duration) -> Json {
         "verdict": match checker_error {
             _ if is_invalid => "invalid",
             Some(_) => Verdict::Unknown.name(),
-            None => NOTHING_WRONG,
+            None => NO_ANOMALY_VERDICT,
         },
         "anomalies": results.workload_failures(),
         "explanation": explanation,
-        "until": until.as_secs_f64(),
+        "until": history_end.as_secs_f64(),
     })
 }
 
@@ -80,7 +81,7 @@ mod tests {
     use crate::workload::Workloads;
 
     #[test]
-    fn duplicate_append_is_reported_in_the_provisional_verdict() {
+    fn provisional_verdict_reports_duplicate_append() {
         let workload = Workloads::default().find("txn-list-append").unwrap();
         let settings = Settings::new(&*workload, vec!["n0".to_owned()]);
         let append = "{:process 0 :type :invoke :f :txn :value [[:append 1 5]]}

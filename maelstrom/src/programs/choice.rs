@@ -8,7 +8,7 @@ use super::search::Candidate;
 use super::{Programs, list};
 use crate::suite::Suite;
 
-/// One of Fly.io's challenges, or a part of one.
+/// One of the Fly.io challenges, such as 4, or one part of a challenge, such as 3b.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Challenge {
     pub number: u8,
@@ -16,90 +16,102 @@ pub(super) struct Challenge {
 }
 
 impl Challenge {
-    pub fn of(suite: &Suite) -> Challenge {
-        let mut name = list::keys(suite)[0].chars();
-        let number = name.next().and_then(|digit| digit.to_digit(10));
+    pub fn for_suite(suite: &Suite) -> Challenge {
+        let mut key_chars = list::lookup_keys(suite)[0].chars();
+        let number = key_chars.next().and_then(|digit| digit.to_digit(10));
         Challenge {
             number: number.expect("an official suite has a number") as u8,
-            part: name.next(),
+            part: key_chars.next(),
         }
     }
 }
 
-/// How well an executable fits a challenge, from best to worst.
+/// How well an executable matches a challenge. The variants are ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Fit {
+pub(super) enum MatchQuality {
     /// The executable's path names this part of the challenge.
     Part,
-    /// Its path names the challenge but no part.
+    /// The executable's path names the challenge but no part.
     Challenge,
-    /// Its path names a later part, whose solution usually solves the earlier ones too.
+    /// The executable's path names a later part. A solution to a later part usually solves the earlier parts too.
     LaterPart(char),
-    /// The executable answered the requests of the challenge.
-    Answered,
+    /// The executable was probed, and answered the challenge's requests.
+    PassedProbe,
 }
 
 impl Programs {
-    pub(super) fn fit(&self, candidate: &Candidate, challenge: Challenge) -> Option<Fit> {
+    pub(super) fn match_quality(
+        &self,
+        candidate: &Candidate,
+        challenge: Challenge,
+    ) -> Option<MatchQuality> {
         match candidate.purpose {
             Purpose::Challenge { number, part } if number == challenge.number => match part {
-                None => Some(Fit::Challenge),
-                Some(_) if part == challenge.part => Some(Fit::Part),
-                Some(later) => (part > challenge.part).then_some(Fit::LaterPart(later)),
+                None => Some(MatchQuality::Challenge),
+                Some(_) if part == challenge.part => Some(MatchQuality::Part),
+                Some(later_part) => {
+                    (part > challenge.part).then_some(MatchQuality::LaterPart(later_part))
+                }
             },
             _ => {
-                let implemented = self.probed.get(&candidate.path)?.as_ref().ok()?;
-                implemented
+                let challenges = self.probe_results.get(&candidate.path)?.as_ref().ok()?;
+                challenges
                     .contains(&challenge.number)
-                    .then_some(Fit::Answered)
+                    .then_some(MatchQuality::PassedProbe)
             }
         }
     }
 
-    fn of_kind(&self, kind: Kind) -> impl Iterator<Item = &Candidate> {
-        self.candidates.iter().filter(move |it| it.kind == kind)
+    fn candidates_of_kind(&self, kind: Kind) -> impl Iterator<Item = &Candidate> {
+        self.candidates
+            .iter()
+            .filter(move |candidate| candidate.kind == kind)
     }
 
-    /// Returns the files in the repository that may be nodes and are not used by `scorecard.toml`.
-    pub(super) fn unconfirmed(&self) -> impl Iterator<Item = &Candidate> {
-        self.of_kind(Kind::Unconfirmed)
-            .filter(|file| !file.is_foreign && !self.is_configured(file))
+    /// Returns the files in the repository that may be nodes, except for those that `scorecard.toml` uses.
+    pub(super) fn unconfirmed_files(&self) -> impl Iterator<Item = &Candidate> {
+        self.candidates_of_kind(Kind::Unconfirmed)
+            .filter(|file| !file.is_external && !self.is_configured(file))
     }
 
-    /// Returns the nodes that fit a challenge best, most likely first. If there are several, the user has to choose.
+    /// Returns the nodes that best match a challenge, most likely first. If there are several, the user has to choose.
     pub(super) fn best_matches(&self, suite: &Suite) -> Vec<&Candidate> {
-        let challenge = Challenge::of(suite);
-        let fit = |node: &Candidate| self.fit(node, challenge);
-        let Some(best) = self.of_kind(Kind::Node).filter_map(fit).min() else {
+        let challenge = Challenge::for_suite(suite);
+        let match_quality = |node: &Candidate| self.match_quality(node, challenge);
+        let Some(best_quality) = self
+            .candidates_of_kind(Kind::Node)
+            .filter_map(match_quality)
+            .min()
+        else {
             return Vec::new();
         };
         let mut best_matches: Vec<&Candidate> = self
-            .of_kind(Kind::Node)
-            .filter(|node| fit(node) == Some(best))
+            .candidates_of_kind(Kind::Node)
+            .filter(|node| match_quality(node) == Some(best_quality))
             .collect();
-        best_matches.sort_by_key(|node| Reverse(node.modified));
-        if best == Fit::Challenge {
-            best_matches.splice(..0, self.predecessor(challenge));
+        best_matches.sort_by_key(|node| Reverse(node.modified_at));
+        if best_quality == MatchQuality::Challenge {
+            best_matches.splice(..0, self.earlier_part_node(challenge));
         }
-        let mut distinct: Vec<&Candidate> = Vec::new();
+        let mut distinct_nodes: Vec<&Candidate> = Vec::new();
         for node in &best_matches {
-            let is_hidden = best_matches
+            let is_shadowed = best_matches
                 .iter()
-                .any(|other| other.name.hides(&node.name));
-            let is_older_build = distinct.iter().any(|newer| newer.name == node.name);
-            if !is_hidden && !is_older_build {
-                distinct.push(node);
+                .any(|other| other.name.shadows(&node.name));
+            let is_older_build = distinct_nodes.iter().any(|newer| newer.name == node.name);
+            if !is_shadowed && !is_older_build {
+                distinct_nodes.push(node);
             }
         }
-        distinct
+        distinct_nodes
     }
 
-    /// Returns the node for the nearest earlier part of the challenge, as an alternative to a node that names no part.
-    /// For example, if only `kafka` and `kafka-5b` exist, `kafka` is probably for 5a, so either may be the one for 5c.
-    /// Returns `None` if part a has its own node.
-    fn predecessor(&self, challenge: Challenge) -> Option<&Candidate> {
-        let earlier = || {
-            self.of_kind(Kind::Node)
+    /// Returns the node for the closest earlier part of the challenge. That node competes with a node whose path names
+    /// no part. For example, if only `kafka` and `kafka-5b` exist, then `kafka` probably solves 5a, so either program
+    /// may be the solution to 5c. Returns `None` if there is a separate node for part `a`.
+    fn earlier_part_node(&self, challenge: Challenge) -> Option<&Candidate> {
+        let earlier_parts = || {
+            self.candidates_of_kind(Kind::Node)
                 .filter_map(|node| match node.purpose {
                     Purpose::Challenge { number, part }
                         if number == challenge.number && part < challenge.part =>
@@ -109,36 +121,43 @@ impl Programs {
                     _ => None,
                 })
         };
-        if earlier().any(|(part, _)| part == 'a') {
+        if earlier_parts().any(|(part, _)| part == 'a') {
             return None;
         }
-        let (_, node) = earlier().max_by_key(|(part, node)| (*part, node.modified))?;
+        let (_, node) = earlier_parts().max_by_key(|(part, node)| (*part, node.modified_at))?;
         Some(node)
     }
 
     /// Returns the unconfirmed files that may be the program for a challenge, most likely first. If the challenge
-    /// already has a node, a file is included only if it fits at least as well and uses the protocol.
+    /// already has a node, a file is included only if it matches at least as well as that node and contains protocol
+    /// strings.
     pub(super) fn possible_nodes(&self, suite: &Suite) -> Vec<&Candidate> {
-        let challenge = Challenge::of(suite);
-        let fit = |candidate: &Candidate| self.fit(candidate, challenge);
-        let best = self.of_kind(Kind::Node).filter_map(fit).min();
-        let is_mentioned = |file: &Candidate| file.mentioned_challenges.contains(&challenge.number);
-        let is_possible_node = |file: &&Candidate| match (fit(file), best) {
-            (Some(fit), Some(best)) => fit <= best && is_mentioned(file) && !file.is_foreign,
+        let challenge = Challenge::for_suite(suite);
+        let match_quality = |candidate: &Candidate| self.match_quality(candidate, challenge);
+        let best_quality = self
+            .candidates_of_kind(Kind::Node)
+            .filter_map(match_quality)
+            .min();
+        let mentions_challenge =
+            |file: &Candidate| file.mentioned_challenges.contains(&challenge.number);
+        let is_possible_node = |file: &&Candidate| match (match_quality(file), best_quality) {
+            (Some(quality), Some(best_quality)) => {
+                quality <= best_quality && mentions_challenge(file) && !file.is_external
+            }
             (Some(_), None) => true,
             (None, Some(_)) => false,
-            (None, None) => file.purpose == Purpose::Unknown && is_mentioned(file),
+            (None, None) => file.purpose == Purpose::Unknown && mentions_challenge(file),
         };
         let mut possible_nodes: Vec<&Candidate> = self
-            .of_kind(Kind::Unconfirmed)
+            .candidates_of_kind(Kind::Unconfirmed)
             .filter(|file| !self.is_configured(file))
             .filter(is_possible_node)
             .collect();
         possible_nodes.sort_by_key(|file| {
             (
-                !is_mentioned(file),
-                fit(file).unwrap_or(Fit::Answered),
-                Reverse(file.modified),
+                !mentions_challenge(file),
+                match_quality(file).unwrap_or(MatchQuality::PassedProbe),
+                Reverse(file.modified_at),
             )
         });
         possible_nodes

@@ -13,7 +13,7 @@ use super::search::Candidate;
 use super::{Program, Programs, list};
 use crate::suite::Suite;
 
-const HEADER: &str = "\
+const FILE_HEADER: &str = "\
 # The programs that `eddy scorecard` cannot find by itself, in lines such as: 3b = \"bin/gossip --interval 100\"
 # Delete this file to be asked again.
 ";
@@ -35,7 +35,7 @@ impl Terminal<'_> {
 
     /// Lists files under a heading, and returns the files that the user picks by number. The user may pick up to
     /// `max_count` files.
-    fn pick<'c>(
+    fn pick_files<'c>(
         &mut self,
         heading: &str,
         files: &[&'c Candidate],
@@ -57,7 +57,7 @@ impl Terminal<'_> {
             if self.input.read_line(&mut line)? == 0 {
                 bail!("the input ended before the question was answered");
             }
-            let picked: Option<Vec<&Candidate>> = match line.trim().to_lowercase().as_str() {
+            let picked_files: Option<Vec<&Candidate>> = match line.trim().to_lowercase().as_str() {
                 "y" | "yes" if files.len() == 1 => Some(files.to_vec()),
                 "n" | "no" | "none" => Some(Vec::new()),
                 numbers => numbers
@@ -70,9 +70,11 @@ impl Terminal<'_> {
                     })
                     .collect(),
             };
-            if let Some(picked) = picked.filter(|picked| picked.len() <= max_count) {
+            if let Some(picked_files) =
+                picked_files.filter(|picked_files| picked_files.len() <= max_count)
+            {
                 writeln!(self.output)?;
-                return Ok(picked);
+                return Ok(picked_files);
             }
             writeln!(self.output, "Expected {expected} from the list.")?;
         }
@@ -80,35 +82,44 @@ impl Terminal<'_> {
 }
 
 impl Programs {
-    /// Asks which unconfirmed files are nodes, and which program to use if several fit. Creates `scorecard.toml` if
-    /// there were any questions, so that they are asked only once.
+    /// Asks the user which unconfirmed files are nodes, and which program to use if several match. If there were any
+    /// questions, saves the answers in `scorecard.toml`, so that the user is asked only once.
     ///
     /// # Errors
     ///
     /// Returns an error if the terminal was closed.
-    pub(super) fn interview(&mut self, suites: &[Suite], mut terminal: Terminal<'_>) -> Result<()> {
+    pub(super) fn prompt_user(
+        &mut self,
+        suites: &[Suite],
+        mut terminal: Terminal<'_>,
+    ) -> Result<()> {
         let files_to_confirm = self.files_to_confirm(suites);
-        let has_tie = suites.iter().any(|it| self.best_matches(it).len() > 1);
+        let has_tie = suites
+            .iter()
+            .any(|suite| self.best_matches(suite).len() > 1);
         if files_to_confirm.is_empty() && !has_tie {
             return Ok(());
         }
-        let mut confirmed = BTreeSet::new();
+        let mut confirmed_paths = BTreeSet::new();
         if !files_to_confirm.is_empty() {
             let heading = "Which of these files are your nodes? Eddy will start them many times.";
-            let picked = terminal.pick(heading, &files_to_confirm, files_to_confirm.len())?;
-            confirmed.extend(picked.into_iter().map(|file| file.path.clone()));
+            let picked_files =
+                terminal.pick_files(heading, &files_to_confirm, files_to_confirm.len())?;
+            confirmed_paths.extend(picked_files.into_iter().map(|file| file.path.clone()));
         }
         for file in &mut self.candidates {
-            if confirmed.contains(&file.path) {
+            if confirmed_paths.contains(&file.path) {
                 file.kind = Kind::Node;
             }
         }
-        if !confirmed.is_empty() {
+        if !confirmed_paths.is_empty() {
             self.probe_unnamed_nodes();
         }
-        let text = self.choose(suites, &confirmed, &mut terminal)?;
-        let file = self.file.display();
-        match File::create_new(&self.file).and_then(|mut it| it.write_all(text.as_bytes())) {
+        let text = self.choose_programs(suites, &confirmed_paths, &mut terminal)?;
+        let file = self.config_path.display();
+        match File::create_new(&self.config_path)
+            .and_then(|mut output| output.write_all(text.as_bytes()))
+        {
             Ok(()) => writeln!(terminal.output, "Saved your answers in {file}."),
             Err(error) => writeln!(
                 terminal.output,
@@ -118,45 +129,51 @@ impl Programs {
         .context("the terminal")
     }
 
-    /// Returns the unconfirmed files to ask about. If no challenge has a node or a likely file, returns all unconfirmed
-    /// files.
+    /// Returns the unconfirmed files to ask the user about. If there is neither a node nor a likely candidate for any
+    /// challenge, returns all unconfirmed files.
     fn files_to_confirm(&self, suites: &[Suite]) -> Vec<&Candidate> {
         let mut files_to_confirm: Vec<&Candidate> = suites
             .iter()
-            .flat_map(|it| self.possible_nodes(it))
+            .flat_map(|suite| self.possible_nodes(suite))
             .collect();
-        if files_to_confirm.is_empty() && suites.iter().all(|it| self.best_matches(it).is_empty()) {
-            files_to_confirm.extend(self.unconfirmed());
+        if files_to_confirm.is_empty()
+            && suites
+                .iter()
+                .all(|suite| self.best_matches(suite).is_empty())
+        {
+            files_to_confirm.extend(self.unconfirmed_files());
         }
         files_to_confirm.sort_by_key(|file| &file.display_path);
         files_to_confirm.dedup_by_key(|file| &file.display_path);
         files_to_confirm
     }
 
-    /// Prompts for each selected challenge that has several matching nodes, and returns the contents of
-    /// `scorecard.toml`. The file records every choice that Eddy would not make automatically, even for unselected
-    /// challenges.
-    fn choose(
+    /// Prompts the user for each selected challenge that has several matching nodes, and returns the contents of
+    /// `scorecard.toml`. The contents include every choice that Eddy would not make automatically, even for challenges
+    /// that were not selected.
+    fn choose_programs(
         &mut self,
-        selected: &[Suite],
-        confirmed: &BTreeSet<PathBuf>,
+        selected_suites: &[Suite],
+        confirmed_paths: &BTreeSet<PathBuf>,
         terminal: &mut Terminal<'_>,
     ) -> Result<String> {
-        let mut text = HEADER.to_owned();
+        let mut text = FILE_HEADER.to_owned();
         for suite in Suite::official() {
-            let key = list::keys(&suite)[0];
-            let chosen = match &self.best_matches(&suite)[..] {
-                [only] if confirmed.contains(&only.path) => Some(*only),
-                several @ [_, _, ..] if selected.iter().any(|it| it.name == suite.name) => {
+            let key = list::lookup_keys(&suite)[0];
+            let chosen_node = match &self.best_matches(&suite)[..] {
+                [only_match] if confirmed_paths.contains(&only_match.path) => Some(*only_match),
+                tied_matches @ [_, _, ..]
+                    if selected_suites.iter().any(|other| other.name == suite.name) =>
+                {
                     let heading = format!("Which is your program for {key} {}?", suite.bin);
-                    terminal.pick(&heading, several, 1)?.pop()
+                    terminal.pick_files(&heading, tied_matches, 1)?.pop()
                 }
                 _ => None,
             };
-            if let Some(node) = chosen {
-                text += &format!("{}\n", self.entry(&suite, node));
+            if let Some(node) = chosen_node {
+                text += &format!("{}\n", self.format_entry(&suite, node));
                 let program = Program::from(node);
-                self.configured.insert(key.to_owned(), program);
+                self.configured_programs.insert(key.to_owned(), program);
             }
         }
         Ok(text)

@@ -13,10 +13,11 @@ use crate::spec::quoted;
 use crate::suite::Suite;
 
 /// The name of the file that maps challenges to programs.
-pub(super) const FILE: &str = "scorecard.toml";
+pub(super) const FILE_NAME: &str = "scorecard.toml";
 
-/// Returns the keys that apply to a challenge, most specific first, such as `3d`, `3` and `broadcast`.
-pub(super) fn keys(suite: &Suite) -> [&str; 3] {
+/// Returns the keys of `scorecard.toml` that apply to a challenge, most specific first, such as `3d`, `3` and
+/// `broadcast`.
+pub(super) fn lookup_keys(suite: &Suite) -> [&str; 3] {
     let challenge = suite.challenge.as_deref().unwrap_or_default();
     [
         challenge,
@@ -26,12 +27,12 @@ pub(super) fn keys(suite: &Suite) -> [&str; 3] {
 }
 
 /// Returns the TOML line that assigns the program at `path` to a challenge.
-pub(super) fn entry(suite: &Suite, path: &str) -> String {
+pub(super) fn format_entry(suite: &Suite, path: &str) -> String {
     let command = match path.strip_prefix("~/") {
         Some(rest) => format!("~/{}", quoted(rest)),
         None => quoted(path),
     };
-    format!("{} = {}", keys(suite)[0], toml::Value::from(command))
+    format!("{} = {}", lookup_keys(suite)[0], toml::Value::from(command))
 }
 
 /// Reads the file into a map from key to program.
@@ -42,23 +43,23 @@ pub(super) fn entry(suite: &Suite, path: &str) -> String {
 pub(super) fn read(file: &Path) -> Result<BTreeMap<String, Program>> {
     let commands: BTreeMap<String, String> = toml::from_str(&read_text(file)?)?;
     let suites = Suite::official();
-    let mut known: Vec<&str> = suites.iter().flat_map(keys).collect();
-    known.sort_unstable();
-    known.dedup();
+    let mut known_keys: Vec<&str> = suites.iter().flat_map(lookup_keys).collect();
+    known_keys.sort_unstable();
+    known_keys.dedup();
     let directory = file.parent().unwrap_or(Path::new(""));
-    let entry = |(key, command): (String, String)| {
-        if !known.contains(&&*key) {
-            bail!(unknown("challenge", &key, &known));
+    let parse_entry = |(key, command): (String, String)| {
+        if !known_keys.contains(&&*key) {
+            bail!(unknown("challenge", &key, &known_keys));
         }
         let program =
-            resolve(&command, directory).with_context(|| format!("{key} = {command:?}"))?;
+            resolve_command(&command, directory).with_context(|| format!("{key} = {command:?}"))?;
         Ok((key, program))
     };
-    commands.into_iter().map(entry).collect()
+    commands.into_iter().map(parse_entry).collect()
 }
 
 /// Splits a command into words, and looks up its program in `directory` and then on the `PATH`.
-fn resolve(command: &str, directory: &Path) -> Result<Program> {
+fn resolve_command(command: &str, directory: &Path) -> Result<Program> {
     let words: Vec<String> = shlex::split(command)
         .unwrap_or_default()
         .into_iter()
@@ -67,10 +68,12 @@ fn resolve(command: &str, directory: &Path) -> Result<Program> {
     let Some((program, args)) = words.split_first() else {
         bail!("expected a program and its arguments, quoted as in a shell");
     };
-    let local = directory.join(program.trim_start_matches("./"));
-    let is_on_path = !local.is_file() && !program.contains('/');
-    let installed = is_on_path.then(|| on_path(Path::new(program))).flatten();
-    let path = installed.unwrap_or(local);
+    let local_path = directory.join(program.trim_start_matches("./"));
+    let should_search_path = !local_path.is_file() && !program.contains('/');
+    let installed_path = should_search_path
+        .then(|| on_path(Path::new(program)))
+        .flatten();
+    let path = installed_path.unwrap_or(local_path);
     Command::new(&path, Vec::new())?;
     Ok(Program {
         path,
@@ -81,7 +84,7 @@ fn resolve(command: &str, directory: &Path) -> Result<Program> {
 }
 
 impl Program {
-    /// Returns whether the program or one of its arguments is this file.
+    /// Returns whether `file` is the program's executable or one of its arguments.
     pub(super) fn uses(&self, file: &Path) -> bool {
         let directory = self.directory.clone().unwrap_or_default();
         let mut paths = self
@@ -96,13 +99,13 @@ impl Program {
     /// Returns the executable and the arguments that run this command from `node_directory`, the directory in which the
     /// test harness starts nodes. `node_directory` is `None` if that directory is unknown.
     ///
-    /// If necessary, the command is wrapped in a shell that changes the directory. This works with every harness and in
-    /// replay commands.
+    /// If necessary, the command is wrapped in a shell script that changes the directory first. The wrapper works with
+    /// every harness, and in the commands that are printed to replay a run.
     pub(crate) fn started_in(&self, node_directory: Option<&Path>) -> (PathBuf, Vec<String>) {
         let Some(directory) = self
             .directory
             .as_deref()
-            .filter(|it| Some(*it) != node_directory)
+            .filter(|directory| Some(*directory) != node_directory)
         else {
             return (self.path.clone(), self.args.clone());
         };
@@ -117,7 +120,7 @@ impl Program {
     }
 }
 
-/// Replaces the `~` of a word such as `~/go/bin/maelstrom-echo` with the home directory, as a shell does.
+/// Expands a leading `~` to the home directory, as a shell does for `~/go/bin/maelstrom-echo`.
 pub(crate) fn expand_home(word: String) -> String {
     match (word.strip_prefix("~/"), std::env::home_dir()) {
         (Some(rest), Some(home)) => home.join(rest).display().to_string(),

@@ -1,8 +1,8 @@
 //! Finds a user's program for each challenge.
 //!
-//! An entry in `scorecard.toml` has the highest priority, followed by nodes whose paths name the challenge, and then by
-//! nodes that answer its requests. A file that is not [clearly a node](inspect) never runs without the user's consent.
-//! Eddy does not choose between programs that fit equally well.
+//! An entry in `scorecard.toml` has the highest priority. Next come nodes whose paths name the challenge, and then
+//! nodes that answer the challenge's requests. Eddy never runs a file without the user's consent unless the file is
+//! [clearly a node](inspect). If several programs match equally well, Eddy does not choose among them.
 
 mod choice;
 mod inspect;
@@ -26,7 +26,7 @@ use crate::suite::Suite;
 use choice::Challenge;
 use inspect::Kind;
 pub(crate) use interview::Terminal;
-use list::FILE;
+use list::FILE_NAME;
 pub(crate) use list::expand_home;
 use names::{Confidence, Purpose};
 use search::Candidate;
@@ -67,26 +67,27 @@ pub(crate) struct Selection {
 pub(crate) struct Programs {
     directory: PathBuf,
     /// The path of `scorecard.toml`, which need not exist.
-    file: PathBuf,
+    config_path: PathBuf,
     /// The entries of `scorecard.toml`, by key.
-    configured: BTreeMap<String, Program>,
+    configured_programs: BTreeMap<String, Program>,
     candidates: Vec<Candidate>,
-    /// For each node that was probed, the challenges that it implements, or why it cannot run.
-    probed: BTreeMap<PathBuf, Result<Vec<u8>>>,
+    /// For each probed node, the challenges that it implements, or the reason why it cannot run.
+    probe_results: BTreeMap<PathBuf, Result<Vec<u8>>>,
     /// How long a probed node may take to answer `init`.
     init_timeout: Option<Duration>,
 }
 
 impl Programs {
-    /// Searches a directory for programs, and reads `file`. `file` defaults to the directory's `scorecard.toml`, if it
-    /// exists. `init_timeout` applies to probed nodes.
+    /// Searches a directory for programs, and reads the configuration from `config_path`. That path defaults to the
+    /// directory's `scorecard.toml`, if the file exists. `init_timeout` is the time that a probed node has to answer
+    /// `init`.
     ///
     /// # Errors
     ///
     /// Returns an error if the directory does not exist, or if the file is invalid or names a program that cannot run.
     pub fn open(
         directory: &Path,
-        file: Option<&Path>,
+        config_path: Option<&Path>,
         init_timeout: Option<Duration>,
     ) -> Result<Programs> {
         if !directory.is_dir() {
@@ -96,17 +97,20 @@ impl Programs {
                 directory.display()
             );
         }
-        let default_file = directory.join(FILE);
-        let configured = match file.or(default_file.is_file().then_some(&default_file)) {
-            Some(file) => list::read(file).with_context(|| file.display().to_string())?,
-            None => BTreeMap::new(),
-        };
+        let default_file = directory.join(FILE_NAME);
+        let configured_programs =
+            match config_path.or(default_file.is_file().then_some(&default_file)) {
+                Some(config_path) => {
+                    list::read(config_path).with_context(|| config_path.display().to_string())?
+                }
+                None => BTreeMap::new(),
+            };
         Ok(Programs {
             directory: directory.to_owned(),
-            file: file.map_or(default_file, Path::to_owned),
-            configured,
-            candidates: search::candidates(directory, search::go_bin().as_deref()),
-            probed: BTreeMap::new(),
+            config_path: config_path.map_or(default_file, Path::to_owned),
+            configured_programs,
+            candidates: search::find_candidates(directory, search::go_bin().as_deref()),
+            probe_results: BTreeMap::new(),
             init_timeout,
         })
     }
@@ -119,52 +123,55 @@ impl Programs {
     /// Returns an error if no challenge has a program, or if the only file for a challenge is not executable.
     pub fn select(mut self, suites: &[Suite], terminal: Option<Terminal<'_>>) -> Result<Selection> {
         if self
-            .unconfigured(suites)
-            .any(|it| self.best_matches(it).is_empty())
+            .unconfigured_suites(suites)
+            .any(|suite| self.best_matches(suite).is_empty())
         {
             self.probe_unnamed_nodes();
         }
         self.check_permissions(suites)?;
-        if let Some(terminal) = terminal.filter(|_| !self.file.exists()) {
-            self.interview(suites, terminal)?;
+        if let Some(terminal) = terminal.filter(|_| !self.config_path.exists()) {
+            self.prompt_user(suites, terminal)?;
         }
         let programs: Vec<Option<Program>> =
-            suites.iter().map(|suite| self.program(suite)).collect();
-        let notes = self.notes(suites, &programs);
+            suites.iter().map(|suite| self.program_for(suite)).collect();
+        let notes = self.format_notes(suites, &programs);
         if programs.iter().all(Option::is_none) {
             bail!(
-                "there is no program for any challenge in {}: build your programs first, name them in {FILE}, or give \
-                 their directory, as in `eddy scorecard ~/go/bin`\n{notes}",
+                "there is no program for any challenge in {}: build your programs first, name them in {FILE_NAME}, or \
+                 give their directory, as in `eddy scorecard ~/go/bin`\n{notes}",
                 self.directory.display()
             );
         }
         Ok(Selection { programs, notes })
     }
 
-    fn configured(&self, suite: &Suite) -> Option<&Program> {
-        list::keys(suite)
+    fn configured_program(&self, suite: &Suite) -> Option<&Program> {
+        list::lookup_keys(suite)
             .iter()
-            .find_map(|key| self.configured.get(*key))
+            .find_map(|key| self.configured_programs.get(*key))
     }
 
     /// Returns the challenges that have no entry in `scorecard.toml`.
-    fn unconfigured<'a>(&self, suites: &'a [Suite]) -> impl Iterator<Item = &'a Suite> {
+    fn unconfigured_suites<'a>(&self, suites: &'a [Suite]) -> impl Iterator<Item = &'a Suite> {
         suites
             .iter()
-            .filter(|suite| self.configured(suite).is_none())
+            .filter(|suite| self.configured_program(suite).is_none())
     }
 
     /// Returns whether `scorecard.toml` uses a candidate, either as a program or as an argument.
     fn is_configured(&self, candidate: &Candidate) -> bool {
-        self.configured
+        self.configured_programs
             .values()
             .any(|program| program.uses(&candidate.path))
     }
 
-    fn program(&self, suite: &Suite) -> Option<Program> {
-        match (self.configured(suite), &self.best_matches(suite)[..]) {
-            (Some(configured), _) => Some(configured.clone()),
-            (None, &[only]) => Some(only.into()),
+    fn program_for(&self, suite: &Suite) -> Option<Program> {
+        match (
+            self.configured_program(suite),
+            &self.best_matches(suite)[..],
+        ) {
+            (Some(program), _) => Some(program.clone()),
+            (None, &[only_match]) => Some(only_match.into()),
             (None, _) => None,
         }
     }
@@ -173,39 +180,45 @@ impl Programs {
     fn probe_unnamed_nodes(&mut self) {
         for node in &self.candidates {
             let is_unnamed = node.kind == Kind::Node && node.purpose == Purpose::Unknown;
-            if is_unnamed && !self.is_configured(node) && !self.probed.contains_key(&node.path) {
-                let implemented = probe::implemented_challenges(&node.path, self.init_timeout);
-                self.probed.insert(node.path.clone(), implemented);
+            if is_unnamed
+                && !self.is_configured(node)
+                && !self.probe_results.contains_key(&node.path)
+            {
+                let result = probe::implemented_challenges(&node.path, self.init_timeout);
+                self.probe_results.insert(node.path.clone(), result);
             }
         }
     }
 
-    /// Fails if a challenge has no node only because a file such as `maelstrom-echo` is not executable.
+    /// Returns an error if a challenge would have a node, except that a file such as `maelstrom-echo` is not
+    /// executable.
     fn check_permissions(&self, suites: &[Suite]) -> Result<()> {
-        let not_executable = self
-            .unconfigured(suites)
+        let non_executable_file = self
+            .unconfigured_suites(suites)
             .filter(|suite| self.best_matches(suite).is_empty())
             .find_map(|suite| {
                 self.candidates.iter().find(|file| {
                     file.kind == Kind::NotExecutable
                         && file.name.confidence() == Confidence::Certain
                         && file.path.parent() == Some(&self.directory)
-                        && self.fit(file, Challenge::of(suite)).is_some()
+                        && self
+                            .match_quality(file, Challenge::for_suite(suite))
+                            .is_some()
                 })
             });
-        if let Some(file) = not_executable {
-            // This returns an error that explains how to make the file executable.
+        if let Some(file) = non_executable_file {
+            // `Command::new` fails here, with an error that explains how to make the file executable.
             Command::new(&file.path, Vec::new())?;
         }
         Ok(())
     }
 
     /// Returns the `scorecard.toml` line that assigns a candidate to a challenge.
-    fn entry(&self, suite: &Suite, candidate: &Candidate) -> String {
-        if self.file.parent() == Some(&self.directory) {
-            return list::entry(suite, &candidate.display_path);
+    fn format_entry(&self, suite: &Suite, candidate: &Candidate) -> String {
+        if self.config_path.parent() == Some(&self.directory) {
+            return list::format_entry(suite, &candidate.display_path);
         }
         let path = std::path::absolute(&candidate.path).unwrap_or_else(|_| candidate.path.clone());
-        list::entry(suite, &path.to_string_lossy())
+        list::format_entry(suite, &path.to_string_lossy())
     }
 }

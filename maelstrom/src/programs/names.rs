@@ -1,10 +1,10 @@
-//! Infers which challenge a program solves from a path such as `bin/broadcast-d`, `3a_broadcast.clj` or `ch5b/main`.
+//! Infers which challenge a program solves, given a path such as `bin/broadcast-d`, `3a_broadcast.clj` or `ch5b/main`.
 
 use std::path::Path;
 
 /// The words that identify each challenge, by challenge number.
 #[rustfmt::skip]
-const WORKLOADS: [(u8, &[&str]); 6] = [
+const WORKLOAD_WORDS: [(u8, &[&str]); 6] = [
     (1, &["echo"]),
     (2, &["unique", "uniq", "uniqueid", "uniqueids", "uuid", "uuids", "uid", "uids", "guid"]),
     (3, &["broadcast"]),
@@ -13,13 +13,12 @@ const WORKLOADS: [(u8, &[&str]); 6] = [
     (6, &["txn", "txns", "txs", "transaction", "transactions"]),
 ];
 
-/// Maelstrom's other workloads, without separators. They must be recognized because their names contain words from
-/// [`WORKLOADS`] or appear next to a challenge number.
+/// The names of Maelstrom's other workloads, without separators. These names could be mistaken for challenges, because
+/// they contain words from [`WORKLOAD_WORDS`] or appear next to a challenge number.
 const OTHER_WORKLOADS: [&str; 6] = ["pncount", "gset", "linkv", "listappend", "datomic", "raft"];
 
-/// Words from Fly.io's challenge titles, each with the challenge number and the part that it identifies. The first
-/// match wins.
-const TITLES: [(u8, &str, char); 10] = [
+/// Words from Fly.io's challenge titles, as tuples of challenge number, word and part letter. The first match wins.
+const TITLE_WORDS: [(u8, &str, char); 10] = [
     (3, "single", 'a'),
     (3, "efficient", 'd'),
     (3, "fault", 'c'),
@@ -32,22 +31,23 @@ const TITLES: [(u8, &str, char); 10] = [
     (6, "committed", 'c'),
 ];
 
-/// The remaining words of Fly.io's titles and Maelstrom's workloads, and the suffixes of versions and languages.
+/// Words that may occur in a program name but do not identify a challenge: the remaining words from Fly.io's titles and
+/// Maelstrom's workload names, and suffixes for versions and languages.
 #[rustfmt::skip]
-const FILLERS: &[&str] = &[
+const FILLER_WORDS: &[&str] = &[
     "id", "ids", "generation", "generator", "g", "grow", "only", "growonly", "multinode", "singlenode", "tolerant",
     "style", "log", "totally", "available", "read", "rw", "register", "gossip", "part", "p", "i", "ii", "v", "rs", "go",
 ];
 
 /// Words that name the whole series of challenges.
-const SERIES: [&str; 2] = ["maelstrom", "glomers"];
+const SERIES_NAMES: [&str; 2] = ["maelstrom", "glomers"];
 
 /// Words that precede a challenge number.
-const LABELS: [&str; 4] = ["challenge", "chall", "chal", "ch"];
+const NUMBER_PREFIXES: [&str; 4] = ["challenge", "chall", "chal", "ch"];
 
-/// Generic program names. For these, the directory name identifies the challenge.
+/// Generic program names. If a program has such a name, its directory name identifies the challenge.
 #[rustfmt::skip]
-const GENERIC: [&str; 8] = ["main", "node", "solution", "server", "app", "index", "bin", "out"];
+const GENERIC_NAMES: [&str; 8] = ["main", "node", "solution", "server", "app", "index", "bin", "out"];
 
 /// Directories that build tools create or require. They carry no information about a program.
 #[rustfmt::skip]
@@ -71,7 +71,7 @@ pub(super) enum Confidence {
     Weak,
     /// The name matches a challenge, but could also belong to an unrelated program: `echo`, `kafka2`, `3a/main`.
     Plausible,
-    /// The name can only mean a challenge: `maelstrom-echo`, `3a-broadcast`, `ch3a`.
+    /// The name can only refer to a challenge solution: `maelstrom-echo`, `3a-broadcast`, `ch3a`.
     Certain,
 }
 
@@ -79,17 +79,17 @@ pub(super) enum Confidence {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Words(Vec<String>);
 
-/// A relative path without its build directories. Two builds of one program, such as `target/debug/echo` and
-/// `target/release/echo`, have equal names.
+/// A relative path with build directories removed. Two builds of the same program, such as `target/debug/echo` and
+/// `target/release/echo`, therefore have the same `Name`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Name {
-    /// The file name, followed by its parent directories from the inside out. Never empty.
+    /// The file stem, followed by the parent directories, innermost first. Never empty.
     components: Vec<Words>,
     extension: Option<String>,
 }
 
 impl Name {
-    pub fn of(path: &Path) -> Name {
+    pub fn from_path(path: &Path) -> Name {
         let file = path.file_name().unwrap_or_default().to_string_lossy();
         let (stem, extension) = match file.rsplit_once('.') {
             Some(("a", "out")) => ("out", None),
@@ -104,8 +104,8 @@ impl Name {
             .skip(1)
             .map(|directory| directory.to_string_lossy())
             .filter(|directory| !BUILD_DIRECTORIES.contains(&&**directory));
-        let mut components = vec![Words::of(stem)];
-        components.extend(directories.map(|directory| Words::of(&directory)));
+        let mut components = vec![Words::split(stem)];
+        components.extend(directories.map(|directory| Words::split(&directory)));
         components.dedup();
         Name {
             components,
@@ -113,30 +113,30 @@ impl Name {
         }
     }
 
-    /// Returns whether the file's name or its extension has one of these words.
+    /// Returns whether the file's stem or extension contains one of these words.
     pub fn has_word(&self, words: &[&str]) -> bool {
-        self.components[0].has(words)
+        self.components[0].contains_any(words)
             || self
                 .extension
                 .as_deref()
-                .is_some_and(|it| words.contains(&it))
+                .is_some_and(|extension| words.contains(&extension))
     }
 
-    /// Returns whether the file's name is this word, apart from its extension.
-    pub fn is_called(&self, word: &str) -> bool {
+    /// Returns whether the file name without its extension equals `word`.
+    pub fn has_stem(&self, word: &str) -> bool {
         self.components[0].0 == [word]
     }
 
-    /// Returns whether the file is below a directory with one of these names.
-    pub fn is_below(&self, directories: &[&str]) -> bool {
+    /// Returns whether any of the file's parent directories has one of these names.
+    pub fn is_in_directory(&self, directories: &[&str]) -> bool {
         self.components[1..]
             .iter()
-            .any(|directory| directory.0.len() == 1 && directory.has(directories))
+            .any(|directory| directory.0.len() == 1 && directory.contains_any(directories))
     }
 
-    /// Returns whether this file is at the top of the repository and `other` is a file of the same name in a
-    /// subdirectory, such as `old/maelstrom-echo`.
-    pub fn hides(&self, other: &Name) -> bool {
+    /// Returns whether this file is in the repository root, and `other` is a file with the same name in a subdirectory,
+    /// such as `old/maelstrom-echo`.
+    pub fn shadows(&self, other: &Name) -> bool {
         self.components.len() == 1
             && other.components.len() > 1
             && self.components[0] == other.components[0]
@@ -145,17 +145,17 @@ impl Name {
     /// Returns the challenge that the path names. A workload name takes precedence over a number. A path that names two
     /// workloads, such as `kafka/target/debug/echo`, has an unknown purpose.
     pub fn purpose(&self) -> Purpose {
-        let nearest = self
+        let innermost_workload = self
             .components
             .iter()
             .find(|words| words.is_other_workload() || words.workload().is_some());
-        if nearest.is_some_and(Words::is_other_workload) {
+        if innermost_workload.is_some_and(Words::is_other_workload) {
             return Purpose::OtherWorkload;
         }
         let mut workloads: Vec<u8> = self.components.iter().filter_map(Words::workload).collect();
         workloads.dedup();
         let number = match workloads[..] {
-            [] => self.components.iter().find_map(Words::number),
+            [] => self.components.iter().find_map(Words::challenge_number),
             [number] => Some(number),
             _ => None,
         };
@@ -166,9 +166,12 @@ impl Name {
     }
 
     fn part(&self, number: u8) -> Option<char> {
-        // A directory `c` above the challenge's directory is the C language, not part c.
-        let outermost = self.components.iter().rposition(Words::names_challenge)?;
-        self.components[..=outermost]
+        // Ignore directories above the challenge's directory. There, `c` means the C language, not part `c`.
+        let outermost_index = self
+            .components
+            .iter()
+            .rposition(Words::identifies_challenge)?;
+        self.components[..=outermost_index]
             .iter()
             .find_map(|words| words.part(number))
     }
@@ -177,12 +180,12 @@ impl Name {
         if self.components[0].is_certain() {
             return Confidence::Certain;
         }
-        let is_plain = self
+        let is_plausible = self
             .components
             .iter()
             .take_while(|words| words.has_only_known_words())
-            .any(|words| words.names_challenge() || words.has(&SERIES));
-        if is_plain {
+            .any(|words| words.identifies_challenge() || words.contains_any(&SERIES_NAMES));
+        if is_plausible {
             Confidence::Plausible
         } else {
             Confidence::Weak
@@ -192,53 +195,66 @@ impl Name {
 
 impl Words {
     /// Splits a name into words and numbers: `ch3aFaultTolerant` gives `ch 3 a fault tolerant`.
-    fn of(name: &str) -> Words {
-        let mut spaced = String::new();
+    fn split(name: &str) -> Words {
+        let mut spaced_name = String::new();
         let mut previous = ' ';
         for c in name.chars() {
             let starts_word = previous.is_ascii_digit() != c.is_ascii_digit()
                 || (previous.is_lowercase() && c.is_uppercase());
             if starts_word {
-                spaced.push(' ');
+                spaced_name.push(' ');
             }
-            spaced.push(if c.is_alphanumeric() { c } else { ' ' });
+            spaced_name.push(if c.is_alphanumeric() { c } else { ' ' });
             previous = c;
         }
-        Words(spaced.split_whitespace().map(str::to_lowercase).collect())
+        Words(
+            spaced_name
+                .split_whitespace()
+                .map(str::to_lowercase)
+                .collect(),
+        )
     }
 
-    fn has(&self, words: &[&str]) -> bool {
+    fn contains_any(&self, words: &[&str]) -> bool {
         self.0.iter().any(|word| words.contains(&&**word))
     }
 
     /// Returns whether every word can occur in the name of a challenge.
     fn has_only_known_words(&self) -> bool {
         self.0.iter().all(|word| {
-            workload(word).is_some()
+            challenge_for_word(word).is_some()
                 || word.parse::<u8>().is_ok()
                 || matches!(word.parse(), Ok('a'..='e'))
-                || TITLES.iter().any(|(_, title, _)| title == word)
-                || [FILLERS, &SERIES, &LABELS, &GENERIC]
-                    .iter()
-                    .any(|known| known.contains(&&**word))
+                || TITLE_WORDS.iter().any(|(_, title, _)| title == word)
+                || [
+                    FILLER_WORDS,
+                    &SERIES_NAMES,
+                    &NUMBER_PREFIXES,
+                    &GENERIC_NAMES,
+                ]
+                .iter()
+                .any(|known_words| known_words.contains(&&**word))
         })
     }
 
     fn is_certain(&self) -> bool {
-        let (has_workload, has_label) = (self.workload().is_some(), self.has(&LABELS));
-        let has_part = self.numbered_part().is_some();
+        let (has_workload, has_prefix) = (
+            self.workload().is_some(),
+            self.contains_any(&NUMBER_PREFIXES),
+        );
+        let has_part = self.number_with_part().is_some();
         self.has_only_known_words()
-            && (self.has(&SERIES) && (has_workload || has_part)
-                || has_part && (has_workload || has_label)
-                || has_label && has_workload)
+            && (self.contains_any(&SERIES_NAMES) && (has_workload || has_part)
+                || has_part && (has_workload || has_prefix)
+                || has_prefix && has_workload)
     }
 
-    fn names_challenge(&self) -> bool {
-        self.workload().is_some() || self.number().is_some()
+    fn identifies_challenge(&self) -> bool {
+        self.workload().is_some() || self.challenge_number().is_some()
     }
 
     fn workload(&self) -> Option<u8> {
-        self.0.iter().find_map(|word| workload(word))
+        self.0.iter().find_map(|word| challenge_for_word(word))
     }
 
     fn is_other_workload(&self) -> bool {
@@ -248,36 +264,38 @@ impl Words {
         })
     }
 
-    /// Returns the number in `3a-gossip`, `04` or `challenge_5`, but not in `03-cleanup` or `v2`.
-    fn number(&self) -> Option<u8> {
-        self.numbered_part().or_else(|| {
-            let is_label =
-                |word: &str| word == "c" || LABELS.contains(&word) || SERIES.contains(&word);
-            let number = self.0.iter().find(|word| !is_label(word))?.parse().ok()?;
+    /// Returns the challenge number in a name such as `3a-gossip`, `04` or `challenge_5`. Returns `None` for a name
+    /// such as `03-cleanup` or `v2`.
+    fn challenge_number(&self) -> Option<u8> {
+        self.number_with_part().or_else(|| {
+            let is_prefix = |word: &str| {
+                word == "c" || NUMBER_PREFIXES.contains(&word) || SERIES_NAMES.contains(&word)
+            };
+            let number = self.0.iter().find(|word| !is_prefix(word))?.parse().ok()?;
             (self.has_only_known_words() && (1..=6).contains(&number)).then_some(number)
         })
     }
 
     /// Returns the challenge number if a part letter follows it, as in `3a`.
-    fn numbered_part(&self) -> Option<u8> {
+    fn number_with_part(&self) -> Option<u8> {
         self.0.windows(2).find_map(|pair| {
             let number = pair[0].parse().ok()?;
             part_letter(number, &pair[1]).map(|_| number)
         })
     }
 
-    /// Returns the part of a challenge that the words identify, either by letter or by title.
+    /// Returns the part of challenge `number` that the words identify, either by its letter or by its title.
     fn part(&self, number: u8) -> Option<char> {
         let words = &self.0;
         let letter = words.iter().enumerate().find_map(|(index, word)| {
             // In `c3-broadcast`, the letter abbreviates "challenge".
-            let is_label = words
+            let is_prefix = words
                 .get(index + 1)
                 .is_some_and(|next| next.parse() == Ok(number));
-            part_letter(number, word).filter(|_| !is_label)
+            part_letter(number, word).filter(|_| !is_prefix)
         });
         letter.or_else(|| {
-            let &(_, _, part) = TITLES.iter().find(|(title_number, title, _)| {
+            let &(_, _, part) = TITLE_WORDS.iter().find(|(title_number, title, _)| {
                 *title_number == number && words.iter().any(|word| word.starts_with(title))
             })?;
             let is_second_part = words.last().is_some_and(|last| last == "2" || last == "ii");
@@ -290,14 +308,14 @@ impl Words {
     }
 }
 
-fn workload(word: &str) -> Option<u8> {
-    WORKLOADS
+fn challenge_for_word(word: &str) -> Option<u8> {
+    WORKLOAD_WORDS
         .iter()
         .find(|(_, names)| names.contains(&word))
         .map(|&(number, _)| number)
 }
 
-/// Returns the word as a letter, if the challenge has such a part.
+/// Parses `word` as a part letter. Returns `None` if challenge `number` has no such part.
 fn part_letter(number: u8, word: &str) -> Option<char> {
     match (number, word.parse().ok()?) {
         (3, letter @ 'a'..='e') | (5 | 6, letter @ 'a'..='c') => Some(letter),
@@ -311,7 +329,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn path_determines_challenge_and_clarity() {
+    fn path_determines_challenge_and_confidence() {
         for (path, challenge, confidence) in [
             ("maelstrom-g-counter", "4", Certain),
             ("broadcast_3b", "3b", Certain),
@@ -349,8 +367,8 @@ mod tests {
             ("v2/python3-node", "unknown", Weak),
             ("main", "unknown", Weak),
         ] {
-            let name = Name::of(Path::new(path));
-            let found = match name.purpose() {
+            let name = Name::from_path(Path::new(path));
+            let actual_challenge = match name.purpose() {
                 Purpose::Challenge { number, part } => {
                     format!("{number}{}", part.map(String::from).unwrap_or_default())
                 }
@@ -358,7 +376,7 @@ mod tests {
                 Purpose::Unknown => "unknown".to_owned(),
             };
             assert_eq!(
-                (&*found, name.confidence()),
+                (&*actual_challenge, name.confidence()),
                 (challenge, confidence),
                 "{path}"
             );

@@ -1,4 +1,4 @@
-//! Explains which executables were not used, and how to resolve ambiguous choices.
+//! Explains why executables were not used, and how to resolve ambiguous choices.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -12,33 +12,37 @@ use crate::suite::Suite;
 
 impl Programs {
     /// Returns the notes for a selection. `programs[i]` is the program chosen for `suites[i]`.
-    pub(super) fn notes(&self, suites: &[Suite], programs: &[Option<Program>]) -> String {
+    pub(super) fn format_notes(&self, suites: &[Suite], programs: &[Option<Program>]) -> String {
         let is_used = |candidate: &Candidate| {
             self.is_configured(candidate)
                 || programs
                     .iter()
                     .flatten()
-                    .any(|it| it.path == candidate.path)
+                    .any(|program| program.path == candidate.path)
         };
-        let mut by_reason: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-        for candidate in self.candidates.iter().filter(|it| !is_used(it)) {
-            if let Some(reason) = self.reason(candidate, suites) {
-                by_reason
+        let mut paths_by_reason: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        for candidate in self
+            .candidates
+            .iter()
+            .filter(|candidate| !is_used(candidate))
+        {
+            if let Some(reason) = self.unused_reason(candidate, suites) {
+                paths_by_reason
                     .entry(reason)
                     .or_default()
                     .push(&candidate.display_path);
             }
         }
         let mut notes = String::new();
-        for (reason, names) in by_reason {
+        for (reason, names) in paths_by_reason {
             let _ = writeln!(notes, "Not used ({reason}): {}", names.join(", "));
         }
         let entries: Vec<String> = self
-            .unconfigured(suites)
-            .filter_map(|suite| self.suggestion(suite))
+            .unconfigured_suites(suites)
+            .filter_map(|suite| self.suggested_entry(suite))
             .collect();
         if !entries.is_empty() {
-            let action = if self.file.exists() {
+            let action = if self.config_path.exists() {
                 "add them to"
             } else {
                 "save them as"
@@ -46,46 +50,52 @@ impl Programs {
             let _ = writeln!(
                 notes,
                 "\nTo choose the programs, check these lines and {action} {}:\n\n  {}",
-                self.file.display(),
+                self.config_path.display(),
                 entries.join("\n  ")
             );
-        } else if self.unconfirmed().next().is_some()
+        } else if self.unconfirmed_files().next().is_some()
             && let Some(suite) = self
-                .unconfigured(suites)
-                .find(|it| self.program(it).is_none())
+                .unconfigured_suites(suites)
+                .find(|suite| self.program_for(suite).is_none())
         {
             let _ = writeln!(
                 notes,
                 "To use one of them, name it in {} with a line such as {}",
-                self.file.display(),
-                list::entry(suite, "./my-node")
+                self.config_path.display(),
+                list::format_entry(suite, "./my-node")
             );
         }
         notes
     }
 
     /// Returns why a candidate is not used, or `None` if the candidate is not worth mentioning.
-    fn reason(&self, candidate: &Candidate, suites: &[Suite]) -> Option<String> {
-        let is_among = |others: Vec<&Candidate>| others.iter().any(|it| it.path == candidate.path);
-        let fits = |suite: &Suite| self.fit(candidate, Challenge::of(suite)).is_some();
+    fn unused_reason(&self, candidate: &Candidate, suites: &[Suite]) -> Option<String> {
+        let is_among =
+            |others: Vec<&Candidate>| others.iter().any(|other| other.path == candidate.path);
+        let matches_suite = |suite: &Suite| {
+            self.match_quality(candidate, Challenge::for_suite(suite))
+                .is_some()
+        };
         let reason = match candidate.kind {
             Kind::Tool => "a build or test script",
             Kind::NotExecutable => "not executable; try chmod +x",
-            Kind::Unconfirmed if candidate.is_foreign => {
-                self.unconfigured(suites)
+            Kind::Unconfirmed if candidate.is_external => {
+                self.unconfigured_suites(suites)
                     .find(|suite| is_among(self.possible_nodes(suite)))?;
                 "its source is not here"
             }
             Kind::Unconfirmed => "not clearly a node, so it was not started",
             Kind::Node
                 if self
-                    .unconfigured(suites)
-                    .any(|it| is_among(self.best_matches(it))) =>
+                    .unconfigured_suites(suites)
+                    .any(|suite| is_among(self.best_matches(suite))) =>
             {
                 "several programs fit the same challenge"
             }
-            Kind::Node if suites.iter().any(fits) => "another program fits better or is newer",
-            Kind::Node => match (candidate.purpose, self.probed.get(&candidate.path)) {
+            Kind::Node if suites.iter().any(matches_suite) => {
+                "another program fits better or is newer"
+            }
+            Kind::Node => match (candidate.purpose, self.probe_results.get(&candidate.path)) {
                 (Purpose::OtherWorkload, _) => "for another workload",
                 (Purpose::Challenge { .. }, _) => "for a challenge that was not selected",
                 (_, Some(Ok(_))) => "did not answer the requests of any selected challenge",
@@ -96,25 +106,30 @@ impl Programs {
         Some(reason.to_owned())
     }
 
-    /// Returns a suggested entry with the most likely program for a challenge and its alternatives. Returns `None` if
-    /// the choice is unambiguous.
-    fn suggestion(&self, suite: &Suite) -> Option<String> {
+    /// Suggests a `scorecard.toml` entry for a challenge. The entry names the most likely program, and lists the
+    /// alternatives in a comment. Returns `None` if the choice is unambiguous.
+    fn suggested_entry(&self, suite: &Suite) -> Option<String> {
         let (best_matches, possible_nodes) = (self.best_matches(suite), self.possible_nodes(suite));
         if best_matches.len() <= 1 && possible_nodes.is_empty() {
             return None;
         }
         let options = [best_matches, possible_nodes].concat();
-        let (first, others) = options.split_first()?;
-        // Users may save these lines without reading them. Comment out the entry if the script resembles a node only by
-        // name, or if other files are equally likely.
-        let has_alternative = others.iter().any(|it| !it.mentioned_challenges.is_empty());
-        let is_doubtful = first.kind != Kind::Node
-            && !first.is_foreign
-            && (first.mentioned_challenges.is_empty() || has_alternative);
+        let (best_option, alternatives) = options.split_first()?;
+        // Users may save these lines without reading them. The entry is therefore commented out if only the file's name
+        // suggests a node, or if other files are equally likely.
+        let has_alternative = alternatives
+            .iter()
+            .any(|other| !other.mentioned_challenges.is_empty());
+        let is_doubtful = best_option.kind != Kind::Node
+            && !best_option.is_external
+            && (best_option.mentioned_challenges.is_empty() || has_alternative);
         let mut line = if is_doubtful { "# " } else { "" }.to_owned();
-        line += &self.entry(suite, first);
-        if !others.is_empty() {
-            let names: Vec<&str> = others.iter().map(|it| &*it.display_path).collect();
+        line += &self.format_entry(suite, best_option);
+        if !alternatives.is_empty() {
+            let names: Vec<&str> = alternatives
+                .iter()
+                .map(|other| &*other.display_path)
+                .collect();
             let _ = write!(line, "  # or {}", names.join(", "));
         }
         Some(line)

@@ -16,10 +16,10 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// The default time that a program has to start and answer `init`. Tests use the same limit.
+/// The default time that a program has to start and answer `init`. Test runs use the same timeout.
 const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a program may take to react to a request. Only a program that ignores the request takes this long.
+/// How long a program may take to reply to a request. In practice, only a program that ignores the request times out.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns the numbers of the challenges that the program implements.
@@ -48,25 +48,28 @@ pub(super) fn implemented_challenges(
             .map(|probe| scope.spawn(move || run_probe(probe)))
             .map(|handle| handle.join().expect("a probe does not panic"))
     });
-    let mut implemented = Vec::new();
+    let mut challenges = Vec::new();
     for (number, outcome) in (1..).zip(outcomes) {
         if outcome? {
-            implemented.push(number);
+            challenges.push(number);
         }
     }
-    Ok(implemented)
+    Ok(challenges)
 }
 
 /// The requests that show whether a program implements a challenge.
 struct Probe {
     requests: Vec<Value>,
-    /// The field that the reply to the last request must have.
-    field: &'static str,
+    /// The field that must be present in the reply to the last request.
+    required_field: &'static str,
 }
 
 /// Returns the probes for challenges 1 to 6.
 fn probes() -> [Probe; 6] {
-    let probe = |field, requests| Probe { requests, field };
+    let probe = |required_field, requests| Probe {
+        requests,
+        required_field,
+    };
     let topology = json!({"type": "topology", "topology": {"n0": []}});
     let read = || json!({"type": "read"});
     [
@@ -89,14 +92,14 @@ fn probes() -> [Probe; 6] {
 fn passes_probe(mut node: Node, probe: Probe, timeout: Duration) -> bool {
     let mut reply = Value::Null;
     for (msg_id, request) in (2..).zip(probe.requests) {
-        let acknowledgement = format!("{}_ok", request["type"].as_str().unwrap_or_default());
-        node.send(msg_id, request);
+        let expected_type = format!("{}_ok", request["type"].as_str().unwrap_or_default());
+        node.send_request(msg_id, request);
         match node.receive(timeout, |message| message["body"]["in_reply_to"] == msg_id) {
-            Some(message) if message["body"]["type"] == acknowledgement => reply = message,
+            Some(message) if message["body"]["type"] == expected_type => reply = message,
             _ => return false,
         }
     }
-    reply["body"].get(probe.field).is_some()
+    reply["body"].get(probe.required_field).is_some()
 }
 
 /// A running program. Dropping it kills the program and its children.
@@ -112,7 +115,7 @@ struct Node {
 }
 
 impl Node {
-    /// Starts a one-node cluster, and waits until it has answered `init`.
+    /// Starts a one-node cluster, and waits until the node has answered `init`.
     fn start(program: &Path, init_timeout: Duration) -> Result<Node> {
         let directory = scratch_directory()?;
         let mut process = Command::new(std::path::absolute(program)?)
@@ -148,7 +151,7 @@ impl Node {
             service_rng: Seed(0).stream("services"),
             _directory: directory,
         };
-        node.send(
+        node.send_request(
             1,
             json!({"type": "init", "node_id": "n0", "node_ids": ["n0"]}),
         );
@@ -159,7 +162,7 @@ impl Node {
         Ok(node)
     }
 
-    fn send(&mut self, msg_id: u64, mut body: Value) {
+    fn send_request(&mut self, msg_id: u64, mut body: Value) {
         body["msg_id"] = json!(msg_id);
         self.deliver("c1", &body);
     }
@@ -170,10 +173,10 @@ impl Node {
         let _ = self.input.send(format!("{message}\n"));
     }
 
-    /// Returns the first message to the client that satisfies `is_wanted`, or `None` if the program exits or the
-    /// timeout expires. While waiting, delivers the node's messages to services and to itself.
+    /// Returns the first message to the client that satisfies `predicate`, or `None` if the program exits or the
+    /// timeout expires. While waiting, routes the messages that the node sends to services or to itself.
     #[expect(clippy::disallowed_methods, reason = "the program runs in real time")]
-    fn receive(&mut self, timeout: Duration, is_wanted: impl Fn(&Value) -> bool) -> Option<Value> {
+    fn receive(&mut self, timeout: Duration, predicate: impl Fn(&Value) -> bool) -> Option<Value> {
         let deadline = Instant::now() + timeout;
         loop {
             let remaining = deadline.checked_duration_since(Instant::now())?;
@@ -189,7 +192,7 @@ impl Node {
                 }
             } else if dest == "n0" {
                 self.deliver(dest, body);
-            } else if is_wanted(&message) {
+            } else if predicate(&message) {
                 return Some(message);
             }
         }

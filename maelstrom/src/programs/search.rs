@@ -1,4 +1,4 @@
-//! Lists the executables of a repository, including those that `go install` has put elsewhere.
+//! Finds the executables in a repository, and those that `go install` has placed outside it.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,7 +10,8 @@ use walkdir::{DirEntry, WalkDir};
 use super::inspect::{Inspection, Kind, inspect};
 use super::names::{Confidence, Name, Purpose};
 
-/// The maximum number of path components. Gradle's `3a/app/build/install/app/bin/app` is the deepest known layout.
+/// The maximum search depth, in path components. Gradle's `3a/app/build/install/app/bin/app` is the deepest known
+/// layout.
 const DEPTH_MAX: usize = 7;
 
 /// Directories of dependencies, intermediate files and results.
@@ -37,16 +38,16 @@ pub(super) struct Candidate {
     pub kind: Kind,
     /// See [`Inspection::mentioned_challenges`].
     pub mentioned_challenges: Vec<u8>,
-    /// Whether `go install` may have built it from another repository.
-    pub is_foreign: bool,
-    pub modified: SystemTime,
+    /// Whether the file is in Go's `bin` directory and may have been built from another repository.
+    pub is_external: bool,
+    pub modified_at: SystemTime,
 }
 
 impl Candidate {
     /// Returns the candidate for a file, or `None` if the file is not a program. The program's purpose is inferred from
     /// the relative path `naming_path`.
-    fn of(path: &Path, display_path: String, naming_path: &Path) -> Option<Candidate> {
-        let name = Name::of(naming_path);
+    fn from_file(path: &Path, display_path: String, naming_path: &Path) -> Option<Candidate> {
+        let name = Name::from_path(naming_path);
         let Inspection {
             kind,
             mentioned_challenges,
@@ -58,51 +59,51 @@ impl Candidate {
             name,
             kind,
             mentioned_challenges,
-            is_foreign: false,
-            modified: path.metadata().and_then(|file| file.modified()).ok()?,
+            is_external: false,
+            modified_at: path.metadata().and_then(|file| file.modified()).ok()?,
         })
     }
 }
 
-/// Returns the candidates in and below a directory, sorted by path. They are followed by the candidates in `go_bin`,
-/// where `go install` puts programs.
-pub(super) fn candidates(root: &Path, go_bin: Option<&Path>) -> Vec<Candidate> {
-    let files = files(root, DEPTH_MAX);
-    let mut found: Vec<Candidate> = files
+/// Returns the candidates under `root`, sorted by path, followed by the candidates in `go_bin`. `go_bin` is the
+/// directory where `go install` puts programs.
+pub(super) fn find_candidates(root: &Path, go_bin: Option<&Path>) -> Vec<Candidate> {
+    let files = list_files(root, DEPTH_MAX);
+    let mut candidates: Vec<Candidate> = files
         .iter()
-        .filter_map(|file| Candidate::of(&root.join(file), file.display().to_string(), file))
+        .filter_map(|file| Candidate::from_file(&root.join(file), file.display().to_string(), file))
         .collect();
-    let is_searched_already = |directory: &Path| {
+    let is_under_root = |directory: &Path| {
         let (directory, root) = (directory.canonicalize().ok(), root.canonicalize().ok());
         directory
             .zip(root)
-            .is_some_and(|(it, root)| it.starts_with(root))
+            .is_some_and(|(directory, root)| directory.starts_with(root))
     };
-    if let Some(go_bin) = go_bin.filter(|it| !is_searched_already(it)) {
+    if let Some(go_bin) = go_bin.filter(|directory| !is_under_root(directory)) {
         let sources = go_sources(root, &files);
-        if !sources.is_empty() || found.is_empty() {
-            found.extend(installed(go_bin, &sources));
+        if !sources.is_empty() || candidates.is_empty() {
+            candidates.extend(installed_candidates(go_bin, &sources));
         }
     }
-    found
+    candidates
 }
 
-/// Returns the relative paths of the files in and below a directory.
-fn files(root: &Path, depth: usize) -> Vec<PathBuf> {
+/// Returns the relative paths of all files under `root`, down to the given depth.
+fn list_files(root: &Path, depth: usize) -> Vec<PathBuf> {
     WalkDir::new(root)
         .min_depth(1)
         .max_depth(depth)
         .follow_links(true)
         .sort_by_file_name()
         .into_iter()
-        .filter_entry(is_searched)
+        .filter_entry(should_search)
         .flatten()
         .filter(|entry| entry.file_type().is_file())
         .filter_map(|entry| Some(entry.path().strip_prefix(root).ok()?.to_owned()))
         .collect()
 }
 
-fn is_searched(entry: &DirEntry) -> bool {
+fn should_search(entry: &DirEntry) -> bool {
     let (path, name) = (entry.path(), entry.file_name().to_string_lossy());
     if name.starts_with('.') {
         return false;
@@ -110,7 +111,8 @@ fn is_searched(entry: &DirEntry) -> bool {
     if !entry.file_type().is_dir() {
         return true;
     }
-    // Maelstrom's release includes demo solutions, and Cargo keeps build scripts in `build`.
+    // Skip Maelstrom's release, which includes demo solutions, and Cargo's `build` directory, which holds build
+    // scripts.
     let is_maelstrom = path.join("demo/ruby").is_dir() || path.join("lib/maelstrom.jar").exists();
     let is_cargo_internal = name == "build" && path.with_file_name(".fingerprint").exists();
     !(is_maelstrom || is_cargo_internal || IGNORED_DIRECTORIES.contains(&&*name))
@@ -118,11 +120,11 @@ fn is_searched(entry: &DirEntry) -> bool {
 
 /// Returns the directory in which `go install` puts programs.
 pub(super) fn go_bin() -> Option<PathBuf> {
-    let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty());
-    if let Some(directory) = variable("GOBIN") {
+    let env_var = |name| std::env::var_os(name).filter(|value| !value.is_empty());
+    if let Some(directory) = env_var("GOBIN") {
         return Some(directory.into());
     }
-    let go_path = match variable("GOPATH") {
+    let go_path = match env_var("GOPATH") {
         Some(paths) => std::env::split_paths(&paths).next()?,
         None => std::env::home_dir()?.join("go"),
     };
@@ -131,7 +133,7 @@ pub(super) fn go_bin() -> Option<PathBuf> {
 
 /// Returns the programs in `go_bin` whose source is in this repository. Other nodes in `go_bin` are returned as
 /// unconfirmed.
-fn installed(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Candidate> {
+fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Candidate> {
     let candidate = |file: PathBuf| {
         let path = go_bin.join(&file);
         let display_path = std::env::home_dir()
@@ -140,26 +142,29 @@ fn installed(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Cand
             .display()
             .to_string();
         match sources.get(&file).map(Vec::as_slice) {
-            Some([directory]) => Candidate::of(&path, display_path, &directory.join(&file)),
-            Some(_) => Candidate::of(&path, display_path, &file),
-            None if Name::of(&file).confidence() == Confidence::Weak => None,
-            None => Candidate::of(&path, display_path, &file)
+            Some([directory]) => Candidate::from_file(&path, display_path, &directory.join(&file)),
+            Some(_) => Candidate::from_file(&path, display_path, &file),
+            None if Name::from_path(&file).confidence() == Confidence::Weak => None,
+            None => Candidate::from_file(&path, display_path, &file)
                 .filter(|candidate| candidate.kind == Kind::Node)
                 .map(|candidate| Candidate {
                     kind: Kind::Unconfirmed,
-                    is_foreign: true,
+                    is_external: true,
                     ..candidate
                 }),
         }
     };
-    files(go_bin, 1).into_iter().filter_map(candidate).collect()
+    list_files(go_bin, 1)
+        .into_iter()
+        .filter_map(candidate)
+        .collect()
 }
 
-/// Returns the names that `go install` gives to the programs among these files, each with its source directories.
+/// Finds the Go programs among `files`. Returns a map from each program's installed name to its source directories.
 fn go_sources<'a>(root: &Path, files: &'a [PathBuf]) -> BTreeMap<PathBuf, Vec<&'a Path>> {
     let mut sources: BTreeMap<PathBuf, Vec<&Path>> = BTreeMap::new();
     for file in files {
-        if let Some((name, directory)) = go_program(&root.join(file)).zip(file.parent()) {
+        if let Some((name, directory)) = go_program_name(&root.join(file)).zip(file.parent()) {
             let directories = sources.entry(name.into()).or_default();
             if !directories.contains(&directory) {
                 directories.push(directory);
@@ -169,9 +174,9 @@ fn go_sources<'a>(root: &Path, files: &'a [PathBuf]) -> BTreeMap<PathBuf, Vec<&'
     sources
 }
 
-/// Returns the name that `go install` gives to a source file's program, or `None` if the file is not in a `main`
+/// Returns the name of the binary that `go install` builds from a source file, or `None` if the file is not in a `main`
 /// package.
-fn go_program(file: &Path) -> Option<String> {
+fn go_program_name(file: &Path) -> Option<String> {
     if file.extension()? != "go"
         || !fs::read_to_string(file)
             .ok()?

@@ -5,15 +5,16 @@ use tempfile::TempDir;
 
 use super::*;
 
-/// A binary that uses the protocol without a library. Its header names no platform, so every platform accepts it.
-const COMPILED: &str = "MZ in_reply_to echo broadcast offsets";
+/// The contents of a binary that implements the protocol without a library. The file header does not specify a
+/// platform, so the file is accepted on every platform.
+const PLAIN_BINARY: &str = "MZ in_reply_to echo broadcast offsets";
 
-/// A binary that was built with Maelstrom's Go library.
-const WITH_LIBRARY: &str = "\x7fELF github.com/jepsen-io/maelstrom/demo/go in_reply_to";
+/// The contents of a binary that was built with Maelstrom's Go library.
+const GO_LIBRARY_BINARY: &str = "\x7fELF github.com/jepsen-io/maelstrom/demo/go in_reply_to";
 
 /// A node that writes to lin-kv before it answers `init`, implements echo and broadcast, and exits on any other
 /// request.
-const NODE: &str = r#"#!/bin/sh
+const NODE_SCRIPT: &str = r#"#!/bin/sh
 id=0
 while read -r line; do
     case $line in
@@ -31,34 +32,34 @@ while read -r line; do
 done
 "#;
 
-/// A script that records that it was started.
-const DECOY: &str = "#!/bin/sh\ntouch \"$0.ran\"\n";
+/// A script that is not a node. It creates a marker file if it is ever run.
+const MARKER_SCRIPT: &str = "#!/bin/sh\ntouch \"$0.ran\"\n";
 
-/// Creates a directory with these files and their contents. A name that ends in `*` is executable.
-fn directory(files: &[(&str, &str)]) -> TempDir {
+/// Creates a directory from pairs of file name and contents. A trailing `*` in a name makes the file executable.
+fn create_directory(files: &[(&str, &str)]) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     for (name, contents) in files {
         let path = directory.path().join(name.trim_end_matches('*'));
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         // Write the file from a shell, not from this process. A child forked by another test could inherit the open
         // file, and executing the file would then fail with ETXTBSY.
-        let written = std::process::Command::new("sh")
+        let status = std::process::Command::new("sh")
             .args(["-c", "printf %s \"$1\" > \"$0\""])
             .arg(&path)
             .arg(contents)
             .status();
-        assert!(written.unwrap().success());
+        assert!(status.unwrap().success());
         let mode = if name.ends_with('*') { 0o755 } else { 0o644 };
         fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
     }
     directory
 }
 
-fn compiled(names: &[&str]) -> TempDir {
-    directory(
+fn create_binaries(names: &[&str]) -> TempDir {
+    create_directory(
         &names
             .iter()
-            .map(|name| (*name, COMPILED))
+            .map(|name| (*name, PLAIN_BINARY))
             .collect::<Vec<_>>(),
     )
 }
@@ -67,26 +68,26 @@ fn select(directory: &TempDir) -> Result<Selection> {
     Programs::open(directory.path(), None, None)?.select(&Suite::official(), None)
 }
 
-/// Selects programs on a terminal into which the user types `answers`. Also returns what the terminal shows.
-fn interview(directory: &TempDir, answers: &str) -> (Result<Selection>, String) {
-    let mut screen = Vec::new();
+/// Selects programs as if the user typed `answers` into a terminal. Also returns the terminal's output.
+fn select_interactively(directory: &TempDir, answers: &str) -> (Result<Selection>, String) {
+    let mut terminal_output = Vec::new();
     let terminal = Terminal {
         input: Box::new(answers.as_bytes()),
-        output: Box::new(&mut screen),
+        output: Box::new(&mut terminal_output),
     };
     let programs = Programs::open(directory.path(), None, None).unwrap();
     let selection = programs.select(&Suite::official(), Some(terminal));
-    (selection, String::from_utf8(screen).unwrap())
+    (selection, String::from_utf8(terminal_output).unwrap())
 }
 
 /// Saves the `scorecard.toml` suggested in the notes.
 fn save_suggestion(directory: &TempDir, notes: &str) {
-    let (_, entries) = notes.rsplit_once(&format!("{FILE}:\n")).unwrap();
-    fs::write(directory.path().join(FILE), entries).unwrap();
+    let (_, entries) = notes.rsplit_once(&format!("{FILE_NAME}:\n")).unwrap();
+    fs::write(directory.path().join(FILE_NAME), entries).unwrap();
 }
 
-/// Formats the choices like `1=echo 3a=broadcast`.
-fn choices(selection: &Selection) -> String {
+/// Formats the chosen programs as in `1=echo 3a=broadcast`.
+fn format_choices(selection: &Selection) -> String {
     let choices: Vec<String> = Suite::official()
         .iter()
         .zip(&selection.programs)
@@ -116,9 +117,9 @@ fn most_specific_name_wins() {
         "Kafka.class*",
         "ch6b*",
     ];
-    let selection = select(&compiled(&files)).unwrap();
+    let selection = select(&create_binaries(&files)).unwrap();
     assert_eq!(
-        choices(&selection),
+        format_choices(&selection),
         "1=maelstrom-echo/maelstrom-echo 3a=broadcast 3b=broadcast 3c=broadcast 3d=broadcast-d \
          3e=3E-Broadcast/solution 4=target/debug/g_counter 6a=ch6b 6b=ch6b"
     );
@@ -144,15 +145,15 @@ fn only_unambiguous_files_are_classified_as_nodes() {
         ),
         ("worker.py", &python("from maelstrom import Node"), Node),
         ("node.py", starter, Node),
-        ("target/debug/kafka", COMPILED, Node),
-        ("target/debug/gossip-glomers", COMPILED, Node),
-        ("bin/g-counter-cas", WITH_LIBRARY, Node),
-        ("scripts/03-cleanup.sh", DECOY, Unconfirmed),
-        ("scripts/3a-broadcast.sh", DECOY, Unconfirmed),
-        ("guide.sh", DECOY, Unconfirmed),
-        ("05-kafka.sh", DECOY, Unconfirmed),
-        ("3a-broadcast/main.sh", DECOY, Unconfirmed),
-        ("maelstrom-echo-deploy", DECOY, Unconfirmed),
+        ("target/debug/kafka", PLAIN_BINARY, Node),
+        ("target/debug/gossip-glomers", PLAIN_BINARY, Node),
+        ("bin/g-counter-cas", GO_LIBRARY_BINARY, Node),
+        ("scripts/03-cleanup.sh", MARKER_SCRIPT, Unconfirmed),
+        ("scripts/3a-broadcast.sh", MARKER_SCRIPT, Unconfirmed),
+        ("guide.sh", MARKER_SCRIPT, Unconfirmed),
+        ("05-kafka.sh", MARKER_SCRIPT, Unconfirmed),
+        ("3a-broadcast/main.sh", MARKER_SCRIPT, Unconfirmed),
+        ("maelstrom-echo-deploy", MARKER_SCRIPT, Unconfirmed),
         (
             "echo.sh",
             "#!/bin/sh\n./node < requests | grep echo_ok",
@@ -176,7 +177,7 @@ fn only_unambiguous_files_are_classified_as_nodes() {
             Unconfirmed,
         ),
         ("bin/kafka", "\x7fELF", Unconfirmed),
-        ("bin/echo-old", COMPILED, Unconfirmed),
+        ("bin/echo-old", PLAIN_BINARY, Unconfirmed),
         (
             "3a-broadcast",
             "#!/bin/bash -e\nmaelstrom test -w broadcast",
@@ -187,23 +188,23 @@ fn only_unambiguous_files_are_classified_as_nodes() {
             &python("run(['maelstrom', '--bin', 'node'])"),
             Tool,
         ),
-        ("1-echo/test.sh", DECOY, Tool),
+        ("1-echo/test.sh", MARKER_SCRIPT, Tool),
         ("tests/echo.py", &python("expect('echo_ok')"), Tool),
-        ("echo.test", WITH_LIBRARY, Tool),
+        ("echo.test", GO_LIBRARY_BINARY, Tool),
         ("maelstrom", "\x7fELF in_reply_to --node-count", Tool),
     ] {
-        let directory = directory(&[(&format!("{file}*"), contents)]);
-        let found = search::candidates(directory.path(), None);
-        assert_eq!(found[0].kind, expected, "{file}");
+        let directory = create_directory(&[(&format!("{file}*"), contents)]);
+        let candidates = search::find_candidates(directory.path(), None);
+        assert_eq!(candidates[0].kind, expected, "{file}");
     }
 }
 
 #[test]
-fn unconfirmed_files_are_listed_and_the_suggested_file_runs_only_the_likely_node() {
-    let directory = directory(&[
-        ("worker*", NODE),
-        ("kafka.sh*", DECOY),
-        ("guide.sh*", DECOY),
+fn suggested_config_selects_only_the_likely_node() {
+    let directory = create_directory(&[
+        ("worker*", NODE_SCRIPT),
+        ("kafka.sh*", MARKER_SCRIPT),
+        ("guide.sh*", MARKER_SCRIPT),
     ]);
     let error = select(&directory).unwrap_err().to_string();
     assert!(
@@ -212,55 +213,72 @@ fn unconfirmed_files_are_listed_and_the_suggested_file_runs_only_the_likely_node
     );
     save_suggestion(&directory, &error);
     assert_eq!(
-        choices(&select(&directory).unwrap()),
+        format_choices(&select(&directory).unwrap()),
         "1=worker 3a=worker 3b=worker 3c=worker 3d=worker 3e=worker"
     );
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 4);
 }
 
 #[test]
-fn confirmed_file_is_probed_with_services_and_the_question_is_asked_once() {
-    let directory = directory(&[("worker*", NODE), ("kafka.sh*", DECOY), ("3e*", COMPILED)]);
-    let (selection, screen) = interview(&directory, "y\n3\n2\n");
-    assert!(screen.contains("  1  kafka.sh\n  2  worker\n"), "{screen}");
-    assert_eq!(screen.matches("Expected numbers").count(), 2, "{screen}");
-    let chosen = choices(&selection.unwrap());
-    assert!(chosen.starts_with("1=worker 3a=3e "), "{chosen}");
-
-    let (selection, screen) = interview(&directory, "");
+fn confirmed_file_is_probed_and_remembered() {
+    let directory = create_directory(&[
+        ("worker*", NODE_SCRIPT),
+        ("kafka.sh*", MARKER_SCRIPT),
+        ("3e*", PLAIN_BINARY),
+    ]);
+    let (selection, terminal_output) = select_interactively(&directory, "y\n3\n2\n");
+    assert!(
+        terminal_output.contains("  1  kafka.sh\n  2  worker\n"),
+        "{terminal_output}"
+    );
     assert_eq!(
-        (choices(&selection.unwrap()), screen),
-        (chosen, String::new())
+        terminal_output.matches("Expected numbers").count(),
+        2,
+        "{terminal_output}"
+    );
+    let choices = format_choices(&selection.unwrap());
+    assert!(choices.starts_with("1=worker 3a=3e "), "{choices}");
+
+    let (selection, terminal_output) = select_interactively(&directory, "");
+    assert_eq!(
+        (format_choices(&selection.unwrap()), terminal_output),
+        (choices, String::new())
     );
     assert!(!directory.path().join("kafka.sh.ran").exists());
 }
 
 #[test]
-fn refusal_is_saved_but_a_closed_terminal_is_not() {
-    let directory = directory(&[("kafka.sh*", DECOY), ("echo*", COMPILED)]);
-    assert!(interview(&directory, "").0.is_err());
-    assert!(!directory.path().join(FILE).exists());
-    assert_eq!(choices(&interview(&directory, "\n").0.unwrap()), "1=echo");
-    assert_eq!(interview(&directory, "").1, "");
+fn empty_answer_is_saved_but_eof_is_not() {
+    let directory = create_directory(&[("kafka.sh*", MARKER_SCRIPT), ("echo*", PLAIN_BINARY)]);
+    assert!(select_interactively(&directory, "").0.is_err());
+    assert!(!directory.path().join(FILE_NAME).exists());
+    assert_eq!(
+        format_choices(&select_interactively(&directory, "\n").0.unwrap()),
+        "1=echo"
+    );
+    assert_eq!(select_interactively(&directory, "").1, "");
 }
 
 #[test]
-fn usual_layout_asks_nothing_and_saves_nothing() {
-    let directory = directory(&[
-        ("target/debug/echo*", COMPILED),
-        ("target/release/echo*", COMPILED),
-        ("scripts/03-cleanup.sh*", DECOY),
+fn standard_layout_needs_no_prompt_or_config() {
+    let directory = create_directory(&[
+        ("target/debug/echo*", PLAIN_BINARY),
+        ("target/release/echo*", PLAIN_BINARY),
+        ("scripts/03-cleanup.sh*", MARKER_SCRIPT),
     ]);
-    let (selection, screen) = interview(&directory, "");
-    assert!(choices(&selection.unwrap()).starts_with("1=target/"));
-    assert_eq!(screen, "");
-    assert!(!directory.path().join(FILE).exists());
+    let (selection, terminal_output) = select_interactively(&directory, "");
+    assert!(format_choices(&selection.unwrap()).starts_with("1=target/"));
+    assert_eq!(terminal_output, "");
+    assert!(!directory.path().join(FILE_NAME).exists());
 }
 
 #[test]
-fn node_that_does_not_answer_init_is_named() {
-    let directory = directory(&[("run*", "#!/bin/sh\nexit 3")]);
-    let error = interview(&directory, "y\n").0.unwrap_err().to_string();
+fn init_failure_reports_the_program_name() {
+    let directory = create_directory(&[("run*", "#!/bin/sh\nexit 3")]);
+    let error = select_interactively(&directory, "y\n")
+        .0
+        .unwrap_err()
+        .to_string();
     assert!(
         error.contains("init within 10s (--init-timeout)): run"),
         "{error}"
@@ -268,44 +286,52 @@ fn node_that_does_not_answer_init_is_named() {
 }
 
 #[test]
-fn eddy_does_not_choose_between_programs_that_fit_equally_well() {
-    let directory = compiled(&["echo*", "my dir/counter*", "my dir/counter2*"]);
-    let ambiguous = select(&directory).unwrap();
-    assert_eq!(choices(&ambiguous), "1=echo");
+fn tied_matches_require_a_user_choice() {
+    let directory = create_binaries(&["echo*", "my dir/counter*", "my dir/counter2*"]);
+    let ambiguous_selection = select(&directory).unwrap();
+    assert_eq!(format_choices(&ambiguous_selection), "1=echo");
     assert!(
-        ambiguous.notes.contains("  # or my dir/counter"),
-        "{ambiguous:?}"
+        ambiguous_selection.notes.contains("  # or my dir/counter"),
+        "{ambiguous_selection:?}"
     );
 
-    save_suggestion(&directory, &ambiguous.notes);
-    let listed = select(&directory).unwrap();
-    assert!(choices(&listed).starts_with("1=echo 4='my dir/counter"));
+    save_suggestion(&directory, &ambiguous_selection.notes);
+    let saved_selection = select(&directory).unwrap();
+    assert!(format_choices(&saved_selection).starts_with("1=echo 4='my dir/counter"));
 
-    fs::remove_file(directory.path().join(FILE)).unwrap();
-    let (picked, screen) = interview(&directory, "1 2\n2\n");
-    let second = screen
+    fs::remove_file(directory.path().join(FILE_NAME)).unwrap();
+    let (selection, terminal_output) = select_interactively(&directory, "1 2\n2\n");
+    let second_option = terminal_output
         .lines()
-        .find_map(|it| it.strip_prefix("  2  "))
+        .find_map(|line| line.strip_prefix("  2  "))
         .unwrap();
-    assert_eq!(choices(&picked.unwrap()), format!("1=echo 4={second}"));
+    assert_eq!(
+        format_choices(&selection.unwrap()),
+        format!("1=echo 4={second_option}")
+    );
 }
 
 #[test]
-fn program_without_a_part_is_not_assumed_to_solve_a_later_part() {
-    let ambiguous = select(&compiled(&["kafka*", "kafka-5b*"])).unwrap();
-    assert_eq!(choices(&ambiguous), "5a=kafka 5b=kafka-5b");
+fn name_without_part_letter_is_ambiguous_for_later_parts() {
+    let ambiguous_selection = select(&create_binaries(&["kafka*", "kafka-5b*"])).unwrap();
+    assert_eq!(format_choices(&ambiguous_selection), "5a=kafka 5b=kafka-5b");
     assert!(
-        ambiguous.notes.contains("5c = \"kafka-5b\"  # or kafka\n"),
-        "{ambiguous:?}"
+        ambiguous_selection
+            .notes
+            .contains("5c = \"kafka-5b\"  # or kafka\n"),
+        "{ambiguous_selection:?}"
     );
 
-    let unambiguous = select(&compiled(&["kafka*", "kafka-5a*", "kafka-5b*"])).unwrap();
-    assert_eq!(choices(&unambiguous), "5a=kafka-5a 5b=kafka-5b 5c=kafka");
+    let selection = select(&create_binaries(&["kafka*", "kafka-5a*", "kafka-5b*"])).unwrap();
+    assert_eq!(
+        format_choices(&selection),
+        "5a=kafka-5a 5b=kafka-5b 5c=kafka"
+    );
 }
 
 #[test]
-fn installed_go_program_needs_confirmation_unless_its_source_is_in_the_repository() {
-    let sources = directory(&[
+fn installed_go_program_without_source_needs_confirmation() {
+    let sources = create_directory(&[
         (
             "2uid/go.mod",
             "module example.com/maelstrom-unique-ids/v2\n",
@@ -313,36 +339,37 @@ fn installed_go_program_needs_confirmation_unless_its_source_is_in_the_repositor
         ("2uid/main.go", "package main\n"),
         ("cmd/maelstrom-echo/main.go", "package main\n"),
     ]);
-    let installed = compiled(&[
+    let go_bin = create_binaries(&[
         "gopls*",
         "maelstrom-echo*",
         "maelstrom-kafka*",
         "maelstrom-unique-ids*",
     ]);
-    let found: Vec<(PathBuf, Kind)> = search::candidates(sources.path(), Some(installed.path()))
-        .into_iter()
-        .map(|candidate| (candidate.path, candidate.kind))
-        .collect();
+    let candidates: Vec<(PathBuf, Kind)> =
+        search::find_candidates(sources.path(), Some(go_bin.path()))
+            .into_iter()
+            .map(|candidate| (candidate.path, candidate.kind))
+            .collect();
     let expected = [
         ("maelstrom-echo", Kind::Node),
         ("maelstrom-kafka", Kind::Unconfirmed),
         ("maelstrom-unique-ids", Kind::Node),
     ];
     assert_eq!(
-        found,
-        expected.map(|(name, kind)| (installed.path().join(name), kind))
+        candidates,
+        expected.map(|(name, kind)| (go_bin.path().join(name), kind))
     );
 }
 
 #[test]
-fn file_overrides_names_and_its_commands_run_unchanged_in_its_directory() {
-    let list = "broadcast = 'gossip'\n3e = \"sh 'my node.sh' -m pkg\"";
-    let directory = directory(&[
-        ("broadcast/maelstrom-broadcast*", COMPILED),
-        ("gossip*", COMPILED),
+fn configured_commands_take_priority_and_run_in_config_directory() {
+    let config = "broadcast = 'gossip'\n3e = \"sh 'my node.sh' -m pkg\"";
+    let directory = create_directory(&[
+        ("broadcast/maelstrom-broadcast*", PLAIN_BINARY),
+        ("gossip*", PLAIN_BINARY),
         ("my node.sh", "echo \"$@\" */__main__.py"),
         ("pkg/__main__.py", ""),
-        (FILE, list),
+        (FILE_NAME, config),
     ]);
     let programs: Vec<Program> = select(&directory)
         .unwrap()
@@ -351,19 +378,19 @@ fn file_overrides_names_and_its_commands_run_unchanged_in_its_directory() {
         .flatten()
         .collect();
     assert_eq!(programs[3].path, directory.path().join("gossip"));
-    let inside = directory.path().canonicalize().unwrap();
-    for start in [&inside, Path::new("/")] {
-        let (program, args) = programs[4].started_in(Some(start));
+    let config_directory = directory.path().canonicalize().unwrap();
+    for start_directory in [&config_directory, Path::new("/")] {
+        let (program, args) = programs[4].started_in(Some(start_directory));
         let output = std::process::Command::new(program)
             .args(args)
-            .current_dir(start)
+            .current_dir(start_directory)
             .output();
         assert_eq!(output.unwrap().stdout, b"-m pkg pkg/__main__.py\n");
     }
 }
 
 #[test]
-fn tilde_means_the_home_directory() {
+fn tilde_expands_to_home_directory() {
     let home = std::env::home_dir().unwrap();
     assert_eq!(
         Path::new(&expand_home("~/go/bin/node".to_owned())),
@@ -373,16 +400,16 @@ fn tilde_means_the_home_directory() {
 }
 
 #[test]
-fn setup_mistakes_are_errors_instead_of_skipped_challenges() {
+fn invalid_setup_is_an_error() {
     for (file, expected) in [
         (("echo.py", ""), "chmod +x"),
         (("maelstrom-echo", ""), "it is not executable"),
         (("README.md", ""), "build your programs first"),
-        ((FILE, "brodcast = 'x'"), "did you mean broadcast?"),
-        ((FILE, "1 = './missing'"), "cannot run"),
-        ((FILE, "1 = ''"), "expected a program"),
+        ((FILE_NAME, "brodcast = 'x'"), "did you mean broadcast?"),
+        ((FILE_NAME, "1 = './missing'"), "cannot run"),
+        ((FILE_NAME, "1 = ''"), "expected a program"),
     ] {
-        let error = select(&directory(&[file])).unwrap_err();
+        let error = select(&create_directory(&[file])).unwrap_err();
         assert!(format!("{error:#}").contains(expected), "{error:#}");
     }
 }

@@ -1,7 +1,7 @@
-//! The anomalies that checkers find: what each name means, the usual mistake behind it, and an example.
+//! A catalog of the anomalies that checkers report. Each entry has a definition, a typical cause and an example.
 //!
-//! The source is `docs/anomalies.md`. The page `anomalies.html` and the sentences after an explanation are generated
-//! from that file, and [`text`] formats it for a terminal.
+//! The catalog is parsed from `docs/anomalies.md`. It provides the page `anomalies.html` and the definitions that
+//! follow the explanation of a failed run. The function [`text`] formats the catalog for a terminal.
 
 use std::sync::LazyLock;
 
@@ -10,9 +10,9 @@ use maud::html;
 
 use super::page;
 
-/// Every anomaly, by workload.
+/// All anomalies, grouped by workload.
 static GROUPS: LazyLock<Vec<Group>> =
-    LazyLock::new(|| read(include_str!("../../docs/anomalies.md")));
+    LazyLock::new(|| parse_groups(include_str!("../../docs/anomalies.md")));
 
 /// The prefix of the paragraph that describes the usual mistake.
 const MISTAKE_PREFIX: &str = "Usual mistake: ";
@@ -34,13 +34,13 @@ pub struct Anomaly {
 #[derive(Clone, Debug)]
 struct Group {
     title: &'static str,
-    /// The workloads; empty for all.
+    /// The workloads that the group applies to. Empty if the group applies to all workloads.
     workloads: Vec<&'static str>,
-    /// The anomalies, the simplest first.
+    /// The anomalies, simplest first.
     anomalies: Vec<Anomaly>,
 }
 
-fn read(markdown: &'static str) -> Vec<Group> {
+fn parse_groups(markdown: &'static str) -> Vec<Group> {
     let groups = markdown.split("\n# ").skip(1).map(|group| {
         let mut sections = group.split("\n## ");
         let heading = sections.next().unwrap_or_default().trim();
@@ -48,7 +48,7 @@ fn read(markdown: &'static str) -> Vec<Group> {
         Group {
             title,
             workloads,
-            anomalies: sections.map(Anomaly::read).collect(),
+            anomalies: sections.map(Anomaly::parse).collect(),
         }
     });
     groups.collect()
@@ -64,7 +64,7 @@ fn split_heading(heading: &'static str) -> (&'static str, Vec<&'static str>) {
 
 impl Group {
     /// Returns an anomaly's element ID on the page.
-    fn id(&self, anomaly: &Anomaly) -> String {
+    fn element_id(&self, anomaly: &Anomaly) -> String {
         match self.workloads.first() {
             Some(workload) => format!("{workload}-{}", anomaly.name()),
             None => anomaly.name().to_owned(),
@@ -73,15 +73,17 @@ impl Group {
 }
 
 impl Anomaly {
-    fn read(section: &'static str) -> Anomaly {
+    fn parse(section: &'static str) -> Anomaly {
         let mut paragraphs = section.trim_end().split("\n\n");
-        let mut next = || paragraphs.next().unwrap_or_default();
-        let (name, others) = split_heading(next());
+        let mut next_paragraph = || paragraphs.next().unwrap_or_default();
+        let (name, aliases) = split_heading(next_paragraph());
         Anomaly {
-            names: [name].into_iter().chain(others).collect(),
-            meaning: next().replace('\n', " "),
-            mistake: next().trim_start_matches(MISTAKE_PREFIX).replace('\n', " "),
-            example: next().trim_start().replace("\n    ", "\n"),
+            names: [name].into_iter().chain(aliases).collect(),
+            meaning: next_paragraph().replace('\n', " "),
+            mistake: next_paragraph()
+                .trim_start_matches(MISTAKE_PREFIX)
+                .replace('\n', " "),
+            example: next_paragraph().trim_start().replace("\n    ", "\n"),
         }
     }
 
@@ -91,26 +93,26 @@ impl Anomaly {
     }
 }
 
-/// Looks up one of a workload's anomalies by name. Returns its element ID and the anomaly.
-pub(super) fn of_name(workload: &str, name: &str) -> Option<(String, &'static Anomaly)> {
-    let applies =
+/// Looks up an anomaly of a workload by name. Returns the anomaly's element ID, and the anomaly.
+pub(super) fn find_by_name(workload: &str, name: &str) -> Option<(String, &'static Anomaly)> {
+    let applies_to_workload =
         |group: &&Group| group.workloads.is_empty() || group.workloads.contains(&workload);
-    GROUPS.iter().filter(applies).find_map(|group| {
+    GROUPS.iter().filter(applies_to_workload).find_map(|group| {
         let mut anomalies = group.anomalies.iter();
         let anomaly = anomalies.find(|anomaly| anomaly.name() == name)?;
-        Some((group.id(anomaly), anomaly))
+        Some((group.element_id(anomaly), anomaly))
     })
 }
 
-/// Renders the page that lists all anomalies. It is stored with the other pages of a run.
-pub(super) fn page(has_messages: bool) -> String {
+/// Renders the page that lists all anomalies. The page is stored with the other pages of a run.
+pub(super) fn render_page(has_messages: bool) -> String {
     let content = html! {
         h1 { "Anomalies" }
         p.quiet { "What checkers find, the usual mistake behind it, and an example of each." }
         @for group in &*GROUPS {
             h2 { (group.title) }
             @for anomaly in &group.anomalies {
-                section id=(group.id(anomaly)) {
+                section id=(group.element_id(anomaly)) {
                     h3 { (anomaly.name()) }
                     p { (anomaly.meaning) }
                     p { b { "Usual mistake. " } (anomaly.mistake) }
@@ -125,13 +127,16 @@ section:target { outline: 2px solid var(--link); outline-offset: 6px; border-rad
     page::render("Anomalies · Eddy", style, &nav, &content)
 }
 
-/// Returns the names of anomalies that are similar to `name`, the most similar first.
+/// Returns the anomaly names that are similar to `name`, most similar first.
 pub fn nearest(name: &str) -> Vec<&'static str> {
-    let all = GROUPS.iter().flat_map(|group| &group.anomalies);
-    similar(name, all.flat_map(|anomaly| anomaly.names.iter().copied()))
+    let anomalies = GROUPS.iter().flat_map(|group| &group.anomalies);
+    similar(
+        name,
+        anomalies.flat_map(|anomaly| anomaly.names.iter().copied()),
+    )
 }
 
-/// Formats the anomalies called `name` as text, or all anomalies if `name` is `None`.
+/// Formats the anomalies with the given name as text, or all anomalies if `name` is `None`.
 pub fn text(name: Option<&str>) -> String {
     let mut text = String::new();
     for group in &*GROUPS {
@@ -159,11 +164,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_anomaly_has_a_unique_identifier_and_complete_sentences() {
+    fn anomalies_have_unique_ids_and_complete_sentences() {
         let mut ids = BTreeSet::new();
         for group in &*GROUPS {
             for anomaly in &group.anomalies {
-                assert!(ids.insert(group.id(anomaly)), "{}", anomaly.name());
+                assert!(ids.insert(group.element_id(anomaly)), "{}", anomaly.name());
                 for sentence in [&anomaly.meaning, &anomaly.mistake] {
                     assert!(sentence.ends_with('.'), "{}: {sentence}", anomaly.name());
                 }
@@ -175,7 +180,7 @@ mod tests {
 
     #[test]
     fn anomaly_lookup_depends_on_the_workload() {
-        let id = |workload, name| of_name(workload, name).map(|(id, _)| id);
+        let id = |workload, name| find_by_name(workload, name).map(|(id, _)| id);
         assert_eq!(id("kafka", "G1a").as_deref(), Some("kafka-G1a"));
         assert_eq!(id("g-set", "lost").as_deref(), Some("broadcast-lost"));
         assert_eq!(id("echo", "G1a"), None);
@@ -183,9 +188,9 @@ mod tests {
 
     #[test]
     fn text_contains_only_the_named_anomaly() {
-        let found = text(Some("split-brain"));
-        assert!(found.starts_with("LEADER ELECTION"), "{found}");
-        assert!(!found.contains("G1a"));
+        let output = text(Some("split-brain"));
+        assert!(output.starts_with("LEADER ELECTION"), "{output}");
+        assert!(!output.contains("G1a"));
         assert!(text(None).contains("G1a") && text(Some("nothing")).is_empty());
         assert!(text(Some("phantom")).contains("\nG2-item, G2, write-skew, phantom\n"));
         assert_eq!(nearest("lostwrite")[0], "lost-write");

@@ -1,4 +1,4 @@
-//! Serves the store as a website with a list of runs and the files of each run.
+//! Serves the store as a website, which shows a list of runs and the files of each run.
 //!
 //! The site never serves a file outside the store, regardless of the request path or of symbolic links.
 
@@ -16,19 +16,19 @@ use anyhow::{Context, Result};
 use eddy_bench::store::MAELSTROM_STORE;
 use maud::{Markup, html};
 
-use self::run::Runs;
-use super::page::{self, encoded};
+use self::run::RunCache;
+use super::page::{self, percent_encode};
 use super::{Comparison, RunDirectory};
 use crate::http::{HTML, Method, Request, Response, Site, TEXT};
 use crate::spec::official_tests;
 
 /// The style sheet for images in a directory listing.
-const PICTURE_STYLE: &str = "img { max-width: 100%; background: white }";
+const IMAGE_STYLE: &str = "img { max-width: 100%; background: white }";
 
-/// A web site that shows a store.
+/// A website for browsing a store.
 pub struct Browser {
     root: PathBuf,
-    runs: Runs,
+    run_cache: RunCache,
 }
 
 impl Browser {
@@ -41,19 +41,19 @@ impl Browser {
         let root = root
             .canonicalize()
             .with_context(|| format!("there is no store at {}", root.display()))?;
-        let runs = Runs::default();
-        Ok(Browser { root, runs })
+        let run_cache = RunCache::default();
+        Ok(Browser { root, run_cache })
     }
 
-    /// Resolves a path relative to the store. Returns `None` if it does not exist or is outside the store.
-    fn locate(&self, relative: &str) -> Option<PathBuf> {
-        let full_path = self.root.join(relative).canonicalize().ok()?;
+    /// Resolves a path relative to the store. Returns `None` if the path does not exist or is outside the store.
+    fn resolve_path(&self, relative_path: &str) -> Option<PathBuf> {
+        let full_path = self.root.join(relative_path).canonicalize().ok()?;
         full_path.starts_with(&self.root).then_some(full_path)
     }
 
-    /// Renders a directory listing with its plots inline. For a run without an index page, such as a plain Maelstrom
-    /// run, the listing also shows the run's description and outcome.
-    fn directory(&self, full_path: &Path, relative: &str) -> Result<Response> {
+    /// Renders a directory listing with the directory's plots inline. If the directory is a run without an index page,
+    /// such as a plain Maelstrom run, the listing also shows the run's description and outcome.
+    fn render_directory(&self, full_path: &Path, relative_path: &str) -> Result<Response> {
         let mut names = Vec::new();
         for entry in fs::read_dir(full_path)? {
             let entry = entry?;
@@ -62,45 +62,45 @@ impl Browser {
         }
         names.sort_unstable();
         let run = run::ListedRun::read(&self.root, full_path);
-        let pictures = names.iter().filter(|name| is_plot(name));
-        Ok(page_of(
-            relative.trim_end_matches('/'),
-            PICTURE_STYLE,
-            &page::home(),
+        let plots = names.iter().filter(|name| is_plot(name));
+        Ok(page_response(
+            relative_path.trim_end_matches('/'),
+            IMAGE_STYLE,
+            &page::home_link(),
             &html! {
                 @if let Some(run) = &run {
                     p { (page::badge(run.stored.status())) " " (run.description()) }
                     @if let Some(cause) = run.stored.cause() { p { (cause) } }
                 }
-                @for name in pictures {
-                    a href={ "./" (encoded(name)) } { img src={ "./" (encoded(name)) } alt=(name); }
+                @for name in plots {
+                    a href={ "./" (percent_encode(name)) } { img src={ "./" (percent_encode(name)) } alt=(name); }
                 }
                 p { a href="../" { "up" } }
-                @for name in &names { div { a href={ "./" (encoded(name)) } { (name) } } }
+                @for name in &names { div { a href={ "./" (percent_encode(name)) } { (name) } } }
             },
         ))
     }
 
-    /// Compares the two runs in a query string such as `a=echo/TIME&b=echo/TIME`.
+    /// Compares the two runs that a query string such as `a=echo/TIME&b=echo/TIME` names.
     fn compare(&self, query: &str) -> Response {
         let run_from_parameter = |name: &str| {
             let mut parameters = query.split('&').filter_map(|pair| pair.split_once('='));
             let (_, value) = parameters.find(|(key, _)| *key == name)?;
-            let full_path = self.locate(&decoded(value)?)?;
+            let full_path = self.resolve_path(&percent_decode(value)?)?;
             let run = run::ListedRun::read(&self.root, &full_path)?;
             Some((
                 RunDirectory::open(&full_path),
-                format!("/{}/", encoded(&run.path)),
+                format!("/{}/", percent_encode(&run.path)),
             ))
         };
-        let (Some((a, a_address)), Some((b, b_address))) =
+        let (Some((a, a_url)), Some((b, b_url))) =
             (run_from_parameter("a"), run_from_parameter("b"))
         else {
             return Response::refusal(404, "There are no such runs to compare.");
         };
         match Comparison::of(&[&a, &b]) {
             Ok(mut comparison) => {
-                comparison.addresses = vec![a_address, b_address];
+                comparison.run_urls = vec![a_url, b_url];
                 Response::html(comparison.to_page())
             }
             Err(error) => Response::refusal(500, &format!("{error:#}")),
@@ -113,56 +113,56 @@ impl Site for Browser {
         if ![Method::GET, Method::HEAD].contains(request.method()) {
             return Response::not_allowed("GET, HEAD");
         }
-        let Some(path) = decoded(target) else {
+        let Some(path) = percent_decode(target) else {
             return Response::refusal(400, "The path is malformed.");
         };
-        let relative = path.trim_start_matches('/');
-        let runs = || self.runs.read(&self.root);
-        match relative {
+        let relative_path = path.trim_start_matches('/');
+        let runs = || self.run_cache.read_all(&self.root);
+        match relative_path {
             "compare" => return self.compare(request.uri().query().unwrap_or_default()),
             "students" => {
-                let content = students::content(&runs(), official_tests());
-                return page_of("Students", students::STYLE, &page::home(), &content);
+                let content = students::render(&runs(), official_tests());
+                return page_response("Students", students::STYLE, &page::home_link(), &content);
             }
             "students.csv" => {
-                let csv = students::csv(&runs(), official_tests());
+                let csv = students::to_csv(&runs(), official_tests());
                 return Response::of("text/csv; charset=utf-8", csv);
             }
             _ => {}
         }
-        let Some(full_path) = self.locate(relative) else {
+        let Some(full_path) = self.resolve_path(relative_path) else {
             return Response::refusal(404, "There is no such page.");
         };
-        // A run's page links to the list as `../../`.
+        // A run's page links to the list of runs as `../../`, so serve the list at the root of either store.
         if full_path == self.root || full_path == self.root.join(MAELSTROM_STORE) {
-            return page_of("Runs", list::STYLE, &html! {}, &list::content(&runs()));
+            return page_response("Runs", list::STYLE, &html! {}, &list::render(&runs()));
         }
-        let read = if !full_path.is_dir() {
-            file(&full_path)
+        let result = if !full_path.is_dir() {
+            serve_file(&full_path)
         } else if !path.ends_with('/') {
             return Response::with_slash(&format!("/{}", target.trim_start_matches('/')));
         } else if full_path.join("index.html").is_file() {
-            file(&full_path.join("index.html"))
+            serve_file(&full_path.join("index.html"))
         } else {
-            self.directory(&full_path, relative)
+            self.render_directory(&full_path, relative_path)
         };
-        read.unwrap_or_else(|error| Response::refusal(500, &format!("{error:#}")))
+        result.unwrap_or_else(|error| Response::refusal(500, &format!("{error:#}")))
     }
 }
 
-fn page_of(title: &str, style: &str, nav: &Markup, content: &Markup) -> Response {
+fn page_response(title: &str, style: &str, nav: &Markup, content: &Markup) -> Response {
     let content = html! { h1 { (title) } (content) };
     Response::html(page::render(title, style, nav, &content))
 }
 
-/// Returns whether a file is an image that fits on a page. Maelstrom's `messages.svg` does not, because it shows every
-/// message of a run.
+/// Returns whether a file is an image that is small enough to show inline. Maelstrom's `messages.svg` is too large,
+/// because it shows every message of a run.
 fn is_plot(name: &str) -> bool {
     let has_extension = |extension| name.ends_with(extension);
     [".png", ".svg"].iter().any(has_extension) && name != "messages.svg"
 }
 
-fn file(full_path: &Path) -> Result<Response> {
+fn serve_file(full_path: &Path) -> Result<Response> {
     let extension = full_path
         .extension()
         .and_then(|extension| extension.to_str());
@@ -173,15 +173,16 @@ fn file(full_path: &Path) -> Result<Response> {
         Some("json") => "application/json",
         _ => TEXT,
     };
-    let stored = fs::read(full_path).with_context(|| format!("{}", full_path.display()))?;
-    // If a page from an earlier version cannot be regenerated, serve the stored page.
-    let regenerated = earlier::regenerated(full_path, &stored).and_then(Result::ok);
-    let body = regenerated.map_or(stored, String::into_bytes);
+    let stored_bytes = fs::read(full_path).with_context(|| format!("{}", full_path.display()))?;
+    // If a page from an earlier version of Eddy cannot be regenerated, serve the stored page.
+    let regenerated = earlier::regenerate_page(full_path, &stored_bytes).and_then(Result::ok);
+    let body = regenerated.map_or(stored_bytes, String::into_bytes);
     Ok(Response::of(content_type, body))
 }
 
-/// Decodes a percent-encoded string. Returns `None` if it is malformed, is not UTF-8 or contains a NUL byte.
-pub(crate) fn decoded(target: &str) -> Option<String> {
+/// Decodes a percent-encoded string. Returns `None` if the encoding is malformed, or if the result is not UTF-8 or
+/// contains a NUL byte.
+pub(crate) fn percent_decode(target: &str) -> Option<String> {
     let mut parts = target.split('%');
     let mut bytes = Vec::from(parts.next()?);
     for part in parts {

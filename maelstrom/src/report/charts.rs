@@ -6,16 +6,16 @@ use std::time::Duration;
 use eddy_bench::trace::FaultInterval;
 
 use super::distribution;
-use super::plot::{COLOURS, Plot, Scale, Series, colour, new_canvas, ticks_below};
+use super::plot::{COLORS, Plot, Scale, Series, draw_x_ticks, fault_color, new_canvas};
 use crate::chart::{self, Chart, Span};
 use eddy_bench::svg::Svg;
 
 const LEFT: f64 = 92.0;
 const RIGHT: f64 = 980.0;
 const TOP: f64 = 46.0;
-const ROW: f64 = 24.0;
+const ROW_HEIGHT: f64 = 24.0;
 
-/// The approximate width of a character of a label, in pixels.
+/// The approximate width of one character in a label, in pixels.
 const CHARACTER_WIDTH: f64 = 6.4;
 
 /// Draws a chart of a run that lasted until `end`. Returns `None` if there is nothing to draw.
@@ -26,8 +26,8 @@ pub(super) fn draw(chart: &Chart, end: Duration, faults: &[FaultInterval]) -> Op
             unit,
             series,
             marks,
-        } => lines(title, unit, series, marks, end, faults),
-        Chart::Spans { title, spans } => rows(title, spans, end, faults),
+        } => draw_line_chart(title, unit, series, marks, end, faults),
+        Chart::Spans { title, spans } => draw_span_chart(title, spans, end, faults),
         Chart::Distribution {
             title,
             unit,
@@ -37,7 +37,7 @@ pub(super) fn draw(chart: &Chart, end: Duration, faults: &[FaultInterval]) -> Op
     }
 }
 
-fn lines(
+fn draw_line_chart(
     title: &str,
     unit: &str,
     series: &[chart::Series],
@@ -46,33 +46,33 @@ fn lines(
     faults: &[FaultInterval],
 ) -> Option<String> {
     let values = series.iter().flat_map(|series| &series.points);
-    let greatest = values.clone().map(|(_, value)| *value).fold(0.0, f64::max);
+    let max_value = values.clone().map(|(_, value)| *value).fold(0.0, f64::max);
     values.clone().next()?;
-    let least = values.map(|(_, value)| *value).fold(0.0, f64::min);
-    let scale = Scale::linear_around(least, greatest);
+    let min_value = values.map(|(_, value)| *value).fold(0.0, f64::min);
+    let scale = Scale::linear_around(min_value, max_value);
     let mut plot = Plot::over_time(title, unit, end, scale, faults);
-    let drawn = series.iter().filter(|line| !line.points.is_empty());
-    for (number, line) in drawn.enumerate() {
-        let seconds = |(at, value): &(Duration, f64)| (at.as_secs_f64(), *value);
-        let mut points: Vec<(f64, f64)> = line.points.iter().map(seconds).collect();
+    let non_empty_lines = series.iter().filter(|line| !line.points.is_empty());
+    for (index, line) in non_empty_lines.enumerate() {
+        let to_seconds = |(at, value): &(Duration, f64)| (at.as_secs_f64(), *value);
+        let mut points: Vec<(f64, f64)> = line.points.iter().map(to_seconds).collect();
         if let (true, Some(last)) = (line.stepped, points.last().copied()) {
             points.push((end.as_secs_f64().max(last.0), last.1));
         }
-        let drawn = Series {
+        let plot_series = Series {
             name: line.name.clone(),
-            colour: COLOURS[number % COLOURS.len()],
+            color: COLORS[index % COLORS.len()],
             // When the palette runs out and colors repeat, the lines become dashed.
-            mark: number / COLOURS.len(),
+            shape_index: index / COLORS.len(),
             points,
             ..Series::default()
         };
-        plot.curve(&drawn, line.stepped);
+        plot.draw_curve(&plot_series, line.stepped);
     }
     for mark in marks {
         plot.mark_event(mark.at, &mark.label, mark.operation);
     }
     if !marks.is_empty() {
-        plot.event_legend(&common_words(marks));
+        plot.add_event_legend(&common_words(marks));
     }
     Some(plot.finish())
 }
@@ -88,39 +88,44 @@ fn common_words(marks: &[chart::Mark]) -> String {
     common.join(" ")
 }
 
-/// Draws spans, with one row per name.
-fn rows(title: &str, spans: &[Span], end: Duration, faults: &[FaultInterval]) -> Option<String> {
+/// Draws a chart of time spans, with one row for each distinct `Span::row`.
+fn draw_span_chart(
+    title: &str,
+    spans: &[Span],
+    end: Duration,
+    faults: &[FaultInterval],
+) -> Option<String> {
     if spans.is_empty() {
         return None;
     }
-    let mut by_row: BTreeMap<(usize, &str), Vec<&Span>> = BTreeMap::new();
+    let mut spans_by_row: BTreeMap<(usize, &str), Vec<&Span>> = BTreeMap::new();
     for span in spans {
-        by_row
+        spans_by_row
             .entry((span.row.len(), span.row.as_str()))
             .or_default()
             .push(span);
     }
-    let last = spans.iter().map(|span| span.to).max().unwrap_or(end);
-    let scale = Scale::linear(last.max(end).as_secs_f64().max(0.001));
-    let x = |at: Duration| LEFT + scale.place(at.as_secs_f64()) * (RIGHT - LEFT);
-    let bottom = TOP + ROW * by_row.len() as f64;
+    let last_span_end = spans.iter().map(|span| span.to).max().unwrap_or(end);
+    let scale = Scale::linear(last_span_end.max(end).as_secs_f64().max(0.001));
+    let x = |at: Duration| LEFT + scale.position_of(at.as_secs_f64()) * (RIGHT - LEFT);
+    let bottom = TOP + ROW_HEIGHT * spans_by_row.len() as f64;
     let mut svg = new_canvas(title, bottom + 48.0, &[]);
     svg.text("title", (LEFT, 26.0), title);
     for fault in faults {
         let (from, to) = (x(fault.from), x(fault.to).max(x(fault.from) + 1.0));
         let rect = svg.rect("fault", (from, TOP), (to, bottom));
-        rect.with("fill", colour(&fault.name))
+        rect.with("fill", fault_color(&fault.name))
             .holding(|svg| svg.hover(&format!("{}\n{}", fault.name, fault.place)));
     }
-    for (number, ((_, name), spans)) in by_row.iter().enumerate() {
-        let y = TOP + ROW * number as f64;
+    for (index, ((_, name), spans)) in spans_by_row.iter().enumerate() {
+        let y = TOP + ROW_HEIGHT * index as f64;
         svg.text("end", (LEFT - 8.0, y + 16.0), name);
-        svg.line("grid", (LEFT, y + ROW), (RIGHT, y + ROW));
+        svg.line("grid", (LEFT, y + ROW_HEIGHT), (RIGHT, y + ROW_HEIGHT));
         for span in spans {
             draw_span(&mut svg, span, [x(span.from), x(span.to)], y);
         }
     }
-    ticks_below(&mut svg, scale, [LEFT, RIGHT], bottom);
+    draw_x_ticks(&mut svg, scale, [LEFT, RIGHT], bottom);
     svg.text("mid", ((LEFT + RIGHT) / 2.0, bottom + 40.0), "time (s)");
     Some(svg.finish())
 }
@@ -129,7 +134,7 @@ fn draw_span(svg: &mut Svg, span: &Span, [left, right]: [f64; 2], y: f64) {
     let class = if span.wrong { "span wrong" } else { "span" };
     let width = (right - left).max(1.5);
     let [from, to] = [span.from, span.to].map(|at| at.as_secs_f64());
-    let rect = svg.rect(class, (left, y + 3.0), (left + width, y + ROW - 3.0));
+    let rect = svg.rect(class, (left, y + 3.0), (left + width, y + ROW_HEIGHT - 3.0));
     rect.holding(|svg| {
         svg.hover(&format!(
             "{}: {} from {from:.3} to {to:.3} s",
@@ -149,7 +154,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn lines_hold_their_last_value_and_marks_lead_to_operations() {
+    fn line_chart_extends_last_value_and_links_marks_to_operations() {
         let chart = Chart::Lines {
             title: "Stock".to_owned(),
             unit: "pieces".to_owned(),
@@ -180,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn spans_have_a_row_for_each_name_and_mark_wrong_ones() {
+    fn span_chart_sorts_rows_and_highlights_wrong_spans() {
         let span = |row: &str, wrong| Span {
             row: row.to_owned(),
             label: "term 1".to_owned(),

@@ -25,8 +25,9 @@ const QUANTILES: [(&str, f64); 4] = [
     ("max", 1.0),
 ];
 
-/// The number of characters available for the values on one line of text output. The HTML page shows them in full.
-const MAX_FACT_CHARS: usize = 72;
+/// The number of characters available for the values on one line of text output. The HTML page does not truncate
+/// values.
+const MAX_VALUE_CHARS: usize = 72;
 
 /// The minimum width of a cell in characters, regardless of the number of runs.
 const MIN_CELL_CHARS: usize = 22;
@@ -41,15 +42,15 @@ pub struct Comparison {
     /// The sections, in display order.
     pub sections: Vec<Section>,
     /// The URL of each run's page. It defaults to the path of the run's `index.html`.
-    pub addresses: Vec<String>,
+    pub run_urls: Vec<String>,
 }
 
-/// A part of a comparison, such as the metrics.
+/// A section of a comparison, such as the metrics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Section {
     /// The title.
     pub title: &'static str,
-    /// The rows. Empty if the section lists only differences and the runs have none.
+    /// The rows. Empty if the section lists only differences and the runs do not differ.
     pub rows: Vec<ComparedRow>,
     /// A note to display below the rows.
     pub note: Option<&'static str>,
@@ -67,18 +68,18 @@ pub struct ComparedRow {
     pub changes: Vec<String>,
 }
 
-/// The data that could be read from a stored run.
+/// The data that was read from a stored run.
 struct ComparedRun {
     path: String,
     stored: StoredRun,
-    /// Empty if the run aborted before writing its history.
+    /// The run's history. Empty if the run aborted before writing its history.
     history: History,
 }
 
 impl ComparedRun {
     fn read(directory: &RunDirectory) -> Result<ComparedRun> {
-        let is_empty = is_run(directory.path()) && !directory.has_history();
-        let history = if is_empty {
+        let lacks_history = is_run(directory.path()) && !directory.has_history();
+        let history = if lacks_history {
             History::default()
         } else {
             directory.history()?
@@ -94,11 +95,11 @@ impl ComparedRun {
         self.stored.record.as_ref()
     }
 
-    /// Returns the run's assessment for each challenge whose test it matches. If it matches none, returns "not solved"
-    /// if a warning proves a bug.
+    /// Returns the run's assessment for each challenge whose official test has the same options as the run. If there is
+    /// no such challenge, returns "not solved" if a warning proves a bug, and `None` otherwise.
     fn assessment(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
-        let of_challenges = self
+        let challenge_assessments = self
             .record()
             .map_or_else(Vec::new, challenges_of)
             .iter()
@@ -106,11 +107,12 @@ impl ComparedRun {
                 let assessment = Assessment::of(suite, std::slice::from_ref(result));
                 format!("{} {} in this run", suite.short_name(), assessment.name())
             })
-            .reduce(|all, next| format!("{all}, {next}"));
-        of_challenges.or(result.bug().map(|_| "not solved".to_owned()))
+            .reduce(|joined, next| format!("{joined}, {next}"));
+        challenge_assessments.or(result.bug().map(|_| "not solved".to_owned()))
     }
 
-    /// Returns why the run is not valid, or a bug that its valid verdict does not reflect.
+    /// Returns the reason why the run is not valid. For a valid run, returns a bug that the verdict does not reflect,
+    /// if there is one.
     fn explanation(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
         result.explanation.clone().or_else(|| result.flaw())
@@ -118,7 +120,7 @@ impl ComparedRun {
 }
 
 impl Comparison {
-    /// Compares two or more runs with the first.
+    /// Compares each of the runs with the first run. There must be at least two runs.
     ///
     /// # Errors
     ///
@@ -132,61 +134,61 @@ impl Comparison {
         let has_latency = records.map(|record| record.latency_ms).any(|ms| ms > 0.0);
         let note = has_latency.then_some(QUEUEING_NOTE);
         let sections = [
-            ("runs", identity(&runs), None),
-            ("options that differ", options(&runs), None),
-            ("figures", metrics(&runs), None),
-            ("latencies of ok operations (ms)", latencies(&runs), note),
+            ("runs", overview_rows(&runs), None),
+            ("options that differ", option_rows(&runs), None),
+            ("figures", metric_rows(&runs), None),
+            ("latencies of ok operations (ms)", latency_rows(&runs), note),
         ];
-        let addresses = directories.iter().map(|run| {
+        let run_urls = directories.iter().map(|run| {
             let path = std::path::absolute(run.path()).unwrap_or_else(|_| run.path().to_owned());
-            page::encoded(&path.join("index.html").to_string_lossy())
+            page::percent_encode(&path.join("index.html").to_string_lossy())
         });
         let section = |(title, rows, note)| Section { title, rows, note };
         Ok(Comparison {
             sections: sections.map(section).into(),
-            addresses: addresses.collect(),
+            run_urls: run_urls.collect(),
         })
     }
 
     /// Formats the comparison as text, with a paragraph per run followed by a table with a column per run.
     pub fn to_text(&self) -> String {
-        let (runs, rest) = self.sections.split_first().expect("the runs come first");
-        let count = self.addresses.len();
+        let (overview, other_sections) = self.sections.split_first().expect("the runs come first");
+        let run_count = self.run_urls.len();
         let mut run_lines = Vec::new();
-        for index in 0..count {
-            let rows_with_values = runs
+        for index in 0..run_count {
+            let rows_with_values = overview
                 .rows
                 .iter()
                 .filter(|row| !["", "–"].contains(&&*row.values[index]));
             run_lines.extend(rows_with_values.enumerate().map(|(line, row)| {
-                let letter = if line == 0 {
-                    letter(index)
+                let label = if line == 0 {
+                    column_label(index)
                 } else {
                     String::new()
                 };
                 vec![
-                    letter,
+                    label,
                     row.name.clone(),
-                    truncate_cell(&row.values[index], MAX_FACT_CHARS),
+                    truncate_cell(&row.values[index], MAX_VALUE_CHARS),
                 ]
             }));
         }
         let mut lines = vec![
             [String::new()]
                 .into_iter()
-                .chain((0..count).map(letter))
+                .chain((0..run_count).map(column_label))
                 .collect(),
         ];
-        for (index, section) in rest.iter().enumerate() {
+        for (index, section) in other_sections.iter().enumerate() {
             lines.extend((index > 0).then(Vec::new));
             lines.push(vec![section.heading().to_owned()]);
             if section.rows.is_empty() {
                 lines.push(vec!["  none".to_owned()]);
             }
             for row in &section.rows {
-                let cells = row
-                    .cells()
-                    .map(|cell| truncate_cell(&cell, (MAX_FACT_CHARS / count).max(MIN_CELL_CHARS)));
+                let cells = row.cells().map(|cell| {
+                    truncate_cell(&cell, (MAX_VALUE_CHARS / run_count).max(MIN_CELL_CHARS))
+                });
                 lines.push(
                     [format!("  {}", row.name)]
                         .into_iter()
@@ -221,24 +223,30 @@ impl Comparison {
 
     /// Returns the comparison as an HTML page.
     pub fn to_page(&self) -> String {
-        let (runs, rest) = self.sections.split_first().expect("the runs come first");
-        let title = match self.addresses.len() {
+        let (overview, other_sections) = self.sections.split_first().expect("the runs come first");
+        let title = match self.run_urls.len() {
             2 => "Two runs compared".to_owned(),
             count => format!("{count} runs compared"),
         };
         let content = html! {
             h1 { (title) }
-            div.runs { @for (i, address) in self.addresses.iter().enumerate() { (run_markup(runs, i, address)) } }
-            @for section in rest { (section_markup(section, runs)) }
+            div.runs { @for (i, url) in self.run_urls.iter().enumerate() { (render_run_card(overview, i, url)) } }
+            @for section in other_sections { (render_section(section, overview)) }
         };
-        page::render(&format!("{title} · Eddy"), STYLE, &page::home(), &content)
+        page::render(
+            &format!("{title} · Eddy"),
+            STYLE,
+            &page::home_link(),
+            &content,
+        )
     }
 }
 
 const STYLE: &str = include_str!("assets/compare.css");
 
 impl Section {
-    /// Returns the display title. The JSON output keeps the older key `figures` for the metrics.
+    /// Returns the display title. The metrics section is titled `figures` internally, because the JSON output keeps
+    /// that older key.
     fn heading(&self) -> &str {
         if self.title == "figures" {
             "metrics"
@@ -249,7 +257,7 @@ impl Section {
 }
 
 impl ComparedRow {
-    /// Returns the value in each run, followed by its change.
+    /// Returns one cell per run, which contains the value followed by its change.
     fn cells(&self) -> impl Iterator<Item = String> {
         self.values
             .iter()
@@ -265,45 +273,52 @@ impl ComparedRow {
 }
 
 /// Returns a run's column label: A to Z for the first 26 runs, and a number after that.
-fn letter(index: usize) -> String {
+fn column_label(index: usize) -> String {
     let letter = ('A'..='Z').nth(index);
     letter.map_or_else(|| (index + 1).to_string(), String::from)
 }
 
 /// Renders a card with a run's description and outcome.
-fn run_markup(runs: &Section, i: usize, address: &str) -> Markup {
+fn render_run_card(overview: &Section, i: usize, url: &str) -> Markup {
     let value = |name: &str| {
-        let row = runs.rows.iter().find(|row| row.name == name);
+        let row = overview.rows.iter().find(|row| row.name == name);
         row.map_or("–", |row| row.values[i].as_str())
     };
     let verdict = value("verdict").to_lowercase();
-    let facts = runs.rows.iter().filter(|row| {
+    let detail_rows = overview.rows.iter().filter(|row| {
         !["run", "workload", "started", "verdict", "why"].contains(&row.name.as_str())
     });
     html! {
         article {
             h2 {
-                b { (letter(i)) } " "
-                a href=(address) { (value("workload")) " " (value("started")) } " "
+                b { (column_label(i)) } " "
+                a href=(url) { (value("workload")) " " (value("started")) } " "
                 (page::badge(&verdict))
             }
-            dl { @for row in facts { dt { (row.name) } dd { (row.values[i]) } } }
+            dl { @for row in detail_rows { dt { (row.name) } dd { (row.values[i]) } } }
             @if value("why") != "–" { pre.why { (value("why")) } }
         }
     }
 }
 
 /// Renders a section as a table, omitting the rows that already appear on the run cards.
-fn section_markup(section: &Section, runs: &Section) -> Markup {
-    let is_new = |row: &&ComparedRow| runs.rows.iter().all(|known| known.name != row.name);
+fn render_section(section: &Section, overview: &Section) -> Markup {
+    let is_not_on_card = |row: &&ComparedRow| {
+        overview
+            .rows
+            .iter()
+            .all(|card_row| card_row.name != row.name)
+    };
     let count = section.rows.first().map_or(0, |row| row.values.len());
-    let header = [String::new()].into_iter().chain((0..count).map(letter));
+    let header = [String::new()]
+        .into_iter()
+        .chain((0..count).map(column_label));
     let mut table = Table::new(header).with_numbers_in(1..count + 1);
     for ComparedRow {
         name,
         values,
         changes,
-    } in section.rows.iter().filter(is_new)
+    } in section.rows.iter().filter(is_not_on_card)
     {
         let cells = values.iter().zip(changes).map(|(value, change)| {
             html! { (value) @if !change.is_empty() { " " span.quiet { "(" (change) ")" } } }
@@ -318,7 +333,7 @@ fn section_markup(section: &Section, runs: &Section) -> Markup {
 }
 
 /// Builds a row by applying `value` to each run.
-fn row(
+fn build_row(
     name: &str,
     runs: &[ComparedRun],
     value: impl Fn(&ComparedRun) -> Option<String>,
@@ -331,9 +346,9 @@ fn row(
     }
 }
 
-fn identity(runs: &[ComparedRun]) -> Vec<ComparedRow> {
-    type Fact = fn(&ComparedRun) -> Option<String>;
-    let facts: [(&str, Fact); 9] = [
+fn overview_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
+    type Getter = fn(&ComparedRun) -> Option<String>;
+    let properties: [(&str, Getter); 9] = [
         ("run", |run| Some(run.path.clone())),
         ("workload", |run| Some(run.record()?.workload.clone())),
         ("started", |run| Some(run.record()?.started.clone())),
@@ -345,12 +360,14 @@ fn identity(runs: &[ComparedRun]) -> Vec<ComparedRow> {
         ("why", ComparedRun::explanation),
     ];
     let is_known = |value: &String| !["", "–"].contains(&value.as_str());
-    let rows = facts.map(|(name, fact)| row(name, runs, fact)).into_iter();
+    let rows = properties
+        .map(|(name, getter)| build_row(name, runs, getter))
+        .into_iter();
     rows.filter(|row| row.values.iter().any(is_known)).collect()
 }
 
-fn options(runs: &[ComparedRun]) -> Vec<ComparedRow> {
-    let applicable = |record: &RunRecord| {
+fn option_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
+    let options_for_record = |record: &RunRecord| {
         let options = applicable_options(record);
         RunRecord {
             options,
@@ -358,7 +375,7 @@ fn options(runs: &[ComparedRun]) -> Vec<ComparedRow> {
         }
         .options()
     };
-    let options = |run: &ComparedRun| run.record().map_or_else(Vec::new, applicable);
+    let options = |run: &ComparedRun| run.record().map_or_else(Vec::new, options_for_record);
     let mut names: Vec<String> = Vec::new();
     for (name, _) in runs.iter().flat_map(options) {
         if !names.contains(&name) {
@@ -366,14 +383,18 @@ fn options(runs: &[ComparedRun]) -> Vec<ComparedRow> {
         }
     }
     let rows = names.iter().map(|name| {
-        let of_name = |run: &ComparedRun| options(run).into_iter().find(|(known, _)| known == name);
-        row(name, runs, |run| of_name(run).map(|(_, value)| value))
+        let find_option = |run: &ComparedRun| {
+            options(run)
+                .into_iter()
+                .find(|(option_name, _)| option_name == name)
+        };
+        build_row(name, runs, |run| find_option(run).map(|(_, value)| value))
     });
     rows.filter(|row| row.values.iter().any(|value| *value != row.values[0]))
         .collect()
 }
 
-fn metrics(runs: &[ComparedRun]) -> Vec<ComparedRow> {
+fn metric_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     let workload_metrics: BTreeSet<&Metric> = runs
         .iter()
         .filter_map(|run| run.stored.result.as_ref()?.metrics())
@@ -392,11 +413,13 @@ fn metrics(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     operations.into_iter().chain(rows).collect()
 }
 
-fn latencies(runs: &[ComparedRun]) -> Vec<ComparedRow> {
+fn latency_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     let operations = runs.iter().flat_map(|run| run.history.clients());
     let functions: BTreeSet<&str> = operations.map(|operation| &*operation.f).collect();
-    let all = (functions.len() != 1).then_some(None);
-    let groups = all.into_iter().chain(functions.into_iter().map(Some));
+    let overall_group = (functions.len() != 1).then_some(None);
+    let groups = overall_group
+        .into_iter()
+        .chain(functions.into_iter().map(Some));
     let mut rows = Vec::new();
     for f in groups {
         let latencies: Vec<_> = runs.iter().map(|run| run.history.ok_latencies(f)).collect();
@@ -416,8 +439,8 @@ fn numeric_row(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<
     if values.iter().all(Option::is_none) {
         return None;
     }
-    let format_value = |value: &Option<f64>| value.map_or("–".to_owned(), number);
-    let format_change = |value: &Option<f64>| Some(change(values[0]?, (*value)?));
+    let format_value = |value: &Option<f64>| value.map_or("–".to_owned(), format_number);
+    let format_change = |value: &Option<f64>| Some(format_ratio(values[0]?, (*value)?));
     Some(ComparedRow {
         name: name.to_owned(),
         values: values.iter().map(format_value).collect(),
@@ -430,32 +453,36 @@ fn numeric_row(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<
 
 /// Formats a change as a percentage, or as a factor if the value at least doubled. Returns an empty string if the value
 /// is unchanged or `from` is zero.
-fn change(from: f64, to: f64) -> String {
+fn format_ratio(from: f64, to: f64) -> String {
     if from == to || from == 0.0 {
         return String::new();
     }
     let ratio = to / from;
     match ratio {
-        2.0.. => format!("× {}", number(ratio)),
+        2.0.. => format!("× {}", format_number(ratio)),
         _ => format!("{:+.1} %", 100.0 * (ratio - 1.0)),
     }
 }
 
-fn number(value: f64) -> String {
+fn format_number(value: f64) -> String {
     rounded(value, 3)
 }
 
-/// Returns the first line of a cell, truncated to `chars_max` characters. A path keeps its end, which is more specific
-/// than its beginning.
+/// Returns the first line of a cell, truncated to `chars_max` characters. A path is truncated at the front, because its
+/// end is more specific.
 fn truncate_cell(text: &str, chars_max: usize) -> String {
     let line = text.lines().next().unwrap_or_default();
     let length = line.chars().count();
     if length <= chars_max {
         return line.to_owned();
     }
-    let kept = chars_max - 1;
-    match line.contains(' ') {
-        true => shortened(line, chars_max),
-        false => format!("…{}", line.chars().skip(length - kept).collect::<String>()),
+    let kept_chars = chars_max - 1;
+    if line.contains(' ') {
+        shortened(line, chars_max)
+    } else {
+        format!(
+            "…{}",
+            line.chars().skip(length - kept_chars).collect::<String>()
+        )
     }
 }

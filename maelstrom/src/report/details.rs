@@ -11,15 +11,15 @@ use crate::check::{Results, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Operation};
 
-/// The maximum number of keys that get their own files. Keys whose verdict is not valid have priority.
+/// The maximum number of keys that get their own files. Keys that failed the check have priority.
 const MAX_KEYS: usize = 500;
 
-/// Writes `independent/<key>/{history,results}.edn` if the results are per key, and `elle/<anomaly>.txt` for each
-/// transactional anomaly.
+/// Writes `independent/<key>/{history,results}.edn` if the checker reports results per key. Also writes
+/// `elle/<anomaly>.txt` for each transactional anomaly.
 pub(super) fn write(directory: &Path, history: &History, results: &Results) -> Result<()> {
     if let Some(analysis) = results.workload_as::<TxnAnalysis>() {
         for (anomaly, text) in analysis.descriptions() {
-            save(&directory.join("elle"), &format!("{anomaly}.txt"), &text)?;
+            write_file(&directory.join("elle"), &format!("{anomaly}.txt"), &text)?;
         }
     }
     let workload = results.workload().to_edn();
@@ -29,50 +29,50 @@ pub(super) fn write(directory: &Path, history: &History, results: &Results) -> R
     let mut results: Vec<(&Value, &Value)> = results.iter().collect();
     results.sort_by_key(|(_, results)| Verdict::of_results(results) == Verdict::Valid);
     results.truncate(MAX_KEYS);
-    let operations = by_key(history);
+    let operations = group_by_key(history);
     for (key, results) in results {
         let directory = directory.join("independent").join(file_name(key));
-        save(&directory, "results.edn", &format!("{results:#}\n"))?;
-        let history = history_of(key, &operations);
+        write_file(&directory, "results.edn", &format!("{results:#}\n"))?;
+        let history = history_for_key(key, &operations);
         let lines = history.iter().map(|op| op.edn_line() + "\n");
-        save(&directory, "history.edn", &lines.collect::<String>())?;
+        write_file(&directory, "history.edn", &lines.collect::<String>())?;
     }
     Ok(())
 }
 
-fn save(directory: &Path, name: &str, text: &str) -> Result<()> {
+fn write_file(directory: &Path, name: &str, text: &str) -> Result<()> {
     let path = directory.join(name);
-    let written = fs::create_dir_all(directory).and_then(|()| fs::write(&path, text));
-    written.with_context(|| format!("{}", path.display()))
+    let result = fs::create_dir_all(directory).and_then(|()| fs::write(&path, text));
+    result.with_context(|| format!("{}", path.display()))
 }
 
 /// The operations grouped by key. Faults are stored under `None`.
-type ByKey<'a> = BTreeMap<Option<&'a Value>, Vec<&'a Operation>>;
+type OperationsByKey<'a> = BTreeMap<Option<&'a Value>, Vec<&'a Operation>>;
 
-fn by_key(history: &History) -> ByKey<'_> {
-    let mut by_key = ByKey::new();
+fn group_by_key(history: &History) -> OperationsByKey<'_> {
+    let mut groups = OperationsByKey::new();
     for op in history.iter() {
         match op.value.as_seq() {
-            _ if !op.is_client() => by_key.entry(None).or_default().push(op),
-            Some([key, _]) => by_key.entry(Some(key)).or_default().push(op),
+            _ if !op.is_client() => groups.entry(None).or_default().push(op),
+            Some([key, _]) => groups.entry(Some(key)).or_default().push(op),
             _ => {}
         }
     }
-    by_key
+    groups
 }
 
-/// Returns the operations on one key, merged with the faults. The key is stripped from each operation's value.
-fn history_of(key: &Value, operations: &ByKey<'_>) -> Vec<Operation> {
+/// Returns the operations on one key, interleaved with the faults. The key is stripped from each operation's value.
+fn history_for_key(key: &Value, operations: &OperationsByKey<'_>) -> Vec<Operation> {
     let operations = [Some(key), None].map(|key| operations.get(&key));
     let operations = operations.into_iter().flatten().flatten();
-    let without_key = operations.map(|&op| match op.value.as_seq() {
+    let stripped_operations = operations.map(|&op| match op.value.as_seq() {
         Some([_, value]) if op.is_client() => Operation {
             value: value.clone(),
             ..op.clone()
         },
         _ => op.clone(),
     });
-    let mut history: Vec<Operation> = without_key.collect();
+    let mut history: Vec<Operation> = stripped_operations.collect();
     history.sort_by_key(|op| op.index);
     history
 }

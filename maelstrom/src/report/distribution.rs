@@ -1,13 +1,13 @@
 //! Plots groups of samples on a shared axis as cumulative distributions, histograms and box plots.
 
-use super::plot::{COLOURS, Plot, Scale, Series};
+use super::plot::{COLORS, Plot, Scale, Series};
 use crate::chart::Group;
 use crate::history::quantile;
 
-/// The number of bars of a histogram.
-const BARS: usize = 48;
+/// The number of bins in a histogram.
+const BIN_COUNT: usize = 48;
 
-/// The number of points of a distribution curve.
+/// The number of points on a distribution curve.
 const CURVE_POINTS: usize = 400;
 
 /// An axis is logarithmic if the ratio of the largest sample to the smallest exceeds this value.
@@ -20,76 +20,76 @@ pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> 
     if groups.is_empty() {
         return None;
     }
-    let scale = scale(groups.iter().flat_map(|group| &group.samples).copied());
+    let scale = choose_scale(groups.iter().flat_map(|group| &group.samples).copied());
     let label = if unit.is_empty() { "value" } else { unit };
-    let share = ("cumulative % of samples", Scale::linear(100.0));
-    let mut plot = Plot::of_values(
+    let y_axis = ("cumulative % of samples", Scale::linear(100.0));
+    let mut plot = Plot::with_axes(
         title,
         (label, scale),
-        share,
+        y_axis,
         20.0 * groups.len() as f64 + 8.0,
     );
-    for (number, Group { name, samples }) in groups.iter_mut().enumerate() {
+    for (index, Group { name, samples }) in groups.iter_mut().enumerate() {
         samples.sort_unstable_by(f64::total_cmp);
-        let colour = COLOURS[number % COLOURS.len()];
+        let color = COLORS[index % COLORS.len()];
         let series = |points| Series {
             name: format!("{name} ({})", samples.len()),
-            colour,
+            color,
             points,
             ..Series::default()
         };
-        plot.area(&series(histogram(samples, scale)));
-        plot.curve(&series(cumulative(samples)), true);
-        let box_plot = [0.0, 0.25, 0.5, 0.75, 1.0]
-            .map(|share| quantile(samples, share).expect("every group has samples"));
-        plot.box_plot(colour, number, box_plot);
+        plot.fill_area(&series(histogram(samples, scale)));
+        plot.draw_curve(&series(cumulative_distribution(samples)), true);
+        let quantiles = [0.0, 0.25, 0.5, 0.75, 1.0]
+            .map(|fraction| quantile(samples, fraction).expect("every group has samples"));
+        plot.draw_box_plot(color, index, quantiles);
     }
     Some(plot.finish())
 }
 
 /// Returns a logarithmic scale if the samples span a wide range, and otherwise a linear scale from 0.
-fn scale(samples: impl Iterator<Item = f64> + Clone) -> Scale {
-    let greatest = samples.clone().fold(0.0, f64::max);
-    let least = samples.clone().filter(|sample| *sample > 0.0);
-    let least = least.fold(f64::INFINITY, f64::min);
-    if greatest / least > LOGARITHMIC_RATIO {
+fn choose_scale(samples: impl Iterator<Item = f64> + Clone) -> Scale {
+    let max_value = samples.clone().fold(0.0, f64::max);
+    let min_value = samples.clone().filter(|sample| *sample > 0.0);
+    let min_value = min_value.fold(f64::INFINITY, f64::min);
+    if max_value / min_value > LOGARITHMIC_RATIO {
         Scale::log(samples)
     } else {
-        Scale::linear_above(greatest)
+        Scale::linear_above(max_value)
     }
 }
 
 /// Returns the cumulative distribution of the samples, in percent.
-fn cumulative(sorted: &[f64]) -> Vec<(f64, f64)> {
-    let count = sorted.len();
+fn cumulative_distribution(sorted_samples: &[f64]) -> Vec<(f64, f64)> {
+    let count = sorted_samples.len();
     let step = count.div_ceil(CURVE_POINTS).max(1);
     let ranks = (0..count).step_by(step).chain([count - 1]);
-    let share = |rank: usize| 100.0 * (rank + 1) as f64 / count as f64;
-    let first = (sorted[0], 0.0);
+    let percent = |rank: usize| 100.0 * (rank + 1) as f64 / count as f64;
+    let first = (sorted_samples[0], 0.0);
     [first]
         .into_iter()
-        .chain(ranks.map(|rank| (sorted[rank], share(rank))))
+        .chain(ranks.map(|rank| (sorted_samples[rank], percent(rank))))
         .collect()
 }
 
-/// Counts the samples in [`BARS`] bins of equal width. The counts are scaled so that the tallest bar is half the height
-/// of the plot.
-fn histogram(sorted: &[f64], scale: Scale) -> Vec<(f64, f64)> {
-    let mut counts = [0usize; BARS];
-    for &sample in sorted {
-        let bar = (scale.place(sample) * BARS as f64) as usize;
-        counts[bar.min(BARS - 1)] += 1;
+/// Counts the samples in [`BIN_COUNT`] bins of equal width. The counts are scaled so that the tallest bar is half the
+/// height of the plot.
+fn histogram(sorted_samples: &[f64], scale: Scale) -> Vec<(f64, f64)> {
+    let mut counts = [0usize; BIN_COUNT];
+    for &sample in sorted_samples {
+        let bin = (scale.position_of(sample) * BIN_COUNT as f64) as usize;
+        counts[bin.min(BIN_COUNT - 1)] += 1;
     }
     let max_count = counts.iter().copied().max().unwrap_or(1).max(1) as f64;
     let mut points: Vec<(f64, f64)> = counts
         .iter()
         .enumerate()
-        .map(|(bar, &count)| {
-            let left = scale.value(bar as f64 / BARS as f64);
+        .map(|(bin, &count)| {
+            let left = scale.value_at(bin as f64 / BIN_COUNT as f64);
             (left, 50.0 * count as f64 / max_count)
         })
         .collect();
-    points.push((scale.value(1.0), 0.0));
+    points.push((scale.value_at(1.0), 0.0));
     points
 }
 
@@ -102,7 +102,7 @@ mod tests {
     use eddy_judge::notation::history;
 
     #[test]
-    fn operations_during_a_fault_are_a_group_of_their_own() {
+    fn operations_during_faults_are_grouped_separately() {
         let history = history(
             "0 invoke read nil :time 0
              0 ok read 1 :time 2000000
@@ -123,9 +123,9 @@ mod tests {
     }
 
     #[test]
-    fn distribution_ends_at_a_hundred_percent() {
+    fn cumulative_distribution_ends_at_100_percent() {
         assert_eq!(
-            cumulative(&[1.0, 2.0, 4.0, 8.0]),
+            cumulative_distribution(&[1.0, 2.0, 4.0, 8.0]),
             [
                 (1.0, 0.0),
                 (1.0, 25.0),
@@ -135,8 +135,8 @@ mod tests {
                 (8.0, 100.0)
             ]
         );
-        let many: Vec<f64> = (0..10_000).map(f64::from).collect();
-        let curve = cumulative(&many);
+        let samples: Vec<f64> = (0..10_000).map(f64::from).collect();
+        let curve = cumulative_distribution(&samples);
         assert!(curve.len() <= CURVE_POINTS + 3);
         assert_eq!(curve.last(), Some(&(9999.0, 100.0)));
         assert_eq!(draw("", "ms", &[]), None);

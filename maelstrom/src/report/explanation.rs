@@ -1,7 +1,7 @@
 //! Renders the diagram of an anomaly, with a sentence for each event.
 //!
-//! The diagram is drawn in a wide and a narrow layout, and the style sheet selects one. Without JavaScript, the page
-//! shows the diagram and all sentences. With JavaScript, the arrow keys step through the events.
+//! The diagram is drawn in both a wide and a narrow layout, and the style sheet selects which layout to show. Without
+//! JavaScript, the page shows the diagram and all sentences. With JavaScript, the arrow keys step through the events.
 
 use eddy_bench::drawing::{Layout, draw};
 use eddy_bench::explanation::{Event, Explanation, Record};
@@ -10,7 +10,7 @@ use maud::{Markup, PreEscaped, html};
 use super::links::Links;
 use super::modules::Module;
 
-/// The diagram's style sheet. It is also embedded in exported images.
+/// The diagram's style sheet, which is also embedded in exported images.
 const STYLE: &str = include_str!("assets/story/story.css");
 
 /// The JavaScript modules that step through the events.
@@ -19,7 +19,7 @@ pub(super) const MODULES: [Module; 3] = files! {
 };
 
 /// Renders an explanation's claim and cause as the page heading.
-pub(super) fn heading(explanation: &Explanation) -> Markup {
+pub(super) fn render_heading(explanation: &Explanation) -> Markup {
     html! {
         h1.claim {
             @match &explanation.cause {
@@ -32,11 +32,11 @@ pub(super) fn heading(explanation: &Explanation) -> Markup {
 }
 
 /// Renders an explanation's diagram and its list of events.
-pub(super) fn figure(explanation: &Explanation, links: &Links<'_>) -> Markup {
+pub(super) fn render_figure(explanation: &Explanation, links: &Links<'_>) -> Markup {
     html! {
         style id="story-style" { (PreEscaped(STYLE)) }
         figure.story id="story" data-name=(explanation.anomaly) {
-            (drawings(explanation))
+            (render_layouts(explanation))
             div.walk hidden {
                 button type="button" data-walk="back" aria-label="Previous event" { "←" }
                 button type="button" data-walk="next" aria-label="Next event" { "→" }
@@ -47,8 +47,8 @@ pub(super) fn figure(explanation: &Explanation, links: &Links<'_>) -> Markup {
                 }
             }
             ol.events {
-                @for (number, event) in explanation.events.iter().enumerate() {
-                    li id={ "event-" (number + 1) } data-event=(number) { (sentence(event, links)) }
+                @for (index, event) in explanation.events.iter().enumerate() {
+                    li id={ "event-" (index + 1) } data-event=(index) { (render_event(event, links)) }
                 }
             }
         }
@@ -56,12 +56,12 @@ pub(super) fn figure(explanation: &Explanation, links: &Links<'_>) -> Markup {
 }
 
 /// Renders the diagram of an additional explanation, without controls.
-pub(super) fn pictures(explanation: &Explanation) -> Markup {
-    html! { div.story { (drawings(explanation)) } }
+pub(super) fn render_static_diagram(explanation: &Explanation) -> Markup {
+    html! { div.story { (render_layouts(explanation)) } }
 }
 
-/// Renders the diagram in both layouts. The page shows the one that fits the screen.
-fn drawings(explanation: &Explanation) -> Markup {
+/// Renders the diagram in both layouts. The page shows the layout that fits the screen.
+fn render_layouts(explanation: &Explanation) -> Markup {
     let render = |layout| PreEscaped(draw(explanation, layout));
     html! {
         div.wide { (render(Layout::Wide)) }
@@ -69,7 +69,7 @@ fn drawings(explanation: &Explanation) -> Markup {
     }
 }
 
-fn sentence(event: &Event, links: &Links<'_>) -> Markup {
+fn render_event(event: &Event, links: &Links<'_>) -> Markup {
     let time = format!("{:.3} s", event.at.as_secs_f64());
     let link = match event.record {
         Record::Operation(index) => links

@@ -1,4 +1,4 @@
-//! Renders a run's index page, which has the verdict and its reason, the metrics, and links to all other files.
+//! Renders a run's index page, which shows the verdict and its reason, the metrics, and links to all other files.
 
 mod adversary;
 mod unsuccessful;
@@ -11,12 +11,12 @@ use eddy_bench::trace::latencies;
 use maud::{Markup, PreEscaped, html};
 
 use super::links::Links;
-use super::{MESSAGES_FILE, RunSummary, Sources, anomalies, charts, explanation, modules, page};
+use super::{MESSAGES_FILE, PageInputs, RunSummary, anomalies, charts, explanation, modules, page};
 use crate::check::{Results, Verdict};
 use crate::edn::{Float, Value};
 use crate::history::History;
 
-/// The styles that this page adds to the style sheet.
+/// The styles that this page adds to the shared style sheet.
 const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2rem .6rem; font-size: 12px;
   pointer-events: none; background: var(--panel); border: 1px solid var(--line); border-radius: 4px; }
 .bugs { padding: .1rem 1rem; border-left: 4px solid var(--wrong); background: var(--wrong-wash); }
@@ -28,7 +28,7 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 /// The maximum number of diagrams in addition to the main explanation.
 const MAX_EXTRA_DIAGRAMS: usize = 5;
 
-/// The files that may be in the directory, with their descriptions.
+/// The files that may be in a run's directory, with their descriptions.
 const FILES: [(&str, &str); 16] = [
     (
         MESSAGES_FILE,
@@ -52,78 +52,85 @@ const FILES: [(&str, &str); 16] = [
 ];
 
 /// Renders a run's index page. `files` lists the files in the run's directory.
-pub(super) fn page(
-    sources: &Sources<'_>,
-    usual_plots: &[String],
+pub(super) fn render_page(
+    inputs: &PageInputs<'_>,
+    standard_plots: &[String],
     results: Option<&Results>,
     files: &[String],
 ) -> String {
-    let summary = sources.summary;
+    let summary = inputs.summary;
     let verdict = results
         .filter(|_| summary.failure.is_none())
         .map(Results::verdict);
-    let name = match verdict {
+    let verdict_label = match verdict {
         None => "aborted",
-        Some(Verdict::Valid) if warnings::prove_bug(summary.warnings) => page::VALID_WITH_BUG,
+        Some(Verdict::Valid) if warnings::any_proves_bug(summary.warnings) => page::VALID_WITH_BUG,
         Some(verdict) => verdict.name(),
     };
-    let explained = results.and_then(Results::explained);
+    let main_explanation = results.and_then(Results::explained);
     let content = html! {
-        @match explained {
-            Some(explained) => {
+        @match main_explanation {
+            Some(main_explanation) => {
                 p.about {
-                    (page::badge(name)) " "
+                    (page::badge(verdict_label)) " "
                     span.quiet { (summary.description) }
                 }
-                (explanation::heading(explained))
-                (explanation::figure(explained, &sources.links))
-                (meaning(summary.workload, &explained.anomaly))
+                (explanation::render_heading(main_explanation))
+                (explanation::render_figure(main_explanation, &inputs.links))
+                (render_definition(summary.workload, &main_explanation.anomaly))
             }
             None => {
-                h1 { (summary.workload) " " (page::badge(name)) }
+                h1 { (summary.workload) " " (page::badge(verdict_label)) }
                 p.quiet { (summary.description) }
             }
         }
-        (warnings::bugs(summary.warnings))
+        (warnings::render_bug_warnings(summary.warnings))
         @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
-        (adversary::moves(summary.history, results.and_then(Results::explained)))
-        @if let Some(results) = results { (log_excerpt(results, &sources.links)) }
-        (why_section(summary, results, &sources.links))
+        (adversary::render_moves(summary.history, results.and_then(Results::explained)))
+        @if let Some(results) = results { (render_log_excerpt(results, &inputs.links)) }
+        (render_failure_reason(summary, results, &inputs.links))
         @if let Some(results) = results {
-            (further_anomalies(results, summary.history))
+            (render_other_anomalies(results, summary.history))
         }
-        (warnings::others(summary.warnings, &results.map_or_else(Vec::new, Results::remarks)))
-        (unsuccessful::table(summary.history))
-        @if let Some(results) = results { (metrics(results, summary.history)) }
+        (warnings::render_other_warnings(summary.warnings, &results.map_or_else(Vec::new, Results::remarks)))
+        (unsuccessful::render_table(summary.history))
+        @if let Some(results) = results { (render_metrics(results, summary.history)) }
         h2 { "Plots" }
         p.quiet { "Point at a plot for values. Click on an operation to open it in the timeline." }
-        (plots(sources, usual_plots, results))
-        (file_list(files))
+        (render_plots(inputs, standard_plots, results))
+        (render_file_list(files))
         pre #tip hidden {}
-        @if explained.is_some() { (modules::run("story.js", &explanation::MODULES)) }
+        @if main_explanation.is_some() { (modules::render_scripts("story.js", &explanation::MODULES)) }
         script { (PreEscaped(include_str!("assets/plots.js"))) }
     };
-    let title = format!("{} · {name} · {}", summary.workload, summary.description);
-    let nav = page::nav("index.html", sources.links.has_messages());
+    let title = format!(
+        "{} · {verdict_label} · {}",
+        summary.workload, summary.description
+    );
+    let nav = page::nav("index.html", inputs.links.has_messages());
     page::render(&title, STYLE, &nav, &content)
 }
 
-fn why_section(summary: &RunSummary<'_>, results: Option<&Results>, links: &Links<'_>) -> Markup {
+fn render_failure_reason(
+    summary: &RunSummary<'_>,
+    results: Option<&Results>,
+    links: &Links<'_>,
+) -> Markup {
     let failure = summary.failure.map(|failure| format!("{failure:#}"));
     // The top of the page already states and defines the explained anomaly, so omit it here.
     let reason = failure.or_else(|| results.and_then(Results::reasons));
     let explained_anomaly = results
         .and_then(Results::explained)
-        .map(|explained| &*explained.anomaly);
+        .map(|main_explanation| &*main_explanation.anomaly);
     let terms = results.map_or_else(Vec::new, Results::terms).into_iter();
     let terms = terms.filter(|term| Some(&**term) != explained_anomaly);
     let terms: Vec<_> = terms
-        .filter_map(|term| anomalies::of_name(summary.workload, &term))
+        .filter_map(|term| anomalies::find_by_name(summary.workload, &term))
         .collect();
     html! {
         @if let Some(reason) = reason {
             h2 { "Why" }
-            pre.why { (links.in_text(&reason)) }
+            pre.why { (links.linkify(&reason)) }
             @if !terms.is_empty() {
                 dl.terms {
                     @for (id, term) in terms {
@@ -136,8 +143,8 @@ fn why_section(summary: &RunSummary<'_>, results: Option<&Results>, links: &Link
     }
 }
 
-/// Shows the last lines that the nodes involved in the failure logged.
-fn log_excerpt(results: &Results, links: &Links<'_>) -> Markup {
+/// Renders the last log lines of the nodes that were involved in the failure.
+fn render_log_excerpt(results: &Results, links: &Links<'_>) -> Markup {
     html! {
         @if !results.log_excerpt().is_empty() {
             h2 { "Last log lines of the nodes involved" }
@@ -154,9 +161,9 @@ fn log_excerpt(results: &Results, links: &Links<'_>) -> Markup {
 }
 
 /// Renders the definition of an anomaly and the mistake that usually causes it.
-fn meaning(workload: &str, anomaly: &str) -> Markup {
+fn render_definition(workload: &str, anomaly: &str) -> Markup {
     html! {
-        @if let Some((id, term)) = anomalies::of_name(workload, anomaly) {
+        @if let Some((id, term)) = anomalies::find_by_name(workload, anomaly) {
             div.meaning {
                 div { h2 { "What must not happen" } p { (term.meaning) } }
                 div { h2 { "The usual mistake" } p { (term.mistake) } }
@@ -169,46 +176,50 @@ fn meaning(workload: &str, anomaly: &str) -> Markup {
     }
 }
 
-/// Renders the cycles and logs of the anomalies that the main explanation does not cover.
-fn further_anomalies(results: &Results, history: &History) -> Markup {
-    let further = Explanation::further(results, history);
+/// Renders diagrams, such as dependency cycles and logs, for the anomalies that the main explanation does not cover.
+fn render_other_anomalies(results: &Results, history: &History) -> Markup {
+    let other_anomalies = Explanation::further(results, history);
     html! {
-        @if !further.is_empty() { h2 { "Further anomalies" } }
-        @for anomaly_explanation in further.iter().take(MAX_EXTRA_DIAGRAMS) {
+        @if !other_anomalies.is_empty() { h2 { "Further anomalies" } }
+        @for anomaly_explanation in other_anomalies.iter().take(MAX_EXTRA_DIAGRAMS) {
             h3 { (anomaly_explanation.anomaly) }
-            (explanation::pictures(anomaly_explanation))
+            (explanation::render_static_diagram(anomaly_explanation))
             ol.events { @for event in &anomaly_explanation.events { li { (event.text) } } }
         }
     }
 }
 
-/// Draws all plots, starting with the workload-specific ones.
-fn plots(sources: &Sources<'_>, usual_plots: &[String], results: Option<&Results>) -> Markup {
-    let history = sources.summary.history;
-    let faults = &sources.faults;
+/// Renders all plots, starting with the workload-specific plots.
+fn render_plots(
+    inputs: &PageInputs<'_>,
+    standard_plots: &[String],
+    results: Option<&Results>,
+) -> Markup {
+    let history = inputs.summary.history;
+    let faults = &inputs.faults;
     let mut all_charts =
         results.map_or_else(Vec::new, |results| results.workload().charts(history));
     let title = "Latency of successful operations";
     all_charts.push(latencies(title, history, None, faults));
-    let drawn = all_charts
+    let chart_svgs = all_charts
         .iter()
         .filter_map(|chart| charts::draw(chart, history.end(), faults));
     html! {
-        @for plot in drawn { div.scroll { (PreEscaped(plot)) } }
-        @for plot in usual_plots { div.scroll { (PreEscaped(plot)) } }
+        @for plot in chart_svgs { div.scroll { (PreEscaped(plot)) } }
+        @for plot in standard_plots { div.scroll { (PreEscaped(plot)) } }
     }
 }
 
-fn metrics(results: &Results, history: &History) -> Markup {
+fn render_metrics(results: &Results, history: &History) -> Markup {
     let stats = results.stats();
     let counts = stats.by_f.iter().map(|(f, counts)| (f.as_str(), counts));
     let edn = results.to_edn();
-    let at = |path| value_at(&edn, path);
-    let stable = at("workload stable-latencies").and_then(Value::as_map);
-    let mut stable: Vec<_> = stable.into_iter().flatten().collect();
-    let number_of = |value: &Value| value.as_number().unwrap_or(f64::NAN);
-    stable.sort_by(|(a, _), (b, _)| number_of(a).total_cmp(&number_of(b)));
-    let facts = [
+    let lookup = |path| value_at(&edn, path);
+    let stable_latencies = lookup("workload stable-latencies").and_then(Value::as_map);
+    let mut stable_latencies: Vec<_> = stable_latencies.into_iter().flatten().collect();
+    let to_number = |value: &Value| value.as_number().unwrap_or(f64::NAN);
+    stable_latencies.sort_by(|(a, _), (b, _)| to_number(a).total_cmp(&to_number(b)));
+    let metric_paths = [
         ("fraction that succeeded", "availability ok-fraction"),
         ("messages between servers", "net servers msg-count"),
         (
@@ -243,24 +254,24 @@ fn metrics(results: &Results, history: &History) -> Markup {
         p.quiet { "Latencies cover only successful operations." }
         @for line in results.targets() { p.targets { (line) } }
         table {
-            @for (name, path) in facts {
-                @if let Some(value) = at(path) { tr { td { (name) } td.n { (number(value)) } } }
+            @for (name, path) in metric_paths {
+                @if let Some(value) = lookup(path) { tr { td { (name) } td.n { (format_value(value)) } } }
             }
-            @for (quantile, latency) in stable {
+            @for (quantile, latency) in stable_latencies {
                 tr { td { "stable latency, quantile " (quantile) } td.n { (latency) " ms" } }
             }
         }
     }
 }
 
-fn number(value: &Value) -> String {
+fn format_value(value: &Value) -> String {
     match value {
         Value::Float(Float(x)) => rounded(*x, 4),
         other => other.to_string(),
     }
 }
 
-fn file_list(files: &[String]) -> Markup {
+fn render_file_list(files: &[String]) -> Markup {
     let is_present = |name: &str| files.iter().any(|file| file == name);
     html! {
         h2 { "Files" }

@@ -1,7 +1,7 @@
-//! `messages.svg`: a Lamport diagram of the first messages of a run.
+//! Draws `messages.svg`, a Lamport diagram of the first messages in a run.
 //!
-//! Maelstrom tutorials refer their readers to this file. Each endpoint has a vertical line, and each event (a send or a
-//! receive) has a row, so the diagram shows the order of events but not the time between them.
+//! The file exists because Maelstrom's tutorials refer to it. Each endpoint has a vertical line, and each event (a send
+//! or a receive) has a row. The diagram therefore shows the order of events, but not the time between them.
 
 use std::collections::BTreeSet;
 
@@ -13,29 +13,30 @@ use eddy_bench::trace::{EndpointRole, role};
 use super::{MessageRow, MessageTable};
 use crate::net::Fate;
 
-/// The maximum number of messages to draw. Browsers open a diagram of this size quickly, and the player shows all
-/// messages.
+/// The maximum number of messages to draw. Browsers open a diagram of this size quickly. To see all messages, users can
+/// open the player (`messages.html`).
 const MESSAGES_MAX: usize = 1000;
 
 const ROW_HEIGHT: f64 = 20.0;
 
-/// The names of the endpoints are repeated after this many rows, so that they are always on the screen.
+/// The endpoint names are repeated after this many rows, so that they are always visible.
 const ROWS_PER_BLOCK: usize = 30;
 
 /// The distance from the top edge to the first row of names.
 const TOP: f64 = 84.0;
 
-/// The left and right margins. The left margin contains the timestamps.
+/// The width of the left and right margins. The left margin contains the timestamps.
 const MARGIN: f64 = 110.0;
 
-/// The width of the diagram. It grows if the columns would be narrower than [`COLUMN_WIDTH_MIN`].
+/// The default width of the diagram. The diagram is wider if its columns would otherwise be narrower than
+/// [`COLUMN_WIDTH_MIN`].
 const WIDTH: f64 = 1200.0;
 
 const COLUMN_WIDTH_MIN: f64 = 60.0;
 
-const LABEL_CHARS: usize = 48;
+const LABEL_CHARS_MAX: usize = 48;
 
-const HOVER_CHARS: usize = 500;
+const TOOLTIP_CHARS_MAX: usize = 500;
 
 const STYLE: &str = "\
     text{font:12px sans-serif;fill:currentColor}\
@@ -47,13 +48,13 @@ const STYLE: &str = "\
     .lost .arrow{stroke-dasharray:4 3}";
 
 /// Draws the diagram. Like Maelstrom, it omits `init` and `init_ok`.
-pub(super) fn diagram(table: &MessageTable) -> String {
+pub(super) fn draw_diagram(table: &MessageTable) -> String {
     let is_shown = |row: &&MessageRow| !matches!(&*table.kinds[row.kind], "init" | "init_ok");
-    let mut all = table.rows.iter().filter(is_shown);
-    let messages: Vec<&MessageRow> = all.by_ref().take(MESSAGES_MAX).collect();
-    let total = messages.len() + all.count();
+    let mut shown_messages = table.rows.iter().filter(is_shown);
+    let messages: Vec<&MessageRow> = shown_messages.by_ref().take(MESSAGES_MAX).collect();
+    let total = messages.len() + shown_messages.count();
     let layout = Layout::new(table, &messages);
-    let (width, height) = (layout.width(), y_of(layout.rows) + ROW_HEIGHT);
+    let (width, height) = (layout.width(), row_y(layout.row_count) + ROW_HEIGHT);
     let mut svg = Svg::new(width, height, &[], STYLE);
     svg.rect("page", (0.0, 0.0), (width, height)).empty();
     let title = format!(
@@ -73,37 +74,40 @@ pub(super) fn diagram(table: &MessageTable) -> String {
     let lanes = layout.lanes();
     for (lane, &endpoint) in layout.endpoints.iter().enumerate() {
         lanes.lane(&mut svg, lane, TOP..height);
-        for first_row in (0..layout.rows).step_by(ROWS_PER_BLOCK) {
-            let at = (lanes.across(lane), y_of(first_row) - ROW_HEIGHT);
+        for first_row in (0..layout.row_count).step_by(ROWS_PER_BLOCK) {
+            let at = (lanes.across(lane), row_y(first_row) - ROW_HEIGHT);
             svg.text("name", at, &table.endpoints[endpoint]);
         }
     }
-    for (message, rows) in messages.iter().zip(&layout.rows_of_messages) {
+    for (message, rows) in messages.iter().zip(&layout.message_rows) {
         let ends = [
-            layout.on(message.src, rows[0]),
-            layout.on(message.dest, rows[1]),
+            layout.lane_position(message.src, rows[0]),
+            layout.lane_position(message.dest, rows[1]),
         ];
         draw_message(&mut svg, &lanes, table, message, ends);
     }
     svg.finish()
 }
 
-/// The columns of the endpoints and the rows of the events.
+/// Assigns each endpoint to a column, and each event to a row.
 struct Layout {
     /// The endpoints from left to right: clients, nodes, services.
     endpoints: Vec<usize>,
-    /// The send row and the receive row of each message. They are equal if the message was not received.
-    rows_of_messages: Vec<[usize; 2]>,
-    rows: usize,
+    /// The send row and the receive row of each message. Both rows are the same if the message was not received.
+    message_rows: Vec<[usize; 2]>,
+    row_count: usize,
 }
 
 impl Layout {
     fn new(table: &MessageTable, messages: &[&MessageRow]) -> Layout {
-        let used: BTreeSet<usize> = messages.iter().flat_map(|it| [it.src, it.dest]).collect();
+        let used_endpoints: BTreeSet<usize> = messages
+            .iter()
+            .flat_map(|message| [message.src, message.dest])
+            .collect();
         let mut endpoints = table.order();
-        endpoints.retain(|endpoint| used.contains(endpoint));
+        endpoints.retain(|endpoint| used_endpoints.contains(endpoint));
         endpoints.sort_by_key(|&endpoint| !is_client(table, endpoint));
-        // Break ties by send order, so that a reply comes after the receipt of its request.
+        // Break ties by send order, so that a reply is sent after its request is received.
         let mut events = BTreeSet::new();
         for (position, message) in messages.iter().enumerate() {
             events.insert((message.sent_us, 2 * position));
@@ -113,45 +117,45 @@ impl Layout {
                     .map(|at| (at.max(message.sent_us), 2 * position + 1)),
             );
         }
-        let mut rows_of_messages = vec![[0; 2]; messages.len()];
+        let mut message_rows = vec![[0; 2]; messages.len()];
         for (row, (_, event)) in events.iter().enumerate() {
-            rows_of_messages[event / 2][event % 2..].fill(row);
+            message_rows[event / 2][event % 2..].fill(row);
         }
         Layout {
             endpoints,
-            rows_of_messages,
-            rows: events.len(),
+            message_rows,
+            row_count: events.len(),
         }
     }
 
-    fn gaps(&self) -> f64 {
+    fn gap_count(&self) -> f64 {
         self.endpoints.len().saturating_sub(1).max(1) as f64
     }
 
     fn width(&self) -> f64 {
-        WIDTH.max(2.0 * MARGIN + self.gaps() * COLUMN_WIDTH_MIN)
+        WIDTH.max(2.0 * MARGIN + self.gap_count() * COLUMN_WIDTH_MIN)
     }
 
     fn lanes(&self) -> Lanes {
         Lanes {
             time: TimeAxis::Down,
             first: MARGIN,
-            pitch: (self.width() - 2.0 * MARGIN) / self.gaps(),
+            pitch: (self.width() - 2.0 * MARGIN) / self.gap_count(),
         }
     }
 
-    fn on(&self, endpoint: usize, row: usize) -> OnLane {
-        let lane = self.endpoints.iter().position(|&it| it == endpoint);
+    fn lane_position(&self, endpoint: usize, row: usize) -> OnLane {
+        let lane = self.endpoints.iter().position(|&other| other == endpoint);
         OnLane {
             lane: lane.expect("every endpoint of a message has a lane"),
-            along: y_of(row),
+            along: row_y(row),
         }
     }
 }
 
-fn y_of(row: usize) -> f64 {
-    let rows_of_names = row / ROWS_PER_BLOCK + 1;
-    TOP + (row + rows_of_names) as f64 * ROW_HEIGHT
+fn row_y(row: usize) -> f64 {
+    let header_rows = row / ROWS_PER_BLOCK + 1;
+    TOP + (row + header_rows) as f64 * ROW_HEIGHT
 }
 
 fn is_client(table: &MessageTable, endpoint: usize) -> bool {
@@ -178,12 +182,12 @@ fn draw_message(
         "server"
     };
     let [src, dest] = table.ends(message);
-    let mut hover = format!(
+    let mut tooltip = format!(
         "{src} → {dest} {}",
-        shortened(table.body(message), HOVER_CHARS)
+        shortened(table.body(message), TOOLTIP_CHARS_MAX)
     );
     if !is_received {
-        hover += &format!(" ({})", table.fate(message));
+        tooltip += &format!(" ({})", table.fate(message));
     }
     let fields = table.data(message).into_iter();
     let label = fields.fold(kind.clone(), |label, (name, value)| {
@@ -192,7 +196,7 @@ fn draw_message(
     let seconds = message.sent_us as f64 / 1e6;
     svg.text("time", (12.0, from.1 + 4.0), &format!("{seconds:.4} s"));
     svg.element("g").with("class", class).holding(|svg| {
-        svg.hover(&hover);
+        svg.hover(&tooltip);
         if is_received {
             lanes.message(svg, "arrow", ends, 0.0..f64::INFINITY);
         } else {
@@ -207,7 +211,7 @@ fn draw_message(
         svg.text(
             side,
             (from.0 + offset, from.1 - 3.0),
-            &shortened(&label, LABEL_CHARS),
+            &shortened(&label, LABEL_CHARS_MAX),
         );
     });
 }
@@ -226,28 +230,30 @@ mod tests {
 [4,3,"n1","c3",null,{"type":"error","code":11}]
 [5,3]
 "#;
-        let svg = diagram(&MessageTable::read(log.as_bytes()).unwrap());
+        let svg = draw_diagram(&MessageTable::read(log.as_bytes()).unwrap());
         let document = roxmltree::Document::parse(&svg).unwrap();
         let attributes = |tag: &str, name: &str| -> Vec<&str> {
-            let tagged = document.descendants().filter(|node| node.has_tag_name(tag));
-            tagged.filter_map(|node| node.attribute(name)).collect()
+            let elements = document.descendants().filter(|node| node.has_tag_name(tag));
+            elements.filter_map(|node| node.attribute(name)).collect()
         };
         assert_eq!(attributes("g", "class"), ["client", "lost", "error"]);
         assert_eq!(attributes("a", "href"), ["messages.html"]);
-        // The arrows end in rows 1 and 4. The lost message has a cross instead of a tip.
-        let tips = attributes("path", "d");
+        // The arrows end in rows 1 and 4. The lost message ends in a cross instead of an arrowhead.
+        let arrowheads = attributes("path", "d");
         assert!(
-            tips.len() == 2 && tips[0].contains(" 124L") && tips[1].contains(" 184L"),
-            "{tips:?}"
+            arrowheads.len() == 2
+                && arrowheads[0].contains(" 124L")
+                && arrowheads[1].contains(" 184L"),
+            "{arrowheads:?}"
         );
         assert!(attributes("line", "class").contains(&"cross"));
     }
 
     #[test]
-    fn diagram_of_a_long_run_shows_only_the_first_messages() {
+    fn long_run_diagram_is_truncated() {
         let line = |id| format!("[{id},{id},\"n0\",\"n1\",null,{{}}]\n");
         let log: String = (0..1500).map(line).collect();
-        let svg = diagram(&MessageTable::read(log.as_bytes()).unwrap());
+        let svg = draw_diagram(&MessageTable::read(log.as_bytes()).unwrap());
         assert!(svg.contains("1000 of 1500 messages"));
         assert_eq!(svg.matches("<g ").count(), 1000);
     }

@@ -16,20 +16,20 @@ const QUANTILES: [(f64, &str); 4] = [
     (1.0, "#9A63C9"),
 ];
 
-/// The quantile window that Maelstrom uses. Eddy uses the same window for long runs.
+/// The length of Maelstrom's window for latency quantiles. Eddy uses the same length for long runs.
 const MAX_WINDOW_SECONDS: f64 = 30.0;
 
-/// The bounds on the number of windows that a plot aims for. Within these bounds, the aim is as many windows as the
-/// run's operations can fill.
-const MIN_WINDOWS: (f64, f64) = (5.0, 20.0);
+/// The lower and upper bounds on a plot's target number of windows. Within these bounds, the target is the number of
+/// windows that the run's operations can fill.
+const TARGET_WINDOWS_RANGE: (f64, f64) = (5.0, 20.0);
 /// The maximum number of windows.
 const MAX_WINDOWS: f64 = 2000.0;
 
-/// The number of operations needed to fill a window.
+/// The minimum number of operations for a window to count as filled.
 const MIN_OPERATIONS_PER_WINDOW: f64 = 10.0;
 
-/// The outcomes and their colors in drawing order, with the rarer outcomes on top. Failures have a neutral color
-/// because they are often expected.
+/// The outcomes and their colors, in drawing order. Rarer outcomes are drawn last, so that they appear on top. Failures
+/// have a neutral color because they are often expected.
 const OUTCOMES: [(Kind, &str); 3] = [
     (Kind::Ok, "#3D8FDD"),
     (Kind::Info, "#E08A1E"),
@@ -38,8 +38,8 @@ const OUTCOMES: [(Kind, &str); 3] = [
 
 /// The timings of completed operations, grouped by function.
 pub(super) struct Timings<'a> {
-    by_f: BTreeMap<&'a str, Vec<Timing>>,
-    /// The time of the last entry of the history.
+    by_function: BTreeMap<&'a str, Vec<Timing>>,
+    /// The time of the last entry in the history.
     pub end: Duration,
     /// The scale of the latency axis.
     scale: Scale,
@@ -47,110 +47,124 @@ pub(super) struct Timings<'a> {
 
 impl<'a> Timings<'a> {
     /// Collects the timings of a history.
-    pub fn of(history: &'a History) -> Timings<'a> {
-        let (by_f, end) = (timings(history), history.end());
-        let scale = Scale::log(by_f.values().flatten().map(|timing| timing.latency_ms));
-        Timings { by_f, end, scale }
+    pub fn from_history(history: &'a History) -> Timings<'a> {
+        let (by_function, end) = (timings(history), history.end());
+        let scale = Scale::log(
+            by_function
+                .values()
+                .flatten()
+                .map(|timing| timing.latency_ms),
+        );
+        Timings {
+            by_function,
+            end,
+            scale,
+        }
     }
 
-    /// Groups the operations by function and outcome. Each group comes with an empty, styled series.
+    /// Groups the operations by function and outcome. Each group comes with a series that has a name and a style but no
+    /// points yet.
     pub fn by_outcome(&self) -> impl Iterator<Item = (Series, Vec<&Timing>)> {
-        let series = OUTCOMES.into_iter().flat_map(|(outcome, colour)| {
-            let functions = self.by_f.iter().enumerate();
-            functions.map(move |(mark, (f, of_function))| {
+        let series = OUTCOMES.into_iter().flat_map(|(outcome, color)| {
+            let functions = self.by_function.iter().enumerate();
+            functions.map(move |(shape_index, (f, function_timings))| {
                 let series = Series {
                     name: format!("{f} {}", outcome.name()),
-                    colour,
-                    mark,
+                    color,
+                    shape_index,
                     ..Series::default()
                 };
-                let of_function = of_function
+                let function_timings = function_timings
                     .iter()
                     .filter(|timing| timing.outcome == outcome);
-                (series, of_function.collect::<Vec<_>>())
+                (series, function_timings.collect::<Vec<_>>())
             })
         });
-        series.filter(|(_, of_function)| !of_function.is_empty())
+        series.filter(|(_, function_timings)| !function_timings.is_empty())
     }
 }
 
 /// Draws the latency of every operation at the time of its invocation.
-pub(super) fn raw(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
+pub(super) fn draw_raw(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
     let (end, scale) = (timings.end, timings.scale);
     let title = "Latency of each operation";
     let mut plot = Plot::over_time(title, "latency (ms)", end, scale, faults);
-    for (series, of_series) in timings.by_outcome() {
-        plot.points(&Series {
-            points: of_series
+    for (series, series_timings) in timings.by_outcome() {
+        plot.draw_points(&Series {
+            points: series_timings
                 .iter()
-                .map(|it| (it.start_secs, it.latency_ms))
+                .map(|timing| (timing.start_secs, timing.latency_ms))
                 .collect(),
-            operations: of_series.iter().map(|it| it.index).collect(),
+            operations: series_timings.iter().map(|timing| timing.index).collect(),
             ..series
         });
     }
     plot.finish()
 }
 
-/// Draws quantiles of the latency of the operations that began in each window.
-pub(super) fn quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
-    let window = window_seconds(timings, MAX_WINDOW_SECONDS);
-    let title = format!("Latency: quantiles over {window} s");
+/// Plots latency quantiles for each time window. An operation belongs to the window in which it started.
+pub(super) fn draw_quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
+    let window_secs = window_seconds(timings, MAX_WINDOW_SECONDS);
+    let title = format!("Latency: quantiles over {window_secs} s");
     let (end, scale) = (timings.end, timings.scale);
     let mut plot = Plot::over_time(&title, "latency (ms)", end, scale, faults);
-    for (mark, (f, of_function)) in timings.by_f.iter().enumerate() {
-        let windows = windows(of_function, window);
-        for (share, colour) in QUANTILES {
+    for (shape_index, (f, function_timings)) in timings.by_function.iter().enumerate() {
+        let windows = latencies_by_window(function_timings, window_secs);
+        for (fraction, color) in QUANTILES {
             let points = windows
                 .iter()
-                .filter_map(|(middle, sorted)| Some((*middle, quantile(sorted, share)?)))
+                .filter_map(|(midpoint, latencies)| {
+                    Some((*midpoint, quantile(latencies, fraction)?))
+                })
                 .collect();
             let series = Series {
-                name: format!("{f} {share}"),
-                colour,
-                mark,
+                name: format!("{f} {fraction}"),
+                color,
+                shape_index,
                 points,
                 ..Series::default()
             };
-            plot.connected_points(&series, 1.5 * window);
+            plot.draw_connected_points(&series, 1.5 * window_secs);
         }
     }
     plot.finish()
 }
 
-/// Returns the midpoint and the sorted latencies of each window in which an operation began.
-fn windows(timings: &[Timing], window: f64) -> Vec<(f64, Vec<f64>)> {
-    let window_index = |timing: &Timing| (timing.start_secs / window) as u64;
+/// Returns the midpoint and the sorted latencies of each window in which at least one operation started.
+fn latencies_by_window(timings: &[Timing], window_secs: f64) -> Vec<(f64, Vec<f64>)> {
+    let window_index = |timing: &Timing| (timing.start_secs / window_secs) as u64;
     let windows = timings
         .chunk_by(|a, b| window_index(a) == window_index(b))
-        .map(|in_window| {
-            let mut latencies: Vec<f64> =
-                in_window.iter().map(|timing| timing.latency_ms).collect();
+        .map(|window_timings| {
+            let mut latencies: Vec<f64> = window_timings
+                .iter()
+                .map(|timing| timing.latency_ms)
+                .collect();
             latencies.sort_unstable_by(f64::total_cmp);
             (
-                (window_index(&in_window[0]) as f64 + 0.5) * window,
+                (window_index(&window_timings[0]) as f64 + 0.5) * window_secs,
                 latencies,
             )
         });
     windows.collect()
 }
 
-/// Returns the window length in seconds. It equals Maelstrom's unless that would give a run too few or too many
-/// windows.
+/// Returns the window length in seconds. The result is `seconds_max`, which is the length that Maelstrom uses, unless
+/// the run would then have too few or too many windows.
 pub(super) fn window_seconds(timings: &Timings<'_>, seconds_max: f64) -> f64 {
-    let operations: usize = timings.by_f.values().map(Vec::len).sum();
-    window_length(timings.end.as_secs_f64(), operations, seconds_max)
+    let operation_count: usize = timings.by_function.values().map(Vec::len).sum();
+    window_length(timings.end.as_secs_f64(), operation_count, seconds_max)
 }
 
-fn window_length(seconds: f64, operations: usize, seconds_max: f64) -> f64 {
-    let (lower_bound, upper_bound) = MIN_WINDOWS;
-    let windows_min =
-        (operations as f64 / MIN_OPERATIONS_PER_WINDOW).clamp(lower_bound, upper_bound);
+fn window_length(run_seconds: f64, operation_count: usize, seconds_max: f64) -> f64 {
+    let (lower_bound, upper_bound) = TARGET_WINDOWS_RANGE;
+    let target_windows =
+        (operation_count as f64 / MIN_OPERATIONS_PER_WINDOW).clamp(lower_bound, upper_bound);
     let lengths = [30.0, 10.0, 5.0, 2.0, 1.0, 0.5, 0.2, 0.1];
-    let fits = |length: &f64| *length <= seconds_max && seconds / length >= windows_min;
+    let fits = |length: &f64| *length <= seconds_max && run_seconds / length >= target_windows;
     let length = lengths.into_iter().find(fits).unwrap_or(0.1);
-    if seconds / length > MAX_WINDOWS {
-        (seconds / MAX_WINDOWS).ceil()
+    if run_seconds / length > MAX_WINDOWS {
+        (run_seconds / MAX_WINDOWS).ceil()
     } else {
         length
     }
@@ -172,8 +186,8 @@ mod tests {
             (3.0, 30, 0.5),
             (0.0, 0, 0.1),
         ] {
-            let found = window_length(seconds, operations, MAX_WINDOW_SECONDS);
-            assert_eq!(found, length, "{seconds} s, {operations} operations");
+            let actual = window_length(seconds, operations, MAX_WINDOW_SECONDS);
+            assert_eq!(actual, length, "{seconds} s, {operations} operations");
         }
         assert_eq!(window_length(3600.0, 9999, 10.0), 10.0);
     }

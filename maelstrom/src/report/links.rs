@@ -1,4 +1,5 @@
-//! Turns the operations, nodes and times in an explanation into links to the pages that show them.
+//! Converts the operations, nodes and times that an explanation mentions into links to the timeline and the message
+//! player.
 
 use std::collections::BTreeMap;
 
@@ -15,21 +16,21 @@ const MARGIN_SECONDS: f64 = 0.05;
 pub(super) struct Links<'a> {
     history: &'a History,
     table: Option<&'a MessageTable>,
-    /// The node that each process sent requests to, if known.
-    pub node_of_process: BTreeMap<u64, &'a str>,
+    /// For each process, the node that received its requests, if known.
+    pub node_by_process: BTreeMap<u64, &'a str>,
     /// The client name of each process, if known.
-    pub client_of_process: BTreeMap<u64, &'a str>,
+    pub client_by_process: BTreeMap<u64, &'a str>,
 }
 
 impl<'a> Links<'a> {
     pub fn new(history: &'a History, table: Option<&'a MessageTable>) -> Links<'a> {
         let ends = table.map(|table| table.ends_of_processes(history));
-        let [client_of_process, node_of_process] = ends.unwrap_or_default();
+        let [client_by_process, node_by_process] = ends.unwrap_or_default();
         Links {
             history,
             table,
-            node_of_process,
-            client_of_process,
+            node_by_process,
+            client_by_process,
         }
     }
 
@@ -51,13 +52,13 @@ impl<'a> Links<'a> {
     }
 
     /// Renders `text` with its operations, nodes and times as links.
-    pub fn in_text(&self, text: &str) -> Markup {
-        html! { @for part in parts(text) { (self.part(part)) } }
+    pub fn linkify(&self, text: &str) -> Markup {
+        html! { @for part in parts(text) { (self.render_part(part)) } }
     }
 
-    fn part(&self, part: Part<'_>) -> Markup {
+    fn render_part(&self, part: Part<'_>) -> Markup {
         match part {
-            Part::Operation(digits) => self.operation(digits),
+            Part::Operation(digits) => self.render_operation(digits),
             Part::Word(word) if self.is_endpoint(word) => {
                 html! { a href={ "messages.html#node=" (word) } { (word) } }
             }
@@ -72,7 +73,7 @@ impl<'a> Links<'a> {
         }
     }
 
-    fn operation(&self, digits: &str) -> Markup {
+    fn render_operation(&self, digits: &str) -> Markup {
         let index = digits.parse().ok();
         let url = index.and_then(|index| self.timeline_url(index));
         html! {
@@ -104,7 +105,7 @@ mod tests {
         let text = "process 3 on n2 at 1.500 s (operation 1) misses <b>; n2 and n7.";
         assert_eq!(
             Links::new(&history, Some(&table))
-                .in_text(text)
+                .linkify(text)
                 .into_string(),
             "process 3 on <a href=\"messages.html#node=n2\">n2</a> at \
              <a href=\"messages.html#t=1.450-1.550\">1.500</a> s (operation \
@@ -112,7 +113,7 @@ mod tests {
              [<a href=\"messages.html#op=1\">messages</a>]) misses &lt;b&gt;; \
              <a href=\"messages.html#node=n2\">n2</a> and n7."
         );
-        let plain = Links::new(&history, None).in_text(text).into_string();
+        let plain = Links::new(&history, None).linkify(text).into_string();
         assert_eq!(plain.matches("<a ").count(), 1, "{plain}");
     }
 }

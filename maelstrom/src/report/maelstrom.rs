@@ -1,4 +1,4 @@
-//! Writes Eddy's report for a Maelstrom run, because Maelstrom itself writes no page with a verdict.
+//! Writes Eddy's report for a run that Maelstrom executed, because Maelstrom's own pages do not show the verdict.
 
 use std::fs;
 
@@ -10,12 +10,13 @@ use crate::check::{self, Results, Verdict};
 use crate::history::History;
 use crate::workload::Workload;
 
-/// The file names that both Maelstrom and Eddy write. Maelstrom's files are renamed with the prefix `maelstrom-`.
-const SHARED_NAMES: [&str; 2] = ["timeline.html", "messages.svg"];
+/// The names of the files that both Maelstrom and Eddy write. Maelstrom's versions are renamed with the prefix
+/// `maelstrom-`.
+const CONFLICTING_FILE_NAMES: [&str; 2] = ["timeline.html", "messages.svg"];
 
 /// The outcome of writing the report for a Maelstrom run.
 pub struct MaelstromPages {
-    /// The results of Eddy's check of the history, or `None` if the run aborted.
+    /// The results from rechecking the history with Eddy, or `None` if the run aborted.
     pub results: Option<Results>,
     /// A warning for each page that could not be written.
     pub problems: Vec<String>,
@@ -33,19 +34,19 @@ pub fn write_for_maelstrom(
     history: &History,
     warnings: &[Warning],
 ) -> Result<MaelstromPages> {
-    for name in SHARED_NAMES
+    for name in CONFLICTING_FILE_NAMES
         .into_iter()
         .filter(|name| run.file(name).exists())
     {
-        let renamed = run.file(&format!("maelstrom-{name}"));
-        fs::rename(run.file(name), &renamed).with_context(|| renamed.display().to_string())?;
+        let new_path = run.file(&format!("maelstrom-{name}"));
+        fs::rename(run.file(name), &new_path).with_context(|| new_path.display().to_string())?;
     }
     let record = run.record()?.unwrap_or_default();
     let mut description = record.description.clone();
-    let mut results = run.results_edn().map(|stored| {
+    let mut results = run.results_edn().map(|maelstrom_results| {
         let settings = record.settings(workload);
-        let results = check::check(history, workload, &settings, stored.get("net").cloned());
-        let verdict = Verdict::of_results(&stored);
+        let results = check::check(history, workload, &settings, maelstrom_results.get("net").cloned());
+        let verdict = Verdict::of_results(&maelstrom_results);
         if verdict != results.verdict() {
             description += &format!(
                 ". This page shows Eddy's check of the history; Maelstrom's verdict is {}, see results.edn",

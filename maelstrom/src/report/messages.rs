@@ -13,7 +13,7 @@ use super::page;
 const STYLE: &str = include_str!("assets/player/player.css");
 
 /// The page's HTML skeleton, which the JavaScript modules fill in.
-const ELEMENTS: &str = include_str!("assets/player/player.html");
+const HTML_SKELETON: &str = include_str!("assets/player/player.html");
 
 const MODULES: [Module; 26] = files! {
     "assets/player": "address.js" "arrows.js" "clock.js" "contradiction.js" "details.js" "filter.js" "keys.js" "known.js" "lanes.js"
@@ -21,26 +21,26 @@ const MODULES: [Module; 26] = files! {
         "span.js" "steering.js" "surface.js" "timebar.js" "units.js" "unpack.js";
 };
 
-/// Renders a page that contains the player. `entry` is the module that starts it, `data` is the embedded data, and
-/// `extra_modules` lists the page's additional modules.
-pub(crate) fn player_page(
+/// Renders a page that contains the player. `entry_module` is the module that starts the player, `data` is the embedded
+/// data, and `extra_modules` lists the page's additional modules.
+pub(crate) fn render_player_page(
     title: &str,
     nav: &Markup,
     data: &Markup,
-    entry: &str,
+    entry_module: &str,
     extra_modules: &[Module],
 ) -> String {
     let content = html! {
-        (PreEscaped(ELEMENTS))
+        (PreEscaped(HTML_SKELETON))
         (data)
-        (modules::run(entry, &[&MODULES, extra_modules].concat()))
+        (modules::render_scripts(entry_module, &[&MODULES, extra_modules].concat()))
     };
     let style = [modules::CLUSTER_STYLE, STYLE].concat();
     page::render(title, &style, nav, &content)
 }
 
 /// Renders a run's `messages.html`.
-pub(super) fn page(sources: &Sources<'_, '_>, states: &StateLog, log: &Log) -> String {
+pub(super) fn render_page(sources: &Sources<'_, '_>, states: &StateLog, log: &Log) -> String {
     let [columns, bodies] = Recording::new(sources)
         .with_states(states)
         .with_log(log)
@@ -51,5 +51,5 @@ pub(super) fn page(sources: &Sources<'_, '_>, states: &StateLog, log: &Log) -> S
     };
     let title = format!("Player · {}", sources.workload);
     let nav = page::nav("messages.html", true);
-    player_page(&title, &nav, &data, "page.js", &[])
+    render_player_page(&title, &nav, &data, "page.js", &[])
 }

@@ -1,9 +1,9 @@
 //! Writes the reports of a run.
 //!
-//! Each run has a [`RunDirectory`] in the store. Besides the history, the messages and the results, it contains these
-//! pages and images, each rendered by one function:
+//! Each run has a [`RunDirectory`] in the store. Besides the history, the messages and the results, the directory
+//! contains the following pages and images. Each file is rendered by one function.
 //!
-//! | file | what it shows |
+//! | file | contents |
 //! |---|---|
 //! | `index.html` | the verdict and its reason, the metrics, the plots, and links to all other files |
 //! | `messages.html` | every message, over time |
@@ -45,7 +45,7 @@ use std::thread;
 use anyhow::{Context, Result};
 
 pub use browse::Browser;
-pub(crate) use browse::decoded;
+pub(crate) use browse::percent_decode;
 pub use compare::Comparison;
 use eddy_bench::explanation::{Explanation, paths};
 use eddy_bench::recording;
@@ -56,7 +56,7 @@ use eddy_bench::trace::{FaultInterval, fault_intervals};
 pub use eddy_bench::trace::{MessageRow, MessageTable};
 use eddy_bench::traffic::{NET_JOURNAL, read_net_journal};
 pub use maelstrom::write_for_maelstrom;
-pub(crate) use messages::player_page;
+pub(crate) use messages::render_player_page;
 pub use runs::find_runs;
 
 use self::latency::Timings;
@@ -65,8 +65,8 @@ use crate::check::Results;
 use crate::edn::Value;
 use crate::history::History;
 
-/// The data from which all pages of a run are drawn.
-struct Sources<'a> {
+/// The data from which all pages of a run are rendered.
+struct PageInputs<'a> {
     summary: &'a RunSummary<'a>,
     faults: Vec<FaultInterval>,
     links: Links<'a>,
@@ -74,8 +74,8 @@ struct Sources<'a> {
     anomalies: Vec<usize>,
 }
 
-/// Writes a run with its pages to a new directory in the store `root`, as `eddy test` does. Returns the path of its
-/// `index.html`.
+/// Writes a run and its pages to a new directory in the store at `root`, as `eddy test` does. Returns the path of the
+/// run's `index.html`.
 ///
 /// # Errors
 ///
@@ -84,8 +84,8 @@ pub fn write_report(run: &crate::simulation::Run, root: &Path) -> Result<std::pa
     run.store(root, &run.record(None), Some(write))
 }
 
-/// Writes all reports of a run into a directory, and records them in the results. Returns a warning
-/// for each report that could not be written.
+/// Writes all reports of a run into a directory, and notes in `results` whether each report was written. Returns a
+/// warning for each report that could not be written.
 pub fn write(
     directory: &Path,
     summary: &RunSummary<'_>,
@@ -96,7 +96,7 @@ pub fn write(
     warnings
 }
 
-/// Like [`write`], but for a run that has already been [explained](explain). `pending_files` names the files that are
+/// Like [`write`], but for a run that has already been passed to [`explain`]. `pending_files` names the files that are
 /// being written concurrently, so that the pages can link to them.
 pub fn draw(
     directory: &Path,
@@ -106,14 +106,14 @@ pub fn draw(
     pending_files: &[&str],
 ) -> Vec<String> {
     let mut warnings = Vec::new();
-    // Maelstrom writes the results and their details itself.
-    let is_maelstroms = directory.join(NET_JOURNAL).is_dir();
+    // For a Maelstrom run, Maelstrom has already written the results and the per-key files.
+    let is_maelstrom_run = directory.join(NET_JOURNAL).is_dir();
     let links = Links::new(summary.history, messages);
     let all_contradictions = results
         .as_deref()
-        .map_or_else(Vec::new, contradictions::all);
+        .map_or_else(Vec::new, contradictions::from_results);
     let anomalies = results.as_deref().map(anomalous_operations);
-    let sources = Sources {
+    let inputs = PageInputs {
         summary,
         faults: fault_intervals(summary.history),
         links,
@@ -131,22 +131,22 @@ pub fn draw(
             warnings.push(format!("the nodes' logs cannot be read: {error:#}"));
             Default::default()
         });
-    let save = |name: &str, text: &str| {
+    let write_file = |name: &str, text: &str| {
         let path = directory.join(name);
         fs::write(&path, text).with_context(|| format!("{}", path.display()))
     };
-    let (history, faults, links) = (summary.history, &sources.faults, &sources.links);
+    let (history, faults, links) = (summary.history, &inputs.faults, &inputs.links);
     // For a large run, the timeline, the plots and the player each take seconds to render.
-    let (timeline, player, plots) = thread::scope(|scope| {
-        let (workload, anomalies) = (summary.workload, &sources.anomalies);
+    let (timeline_result, player_result, plots) = thread::scope(|scope| {
+        let (workload, anomalies) = (summary.workload, &inputs.anomalies);
         let operations_thread = scope.spawn(|| {
-            let timeline = timeline::page(workload, history, faults, anomalies, links);
-            let saved = save("timeline.html", &timeline);
+            let timeline = timeline::render_page(workload, history, faults, anomalies, links);
+            let write_result = write_file("timeline.html", &timeline);
             // Free the timeline, so that the plots can reuse its memory.
             drop(timeline);
-            let timings = Timings::of(history);
-            let plots = [latency::raw, latency::quantiles, rate::rate];
-            (saved, plots.map(|plot| plot(&timings, faults)))
+            let timings = Timings::from_history(history);
+            let plots = [latency::draw_raw, latency::draw_quantiles, rate::draw_rate];
+            (write_result, plots.map(|plot| plot(&timings, faults)))
         });
         let player = messages.map(|table| {
             let player_sources = recording::Sources {
@@ -155,52 +155,57 @@ pub fn draw(
                 table,
                 faults,
                 contradictions: &all_contradictions,
-                logs: &node_logs(directory),
+                logs: &nodes_with_logs(directory),
             };
-            save(
+            write_file(
                 "messages.html",
-                &messages::page(&player_sources, &states, &log),
+                &messages::render_page(&player_sources, &states, &log),
             )
         });
-        let (timeline, plots) = operations_thread.join().expect("drawing does not panic");
-        (timeline, player.unwrap_or(Ok(())), plots)
+        let (timeline_result, plots) = operations_thread.join().expect("drawing does not panic");
+        (timeline_result, player.unwrap_or(Ok(())), plots)
     });
-    let mut saved = |written| warn_if_unwritten(&mut warnings, written);
-    let timeline = saved(timeline);
-    saved(player);
+    let mut check_write = |write_result| warn_on_write_error(&mut warnings, write_result);
+    let timeline_error = check_write(timeline_result);
+    check_write(player_result);
     if let Some(table) = messages {
-        saved(save("messages.svg", &lamport::diagram(table)));
+        check_write(write_file("messages.svg", &lamport::draw_diagram(table)));
     }
-    let raw = saved(save("latency-raw.svg", &plots[0]));
-    let quantiles = saved(save("latency-quantiles.svg", &plots[1]));
-    let rate = saved(save("rate.svg", &plots[2]));
-    saved(save(
+    let raw_error = check_write(write_file("latency-raw.svg", &plots[0]));
+    let quantiles_error = check_write(write_file("latency-quantiles.svg", &plots[1]));
+    let rate_error = check_write(write_file("rate.svg", &plots[2]));
+    check_write(write_file(
         "anomalies.html",
-        &anomalies::page(links.has_messages()),
+        &anomalies::render_page(links.has_messages()),
     ));
     if let Some(results) = results.as_deref_mut() {
-        attach_reports(results, raw.or(quantiles), rate, timeline);
-        if !is_maelstroms {
-            warn_if_unwritten(&mut warnings, details::write(directory, history, results));
+        attach_reports(
+            results,
+            raw_error.or(quantiles_error),
+            rate_error,
+            timeline_error,
+        );
+        if !is_maelstrom_run {
+            warn_on_write_error(&mut warnings, details::write(directory, history, results));
         }
     }
-    let page = file_names(directory).and_then(|mut files| {
+    let index_result = file_names(directory).and_then(|mut files| {
         files.extend(pending_files.iter().map(|&name| name.to_owned()));
         files.sort_unstable();
         files.dedup();
-        if results.is_some() && !is_maelstroms {
-            // The results are written last, because they record the outcome of all other reports.
+        if results.is_some() && !is_maelstrom_run {
+            // These two files are written last, because they record whether the other reports were written.
             files.extend(["results.edn", "results.json"].map(str::to_owned));
         }
-        let page = index::page(&sources, &plots, results.as_deref(), &files);
-        save("index.html", &page)
+        let page = index::render_page(&inputs, &plots, results.as_deref(), &files);
+        write_file("index.html", &page)
     });
-    warn_if_unwritten(&mut warnings, page);
+    warn_on_write_error(&mut warnings, index_result);
     warnings
 }
 
-/// Explains a run's first anomaly from its recorded messages, states and logs, and adds the explanation to the results.
-/// Returns the messages, and a warning if they cannot be read.
+/// Builds an explanation of a run's first anomaly from the recorded messages, states and logs, and adds it to the
+/// results. Returns the messages, and a warning if the messages cannot be read.
 pub fn explain(
     directory: &Path,
     summary: &RunSummary<'_>,
@@ -219,12 +224,12 @@ pub fn explain(
         // sent again".
         let complete_log = messages.as_ref().filter(|table| !table.is_truncated());
         results.explain(summary.history, complete_log);
-        // Ignore read errors here, because `draw` warns about them.
+        // Ignore read errors here. They are reported when the pages are written.
         results.show_states(&RunDirectory::open(directory).states().unwrap_or_default());
         let log = RunDirectory::open(directory).node_log();
         results.quote_log(summary.history, &log.unwrap_or_default());
-        // Add the paths of the values only if the explanation has a cause. Without one, either Eddy could not trace the
-        // values or a replay refuted the suspected cause.
+        // Trace how values traveled between nodes only if the explanation names a cause. If it names none, then either
+        // Eddy could not trace the values, or a replay refuted the suspected cause.
         let has_cause = results
             .explained()
             .is_some_and(|main_explanation| main_explanation.cause_name.is_some());
@@ -238,7 +243,7 @@ pub fn explain(
     (messages, warnings)
 }
 
-/// Reads the messages of an Eddy or Maelstrom run with the given history. Returns `None` if the run stored none.
+/// Reads the messages of an Eddy or Maelstrom run with the given history. Returns `None` if the run stored no messages.
 ///
 /// # Errors
 ///
@@ -256,64 +261,67 @@ pub fn read_messages(directory: &Path, history: &History) -> Result<Option<Messa
     }
 }
 
-/// Reads a log of messages.
+/// Reads a message log.
 ///
 /// # Errors
 ///
 /// Returns an error if the log cannot be read or a line is malformed.
 pub fn read_table(log: &Path) -> Result<MessageTable> {
-    let read = File::open(log).map_err(Into::into);
-    let read = read.and_then(|file| MessageTable::read(BufReader::new(file)));
-    read.with_context(|| format!("{}", log.display()))
+    let result = File::open(log).map_err(Into::into);
+    let result = result.and_then(|file| MessageTable::read(BufReader::new(file)));
+    result.with_context(|| format!("{}", log.display()))
 }
 
 /// Returns the names of the nodes whose logs are in the directory.
-fn node_logs(directory: &Path) -> Vec<String> {
+fn nodes_with_logs(directory: &Path) -> Vec<String> {
     let files = file_names(&directory.join("node-logs")).unwrap_or_default();
     let names = files.iter().filter_map(|file| file.strip_suffix(".log"));
     names.map(str::to_owned).collect()
 }
 
-/// Returns the operations cited by the explanation and the findings. The explanation's operations are reversed, so that
-/// the contradiction at its end comes first.
+/// Returns the operations that the explanation and the checker's findings cite. The explanation's operations are listed
+/// in reverse, so that its last operation, which exposes the anomaly, comes first.
 fn anomalous_operations(results: &Results) -> Vec<usize> {
-    let cited = results.explained().map(Explanation::operations);
-    let cited = cited.into_iter().flat_map(|cited| cited.into_iter().rev());
+    let cited_operations = results.explained().map(Explanation::operations);
+    let cited_operations = cited_operations
+        .into_iter()
+        .flat_map(|cited_operations| cited_operations.into_iter().rev());
     let findings = results.findings().into_iter();
     let mut seen = BTreeSet::new();
-    let cited = cited.chain(findings.flat_map(|finding| finding.operations));
-    let cited = cited.filter(|&index| seen.insert(index));
-    cited.take(MAX_ANOMALIES).collect()
+    let cited_operations = cited_operations.chain(findings.flat_map(|finding| finding.operations));
+    let cited_operations = cited_operations.filter(|&index| seen.insert(index));
+    cited_operations.take(MAX_ANOMALIES).collect()
 }
 
 /// The maximum number of operations that pages mark as anomalous.
 const MAX_ANOMALIES: usize = 1000;
 
-/// If `written` is an error, adds a warning and returns the error message.
-fn warn_if_unwritten(warnings: &mut Vec<String>, written: Result<()>) -> Option<String> {
-    let problem = format!("{:#}", written.err()?);
-    warnings.push(format!("a report is missing: {problem}"));
-    Some(problem)
+/// If `write_result` is an error, adds a warning and returns the error message.
+fn warn_on_write_error(warnings: &mut Vec<String>, write_result: Result<()>) -> Option<String> {
+    let message = format!("{:#}", write_result.err()?);
+    warnings.push(format!("a report is missing: {message}"));
+    Some(message)
 }
 
-/// Adds the `perf` and `timeline` entries that Maelstrom's results have. A missing plot does not make the run invalid.
+/// Adds the `perf` and `timeline` entries to the results, as Maelstrom does. Each `*_error` argument is the reason why
+/// that report could not be written, if any. A missing report does not make the run invalid.
 pub fn attach_reports(
     results: &mut Results,
-    latency: Option<String>,
-    rate: Option<String>,
-    timeline: Option<String>,
+    latency_error: Option<String>,
+    rate_error: Option<String>,
+    timeline_error: Option<String>,
 ) {
-    let entry = |problem: Option<String>| {
-        let error = problem.map(|problem| ("error", problem.into()));
+    let entry = |message: Option<String>| {
+        let error = message.map(|message| ("error", message.into()));
         Value::map([("valid?", true.into())].into_iter().chain(error))
     };
     let perf = [
-        ("latency-graph", entry(latency)),
-        ("rate-graph", entry(rate)),
+        ("latency-graph", entry(latency_error)),
+        ("rate-graph", entry(rate_error)),
         ("valid?", true.into()),
     ];
     results.attach("perf", Value::map(perf));
-    results.attach("timeline", entry(timeline));
+    results.attach("timeline", entry(timeline_error));
 }
 
 fn file_names(directory: &Path) -> Result<Vec<String>> {

@@ -1,7 +1,7 @@
 //! Embeds JavaScript modules in pages.
 //!
-//! A page must work as a single local file, from which browsers refuse to load other modules. Each page therefore
-//! embeds its modules in an import map. The source files still import each other by ordinary relative paths.
+//! A page must work as a single local file, but browsers do not let a local file load other modules. Each page
+//! therefore embeds its modules in an import map. The source files still import each other by ordinary relative paths.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use eddy_bench::recording::base64;
 pub(crate) type Module = (&'static str, &'static str);
 
 /// The modules that every page can import. They draw the cluster and track the values that each node has seen.
-const SHARED: [Module; 20] = files! {
+const SHARED_MODULES: [Module; 20] = files! {
     "assets/cluster": "board.js" "cluster.js" "dom.js" "election.js" "grid.js" "layout.js" "names.js" "order.js" "pointer.js" "recording.js"
         "routes.js" "sides.js" "spots.js" "states.js" "takeover.js" "traffic.js";
     "assets/knowledge": "answers.js" "knowledge.js" "tokens.js" "values.js";
@@ -23,28 +23,32 @@ const SHARED: [Module; 20] = files! {
 /// The style sheet of the cluster diagram.
 pub(crate) const CLUSTER_STYLE: &str = include_str!("assets/cluster/cluster.css");
 
-/// A string that appears in every page that uses modules, but not in pages from earlier versions of Eddy.
-pub(super) const MARK: &str = "<script type=\"importmap\">";
+/// A tag that appears in every page that uses modules. Pages from earlier versions of Eddy lack it.
+pub(super) const IMPORT_MAP_TAG: &str = "<script type=\"importmap\">";
 
-/// Renders the script elements that run `entry` with all of its imports. They belong at the end of a page, at most
-/// once. `own` lists the modules that are available in addition to the shared modules.
-pub(crate) fn run(entry: &str, extra_modules: &[Module]) -> Markup {
-    let available: BTreeMap<&str, &str> = SHARED.iter().chain(extra_modules).copied().collect();
-    let mut needed = vec![entry];
+/// Renders the script elements that load `entry_module` and all of its imports. Call this at most once per page, and
+/// put the result at the end. `extra_modules` lists the modules that are available in addition to the shared modules.
+pub(crate) fn render_scripts(entry_module: &str, extra_modules: &[Module]) -> Markup {
+    let available_modules: BTreeMap<&str, &str> = SHARED_MODULES
+        .iter()
+        .chain(extra_modules)
+        .copied()
+        .collect();
+    let mut required_modules = vec![entry_module];
     let mut imports = String::new();
-    let mut next = 0;
-    while let Some(&name) = needed.get(next) {
-        next += 1;
-        let source = available.get(name).copied();
+    let mut next_index = 0;
+    while let Some(&name) = required_modules.get(next_index) {
+        next_index += 1;
+        let source = available_modules.get(name).copied();
         let source = source.unwrap_or_else(|| panic!("there is no module {name}"));
-        let (mapped, imported) = with_mapped_imports(source);
-        for name in imported {
-            if !needed.contains(&name) {
-                needed.push(name);
+        let (rewritten_source, imported_names) = rewrite_imports(source);
+        for name in imported_names {
+            if !required_modules.contains(&name) {
+                required_modules.push(name);
             }
         }
         // `sourceURL` names the module in error messages and debuggers.
-        let text = format!("{mapped}\n//# sourceURL=eddy/{name}\n");
+        let text = format!("{rewritten_source}\n//# sourceURL=eddy/{name}\n");
         let comma = if imports.is_empty() { "" } else { "," };
         let code = base64(text.as_bytes());
         imports +=
@@ -52,12 +56,12 @@ pub(crate) fn run(entry: &str, extra_modules: &[Module]) -> Markup {
     }
     html! {
         script type="importmap" { (PreEscaped(format!("{{\"imports\":{{{imports}}}}}"))) }
-        script type="module" { (PreEscaped(format!("import 'eddy/{entry}';"))) }
+        script type="module" { (PreEscaped(format!("import 'eddy/{entry_module}';"))) }
     }
 }
 
 /// Renders a script element that embeds JSON data for the page's modules.
-pub(crate) fn data(id: &str, data: &Json) -> Markup {
+pub(crate) fn render_json_data(id: &str, data: &Json) -> Markup {
     // An unescaped `<` could close the element.
     let data = data.to_string().replace('<', "\\u003c");
     html! { script id=(id) type="application/json" { (PreEscaped(data)) } }
@@ -65,17 +69,17 @@ pub(crate) fn data(id: &str, data: &Json) -> Markup {
 
 /// Rewrites relative imports to import map names, because a module in a data URL cannot resolve relative paths. Also
 /// returns the names of the imported files.
-fn with_mapped_imports(source: &str) -> (String, Vec<&str>) {
+fn rewrite_imports(source: &str) -> (String, Vec<&str>) {
     let mut parts = source.split(" from '.");
     let mut text = parts.next().unwrap_or_default().to_owned();
-    let mut imported = Vec::new();
+    let mut imported_names = Vec::new();
     for part in parts {
         let (path, rest) = part.split_once('\'').expect("the path of an import ends");
         let name = path.rsplit('/').next().unwrap_or(path);
-        imported.push(name);
+        imported_names.push(name);
         text += &format!(" from 'eddy/{name}'{rest}");
     }
-    (text, imported)
+    (text, imported_names)
 }
 
 #[cfg(test)]
@@ -84,7 +88,7 @@ mod tests {
 
     #[test]
     fn page_embeds_each_imported_module_once() {
-        let own = [
+        let modules = [
             (
                 "a.js",
                 "import { b } from './b.js';\nimport { c } from '../x/c.js';",
@@ -93,14 +97,14 @@ mod tests {
             ("c.js", "export const c = 1;"),
             ("unused.js", "export const d = 1;"),
         ];
-        let text = run("a.js", &own).into_string();
+        let text = render_scripts("a.js", &modules).into_string();
         let count = |name: &str| text.matches(&format!("\"eddy/{name}\":")).count();
         assert_eq!([count("a.js"), count("b.js"), count("c.js")], [1, 1, 1]);
         assert_eq!(count("unused.js"), 0);
         assert!(text.contains("import 'eddy/a.js';"), "{text}");
-        let (mapped, _) = with_mapped_imports(own[0].1);
+        let (rewritten_source, _) = rewrite_imports(modules[0].1);
         assert_eq!(
-            mapped,
+            rewritten_source,
             "import { b } from 'eddy/b.js';\nimport { c } from 'eddy/c.js';"
         );
     }

@@ -2,7 +2,7 @@
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-/// The style sheet of all pages.
+/// The style sheet that all pages share.
 pub(super) const STYLE: &str = include_str!("assets/page.css");
 
 /// Renders a complete page. `style` is appended to the shared style sheet, and `nav` contains the links to other pages.
@@ -49,21 +49,24 @@ pub(super) fn nav(current: &str, has_messages: bool) -> Markup {
 }
 
 /// Returns the link to the list of runs.
-pub(super) fn home() -> Markup {
+pub(super) fn home_link() -> Markup {
     html! { nav { a href="/" { "all runs" } } }
 }
 
 /// Percent-encodes the characters that are special in URLs.
-pub(super) fn encoded(name: &str) -> String {
+pub(super) fn percent_encode(name: &str) -> String {
     let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/+".contains(&byte);
-    let encode = |byte: u8| match is_unreserved(byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
+    let encode = |byte: u8| {
+        if is_unreserved(byte) {
+            char::from(byte).to_string()
+        } else {
+            format!("%{byte:02X}")
+        }
     };
     name.bytes().map(encode).collect()
 }
 
-/// The badge of a valid run with a warning that proves a bug.
+/// The badge text for a run whose verdict is valid, although a warning proves a bug.
 pub(super) const VALID_WITH_BUG: &str = "valid, but has a bug";
 
 /// Renders a run's outcome as a colored badge.

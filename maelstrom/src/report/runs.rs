@@ -1,4 +1,4 @@
-//! Finds the runs of a store.
+//! Finds the runs in a store.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,21 +7,22 @@ use eddy_bench::store::{MAELSTROM_STORE, is_copied_link};
 
 use super::RunDirectory;
 
-/// Returns the directories of all Eddy and Maelstrom runs in a store, newest first. Returns nothing if `store` is
-/// itself a run, even though its per-key results look like runs.
+/// Returns the directories of all Eddy and Maelstrom runs in a store, newest first. Returns an empty list if `store` is
+/// itself a run, even though the directories of a run's per-key results look like runs.
 pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     if is_run(store) {
         return Vec::new();
     }
     let mut runs: Vec<PathBuf> = [store, &store.join(MAELSTROM_STORE)]
         .into_iter()
-        .flat_map(directories)
-        .flat_map(|workload| directories(&workload))
+        .flat_map(subdirectories)
+        .flat_map(|workload| subdirectories(&workload))
         .filter(|run| is_run(run))
         .collect();
     // A directory's name is the run's start time.
     runs.sort_by(|a, b| b.file_name().cmp(&a.file_name()));
-    // In a copied store, `latest` is a second copy of some run, and its name would sort as the newest.
+    // If a store was copied, the `latest` symlink may have become a duplicate of some run. Its name would then sort as
+    // the newest run.
     if !runs.iter().all(|run| is_copied_link(run)) {
         runs.retain(|run| !is_copied_link(run));
     }
@@ -36,7 +37,7 @@ pub(super) fn is_run(path: &Path) -> bool {
 }
 
 /// Returns the subdirectories of a directory, excluding symbolic links.
-fn directories(path: &Path) -> Vec<PathBuf> {
+fn subdirectories(path: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(path).into_iter().flatten().flatten();
     let directories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
     directories.map(|entry| entry.path()).collect()

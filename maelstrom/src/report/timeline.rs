@@ -1,4 +1,4 @@
-//! The timeline: the operations of each process, in one column per process.
+//! Renders the timeline, which shows the operations of each process in a separate column.
 //!
 //! Time runs downward, with a row for each invocation and each completion. Concurrent operations therefore overlap on
 //! the page, and no operation is too short to see. The page embeds the data of every operation, but creates elements
@@ -22,15 +22,15 @@ const MODULES: [Module; 4] = files! {
 };
 
 /// Renders the timeline of a history. `anomalies` lists the indexes of the operations to highlight.
-pub(super) fn page(
+pub(super) fn render_page(
     workload: &str,
     history: &History,
     faults: &[FaultInterval],
     anomalies: &[usize],
     links: &Links<'_>,
 ) -> String {
-    let cited = anomalies.iter().copied().collect();
-    let (operations, functions) = operation_columns(workload, history, cited, &|_| -1);
+    let highlighted = anomalies.iter().copied().collect();
+    let (operations, functions) = operation_columns(workload, history, highlighted, &|_| -1);
     let data = Timeline {
         operations,
         functions,
@@ -38,8 +38,8 @@ pub(super) fn page(
         anomalies,
         outcomes: ["ok", "info", "fail", "info"],
         messages: links.has_messages(),
-        nodes: &links.node_of_process,
-        clients: &links.client_of_process,
+        nodes: &links.node_by_process,
+        clients: &links.client_by_process,
     }
     .packed();
     let content = html! {
@@ -62,7 +62,7 @@ pub(super) fn page(
         }
         section #box aria-live="polite" hidden {}
         script #data type="application/octet-stream" { (PreEscaped(data)) }
-        (modules::run("timeline.js", &MODULES))
+        (modules::render_scripts("timeline.js", &MODULES))
     };
     let title = format!("Timeline · {}", workload);
     let nav = page::nav("timeline.html", links.has_messages());

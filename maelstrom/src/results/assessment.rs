@@ -1,25 +1,26 @@
-//! Decides whether runs show that a program solves a test. This requires more than a valid verdict.
+//! Decides whether a set of runs shows that a program solves a challenge. Solving a challenge requires more than a
+//! valid verdict.
 
 use std::slice;
 
 use eddy_bench::runner::WarningKind;
 use eddy_bench::text::counted;
 
-use super::targets::missed;
+use super::targets::missed_targets;
 use super::{Load, Metric, Outcome, RunResult};
 use crate::suite::Suite;
 
-/// A swarm is inconclusive unless at least one in this many runs has a verdict.
+/// A swarm (a search over many randomized runs) is inconclusive unless at least one in this many runs has a verdict.
 const RUNS_PER_VERDICT_MAX: usize = 4;
 
-/// What runs show about a program.
+/// The conclusion that a set of runs supports about a program.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Assessment {
     /// Every run is correct and within Fly.io's limits.
     Solved,
-    /// A run is incorrect or misses a limit. Contains the reason.
+    /// At least one run is incorrect or exceeds a limit. Contains the reason.
     NotSolved(String),
-    /// Nothing went wrong, but the runs do not show that the program is correct. Contains the reason.
+    /// No run failed, but the runs do not show that the program is correct. Contains the reason.
     Inconclusive(String),
 }
 
@@ -27,18 +28,18 @@ impl Assessment {
     /// Assesses the runs of a suite.
     pub fn of(suite: &Suite, runs: &[RunResult]) -> Assessment {
         let flaws: Vec<String> = runs.iter().filter_map(RunResult::flaw).collect();
-        if let Some(first) = flaws.first() {
+        if let Some(first_flaw) = flaws.first() {
             return Assessment::NotSolved(match runs.len() {
-                1 => first.clone(),
-                runs => format!("{} of {runs} runs failed. {first}", flaws.len()),
+                1 => first_flaw.clone(),
+                runs => format!("{} of {runs} runs failed. {first_flaw}", flaws.len()),
             });
         }
-        let missed = missed(runs, &suite.limits, "Fly.io's limit");
+        let misses = missed_targets(runs, &suite.limits, "Fly.io's limit");
         if is_slow_only_under_load(suite, runs) {
-            return Assessment::Inconclusive(missed.join("; "));
+            return Assessment::Inconclusive(misses.join("; "));
         }
-        if !missed.is_empty() {
-            return Assessment::NotSolved(missed.join("; "));
+        if !misses.is_empty() {
+            return Assessment::NotSolved(misses.join("; "));
         }
         if let Some(Outcome::Inconclusive(reason) | Outcome::HarnessError(reason)) = runs
             .iter()
@@ -47,19 +48,22 @@ impl Assessment {
         {
             return Assessment::Inconclusive(reason);
         }
-        let passed = runs
+        let passed_count = runs
             .iter()
             .filter(|run| run.outcome() == Outcome::Passed)
             .count();
-        if passed * RUNS_PER_VERDICT_MAX < runs.len() {
-            let unchecked = runs.iter().find(|run| run.is_valid_in_eddy);
-            if let Some(Outcome::Inconclusive(reason)) = unchecked.map(RunResult::outcome) {
+        if passed_count * RUNS_PER_VERDICT_MAX < runs.len() {
+            let unchecked_run = runs.iter().find(|run| run.is_valid_in_eddy);
+            if let Some(Outcome::Inconclusive(reason)) = unchecked_run.map(RunResult::outcome) {
                 return Assessment::Inconclusive(reason);
             }
             let runs = counted(runs.len(), "run");
-            return Assessment::Inconclusive(format!("Only {passed} of {runs} had a verdict."));
+            return Assessment::Inconclusive(format!(
+                "Only {passed_count} of {runs} had a verdict."
+            ));
         }
-        // A challenge with partitions is about tolerating them, so it is solved only if some run exercised one.
+        // A challenge with partitions tests partition tolerance, so it counts as solved only if a partition affected at
+        // least one run.
         let is_untested = |run: &RunResult| run.warning(WarningKind::UntestedFault).is_some();
         if suite.challenge.is_some() && !runs.is_empty() && runs.iter().all(is_untested) {
             let reason = "No partition dropped a message, so more seeds are needed";
@@ -68,7 +72,7 @@ impl Assessment {
         Assessment::Solved
     }
 
-    /// Returns the assessment in one or two words.
+    /// Returns a short label for the assessment, such as `not solved`.
     pub fn name(&self) -> &'static str {
         match self {
             Assessment::Solved => "solved",
@@ -77,7 +81,7 @@ impl Assessment {
         }
     }
 
-    /// Returns why the test does not count as solved.
+    /// Returns the reason why the test does not count as solved, or `None` if it is solved.
     pub fn reason(&self) -> Option<&str> {
         match self {
             Assessment::Solved => None,
@@ -86,8 +90,9 @@ impl Assessment {
     }
 }
 
-/// Returns whether our own solution misses only latency limits, and only in runs on an overloaded machine. Its
-/// simulated tests show that it is fast enough. Other programs have no such evidence, so they are not excused.
+/// Returns whether the program is one of this repository's solutions, and misses only latency limits, and only in runs
+/// on an overloaded machine. Simulated tests already show that these solutions are fast enough. There is no such
+/// evidence for other programs, so overload does not excuse them.
 pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool {
     let mut non_latency_limits = suite.limits.clone();
     non_latency_limits.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));
@@ -97,10 +102,10 @@ pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool
         } else {
             &suite.limits
         };
-        run.flaw().is_none() && missed(slice::from_ref(run), limits, "").is_empty()
+        run.flaw().is_none() && missed_targets(slice::from_ref(run), limits, "").is_empty()
     };
     suite.is_our_solution
-        && !missed(runs, &suite.limits, "").is_empty()
+        && !missed_targets(runs, &suite.limits, "").is_empty()
         && runs.iter().all(is_within_limits)
 }
 
@@ -125,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn valid_run_with_a_warning_that_proves_a_bug_is_neither_solved_nor_met() {
+    fn bug_warning_fails_suite_despite_valid_verdict() {
         let reason = "1 of 2 runs failed. Valid, but a warning proves a bug: n0 did something";
         for kind in [WarningKind::UnreadableWrites, WarningKind::MalformedLine] {
             let result = result_with_warnings([None, Some(kind)]);
@@ -151,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn overload_excuses_only_the_latency_of_our_own_solution() {
+    fn overload_excuses_only_latency_and_only_for_our_solution() {
         for (is_ours, average, msgs_per_op, expected) in [
             (true, 4.0, 1.0, "inconclusive"),
             (true, 1.0, 1.0, "not solved"),
@@ -172,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn one_run_above_a_limit_is_not_solved_but_our_goal_does_not_count() {
+    fn assessment_enforces_limits_but_not_goals() {
         assert_eq!(
             SuiteResult::example_3d(&[29.0]).assessment(),
             Assessment::Solved

@@ -14,7 +14,7 @@ pub enum Bench {
 }
 
 impl Bench {
-    /// Returns the name in tables and in JSON, as `--bench` takes it.
+    /// Returns the name that is used in tables, in JSON, and as the argument of `--bench`.
     pub fn name(self) -> &'static str {
         match self {
             Bench::Simulated => "simulated",
@@ -23,7 +23,7 @@ impl Bench {
         }
     }
 
-    /// Returns where runs take place, as part of a sentence.
+    /// Returns a phrase that describes the harness in a sentence, such as `in simulation`.
     pub fn phrase(self) -> &'static str {
         match self {
             Bench::Simulated => "in simulation",

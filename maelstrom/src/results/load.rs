@@ -8,10 +8,10 @@ use std::process::Command;
 use eddy_bench::text::counted;
 use serde::{Deserialize, Serialize};
 
-/// The file that stores the load at the end of a real-time run.
-const FILE: &str = "load.json";
+/// The name of the file that stores the load at the end of a real-time run.
+const FILE_NAME: &str = "load.json";
 
-/// The load of a machine.
+/// A machine's load average and core count.
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize)]
 pub struct Load {
     /// The mean number of runnable threads during the last minute.
@@ -25,8 +25,8 @@ impl Load {
     pub fn now() -> Option<Load> {
         let text = fs::read_to_string("/proc/loadavg").ok().or_else(|| {
             // macOS prints `{ 1.53 1.41 1.38 }`.
-            let sysctl = Command::new("sysctl").args(["-n", "vm.loadavg"]).output();
-            String::from_utf8(sysctl.ok()?.stdout).ok()
+            let sysctl_output = Command::new("sysctl").args(["-n", "vm.loadavg"]).output();
+            String::from_utf8(sysctl_output.ok()?.stdout).ok()
         })?;
         Some(Load {
             average: text.split_whitespace().find_map(|word| word.parse().ok())?,
@@ -34,16 +34,15 @@ impl Load {
         })
     }
 
-    /// Returns the load that is stored in the directory of a run, if there is one.
+    /// Reads the load that is stored in a run's directory. Returns `None` if no load is stored.
     pub fn of_run(directory: &Path) -> Option<Load> {
-        serde_json::from_slice(&fs::read(directory.join(FILE)).ok()?).ok()
+        serde_json::from_slice(&fs::read(directory.join(FILE_NAME)).ok()?).ok()
     }
 
-    /// Stores the load in the directory of a run. Errors are ignored, because the file only feeds a note about
-    /// overload.
+    /// Stores the load in a run's directory. Errors are ignored, because the file is only used to warn about overload.
     pub fn store(self, directory: &Path) {
         let _ = fs::write(
-            directory.join(FILE),
+            directory.join(FILE_NAME),
             format!("{}\n", serde_json::json!(self)),
         );
     }

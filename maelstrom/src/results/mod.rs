@@ -1,7 +1,8 @@
-//! The results of runs, and the assessment of a program based on them.
+//! The results of runs, and the assessment of a program based on those results.
 //!
-//! Every run, on any harness, becomes a [`RunResult`] with an [`Outcome`]. [`Assessment::of`] is the only function that
-//! decides whether runs solve a test. A [`SuiteResult`] holds the runs of one suite, and adds the suite's goals.
+//! Every run, on any harness, produces a [`RunResult`] with an [`Outcome`]. [`Assessment::of`] is the only function
+//! that decides whether a set of runs solves a challenge. A [`SuiteResult`] holds the runs of one suite, and also
+//! checks the suite's goals. Goals are this project's own performance targets, whereas limits are Fly.io's.
 
 mod assessment;
 mod bench;

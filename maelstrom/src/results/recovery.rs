@@ -1,4 +1,5 @@
-//! Classifies a run as slow, stuck or lost, based on the recovery check.
+//! Uses the recovery check to classify a run as slow, stuck, or having lost values. The recovery check tests whether a
+//! cluster returns to full service after its faults end.
 
 use eddy_bench::runner::{RecoveryStatus, WarningKind};
 
@@ -6,28 +7,29 @@ use super::run::first_statement;
 use super::{Outcome, RunResult};
 use crate::check::Verdict;
 
-/// The anomalies that mean nothing more than that values were missing from the final reads, for sets, counters and
-/// kafka respectively.
-const MISSING_VALUES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
+/// The anomalies that only indicate that values were missing from the final reads. They apply to the set, counter and
+/// `kafka` workloads, respectively.
+const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
 
 impl RunResult {
-    /// Returns whether the run is invalid only because of values that arrived after its final reads.
+    /// Returns whether the run is invalid only because some values arrived after the final reads.
     pub fn is_only_late(&self) -> bool {
-        self.only_misses_values()
+        self.has_only_missing_values()
             && self.bug().is_none()
             && self.warning(WarningKind::LateValues).is_some()
     }
 
-    fn only_misses_values(&self) -> bool {
-        let is_missing_value = |name: &String| MISSING_VALUES.contains(&name.as_str());
+    fn has_only_missing_values(&self) -> bool {
+        let is_missing_value = |name: &String| MISSING_VALUE_ANOMALIES.contains(&name.as_str());
         !self.anomalies.is_empty() && self.anomalies.iter().all(is_missing_value)
     }
 
-    /// Returns the outcome of a checked run, if the recovery check determines or explains it.
-    pub(super) fn outcome_of_recovery(&self) -> Option<Outcome> {
+    /// Returns the outcome of a checked run according to the recovery check, or `None` if that check neither determines
+    /// nor explains the outcome.
+    pub(super) fn recovery_outcome(&self) -> Option<Outcome> {
         if self.is_only_late() {
-            // Late values pass in a swarm, because no challenge sets a deadline for the cluster sizes and latencies
-            // that a swarm chooses.
+            // In a swarm (a search over many randomized runs), late values are not a failure. No challenge sets a
+            // deadline for the cluster sizes and latencies that a swarm chooses.
             if self.may_lack_verdict {
                 return Some(Outcome::Passed);
             }
@@ -47,11 +49,11 @@ impl RunResult {
             _ if self.verdict()? == Verdict::Valid => {
                 format!("{status_label}, although the run is valid: {evidence}")
             }
-            Some(cause) if self.only_misses_values() => {
+            Some(cause) if self.has_only_missing_values() => {
                 let cause = cause.trim_end_matches('.');
                 format!("Invalid: {cause}. {status_label}: {evidence}")
             }
-            // Under a swarm's faults, the lack of successful requests is not a bug by itself.
+            // A swarm injects so many faults that a lack of successful requests is not a bug by itself.
             Some(cause) if self.may_lack_verdict && !self.has_anomaly() => {
                 format!(
                     "{status_label}: {evidence}. Verdict {}: {cause}",
@@ -71,7 +73,7 @@ mod tests {
     use super::*;
     use crate::results::{Ending, SuiteResult};
 
-    fn run(anomalies: &[&str], kind: WarningKind, is_in_swarm: bool) -> RunResult {
+    fn run_with_warning(anomalies: &[&str], kind: WarningKind, is_in_swarm: bool) -> RunResult {
         let mut run = SuiteResult::example_3d(&[1.0]).runs.remove(0);
         if let Ending::Checked(metrics) = &mut run.ending
             && !anomalies.is_empty()
@@ -93,9 +95,10 @@ mod tests {
     }
 
     #[test]
-    fn late_values_fail_only_the_official_test_and_excuse_no_other_anomaly() {
-        let flaw =
-            |anomalies, is_in_swarm| run(anomalies, WarningKind::LateValues, is_in_swarm).flaw();
+    fn late_values_are_tolerated_only_in_a_swarm_without_other_anomalies() {
+        let flaw = |anomalies, is_in_swarm| {
+            run_with_warning(anomalies, WarningKind::LateValues, is_in_swarm).flaw()
+        };
         assert_eq!(flaw(&["unseen"], true), None);
         assert_eq!(
             flaw(&["unseen"], false).unwrap(),
@@ -108,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn reason_says_stuck_or_lost_with_the_evidence() {
+    fn failure_reason_includes_recovery_status_and_evidence() {
         use WarningKind::{LostValues, Stuck};
         for (anomalies, kind, reason) in [
             (&[][..], Stuck, "Stuck, although the run is valid: evidence"),
@@ -120,7 +123,10 @@ mod tests {
             (&["lost"], LostValues, "Invalid: cause. Lost: evidence"),
             (&["not-linearizable"], Stuck, "Invalid: cause."),
         ] {
-            assert_eq!(run(anomalies, kind, true).flaw().unwrap(), reason);
+            assert_eq!(
+                run_with_warning(anomalies, kind, true).flaw().unwrap(),
+                reason
+            );
         }
     }
 }

@@ -1,6 +1,7 @@
-//! The simulated results of our own programs. They are embedded in Eddy because the programs may not be installed.
+//! Reference results from simulated runs of this repository's programs. The results are embedded in Eddy because the
+//! programs may not be installed.
 //!
-//! `make reference` generates `reference.json`, and a test compares it with what the programs produce.
+//! `make reference` generates `reference.json`, and a test checks that the file matches the programs' actual results.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,16 +12,16 @@ use super::{Bench, Metric, Metrics, RunResult, SuiteResult};
 use crate::check::Verdict;
 use crate::suite::Suite;
 
-const REFERENCE: &str = include_str!("../../reference.json");
+const REFERENCE_JSON: &str = include_str!("../../reference.json");
 
 /// The results of one of our programs in one official test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Reference {
-    /// The challenges that use this test. For example, 3d and 3e share one.
+    /// The challenges that use this test. For example, 3d and 3e share the same test.
     pub challenges: Vec<String>,
-    /// The name of the step.
+    /// The name of the lesson step that the program implements.
     pub name: String,
-    /// The arguments that select the step. The final solution has no `--strategy`.
+    /// The command-line arguments that select the step. The final solution takes no `--strategy` argument.
     pub args: Vec<String>,
     /// One run for each seed that the scorecard and the ranking use.
     pub runs: Vec<ReferenceRun>,
@@ -40,17 +41,18 @@ pub struct ReferenceRun {
 }
 
 impl Reference {
-    /// Returns the results of all our programs in the test of a suite, in the order of the lesson.
+    /// Returns the results of all our programs in a suite's test, in the order in which the lesson presents the
+    /// programs.
     pub fn for_suite(suite: &Suite) -> Vec<Reference> {
-        let mut all: Vec<Reference> =
-            serde_json::from_str(REFERENCE).expect("reference.json is generated from this type");
-        all.retain(|reference| {
+        let mut references: Vec<Reference> = serde_json::from_str(REFERENCE_JSON)
+            .expect("reference.json is generated from this type");
+        references.retain(|reference| {
             reference
                 .challenges
                 .iter()
                 .any(|name| suite.is_called(name))
         });
-        all
+        references
     }
 
     /// Returns whether this is our hardened solution, in any of its configurations.
@@ -77,9 +79,9 @@ impl Reference {
         }
     }
 
-    /// Returns the runs of the first `seeds` seeds as a result of `suite`.
-    pub(crate) fn to_result(&self, suite: &Suite, seeds: usize) -> SuiteResult {
-        let runs = self.runs.iter().take(seeds).map(|run| RunResult {
+    /// Converts the runs of the first `seed_count` seeds to a result for `suite`.
+    pub(crate) fn to_result(&self, suite: &Suite, seed_count: usize) -> SuiteResult {
+        let runs = self.runs.iter().take(seed_count).map(|run| RunResult {
             seed: run.seed,
             ..RunResult::checked(run.to_metrics())
         });
@@ -88,7 +90,7 @@ impl Reference {
 }
 
 impl ReferenceRun {
-    /// Extracts the results that the scorecard and the ranking show from a run.
+    /// Extracts from a run the metrics that the scorecard and the ranking show.
     pub(crate) fn of(run: &RunResult) -> ReferenceRun {
         let value = |metric: Metric| {
             let value = run.metrics()?.values.get(&metric)?;

@@ -1,4 +1,4 @@
-//! The result of one run, without its history and its messages.
+//! The result of one run, excluding its history and its messages.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -15,35 +15,39 @@ use crate::edn::Value;
 /// node output is ever truncated.
 const QUOTE_CHARS_MAX: usize = 600;
 
-/// The failures that mean only that too few operations succeeded: either no operation of some type, or no kafka send.
-const LACK_OF_EVIDENCE: [&str; 2] = ["stats", "empty-transaction-graph"];
+/// The names of the failures that only indicate that too few operations succeeded. Either no operation of some type
+/// succeeded, or no `kafka` send succeeded.
+const INSUFFICIENT_EVIDENCE_FAILURES: [&str; 2] = ["stats", "empty-transaction-graph"];
 
-/// The result of one run on Eddy or Maelstrom. It may be fresh, read from the store, or a built-in reference result.
+/// The result of one run on Eddy or Maelstrom. The result may come from a run that just finished, from the store, or
+/// from the built-in reference results.
 #[derive(Clone, Debug)]
 pub struct RunResult {
-    /// The seed. Maelstrom has none.
+    /// The seed, or `None` for a Maelstrom run.
     pub seed: Option<u64>,
     /// How the run ended.
     pub ending: Ending,
-    /// Why the verdict is not valid, or why there is none.
+    /// The reason why the verdict is not valid, or why there is no verdict.
     pub explanation: Option<String>,
     /// A heading and the last log lines of the nodes involved in a failure. Empty unless the run is stored.
     pub log_lines: Vec<String>,
-    /// The names of the anomalies of an invalid run, as far as they are known.
+    /// The names of the known anomalies in an invalid run.
     pub anomalies: BTreeSet<String>,
     /// The warnings, which are independent of the verdict.
     pub warnings: Vec<Warning>,
-    /// The warnings for which `--deny-warnings` fails a valid run, one per line.
+    /// The warnings that make a valid run fail under `--deny-warnings`, one per line.
     pub denied_warnings: Option<String>,
     /// Whether the faults were so frequent that even correct nodes may answer too few requests for a verdict.
     pub may_lack_verdict: bool,
-    /// Whether the verdict is unknown only because Maelstrom's checker crashes on a history that Eddy finds valid.
+    /// Whether the verdict is unknown only because Maelstrom's checker crashes on the history, although Eddy's checker
+    /// accepts the history.
     pub is_valid_in_eddy: bool,
     /// The number of operations that clients invoked, or 0 if unknown.
     pub operations: usize,
     /// The virtual duration of an in-memory run.
     pub virtual_time: Duration,
-    /// The result of the recovery check. Only fresh Eddy runs have one.
+    /// The result of the recovery check. It is not available for Maelstrom runs, or for runs that were read from the
+    /// store.
     pub recovery: Option<Recovery>,
     /// The command that replays the run.
     pub replay: Option<String>,
@@ -56,7 +60,7 @@ pub struct RunResult {
 /// How a run ended.
 #[derive(Clone, Debug)]
 pub enum Ending {
-    /// The checkers gave a verdict.
+    /// The checkers produced a verdict.
     Checked(Metrics),
     /// A node crashed or did not start.
     Aborted,
@@ -64,20 +68,21 @@ pub enum Ending {
     NotSimulated,
     /// The harness could not complete the run, for example because the store is not writable.
     HarnessError,
-    /// A real-time run of a swarm did not pass, but the machine stalled during it, so it is discarded.
+    /// The run was part of a real-time swarm and did not pass, but the machine stalled during the run. The run is
+    /// therefore discarded.
     Overloaded,
 }
 
-/// What one run shows about a program. Every variant except `Passed` has a one-line reason.
+/// The conclusion that one run supports about a program. Every variant except `Passed` contains a one-line reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// No warning proves a bug, and either the verdict is valid or this is a swarm run whose only problem is late
-    /// values.
+    /// No warning proves a bug, and the verdict is valid. A run in a swarm (a search over many randomized runs) also
+    /// passes if its only problem is that values arrived late.
     Passed,
     /// The verdict is not valid, a node crashed, or a warning proves a bug.
     Bug(String),
-    /// A swarm's faults left too few successful requests for a verdict, Maelstrom's checker crashes on a valid history,
-    /// or the simulator could not run the program.
+    /// The run proves nothing, for one of three reasons: too few requests succeeded under a swarm's faults, Maelstrom's
+    /// checker crashes on a valid history, or the simulator could not run the program.
     Inconclusive(String),
     /// The harness failed. This does not mean that the program is incorrect.
     HarnessError(String),
@@ -128,7 +133,7 @@ impl RunResult {
         }
     }
 
-    /// Returns whether overload made the run meaningless.
+    /// Returns whether the run is ignored because the machine was overloaded.
     pub fn is_discarded(&self) -> bool {
         matches!(self.ending, Ending::Overloaded)
     }
@@ -149,7 +154,8 @@ impl RunResult {
         self.verdict() != Some(Verdict::Valid) || self.denied_warnings.is_some()
     }
 
-    /// Returns why the run [failed](RunResult::has_failed): the names of its anomalies, its status, or `warnings`.
+    /// Returns the reasons why the run [failed](RunResult::has_failed). These are the names of its anomalies if there
+    /// are any, and otherwise its status or the word `warnings`.
     pub fn failure_kinds(&self) -> BTreeSet<String> {
         if !self.anomalies.is_empty() || !self.has_failed() {
             return self.anomalies.clone();
@@ -164,21 +170,24 @@ impl RunResult {
 
     /// Returns whether a checker found a problem other than too few successful operations.
     pub fn has_anomaly(&self) -> bool {
-        let is_anomaly = |name: &String| !LACK_OF_EVIDENCE.contains(&name.as_str());
+        let is_anomaly = |name: &String| !INSUFFICIENT_EVIDENCE_FAILURES.contains(&name.as_str());
         self.anomalies.iter().any(is_anomaly)
     }
 
     /// Returns the first warning that proves a bug.
     pub fn bug(&self) -> Option<&Warning> {
-        self.warnings.iter().find(|it| it.kind.proves_bug())
+        self.warnings
+            .iter()
+            .find(|warning| warning.kind.proves_bug())
     }
 
-    /// Returns the first warning of a kind.
+    /// Returns the first warning of the given kind.
     pub fn warning(&self, kind: WarningKind) -> Option<&Warning> {
-        self.warnings.iter().find(|it| it.kind == kind)
+        self.warnings.iter().find(|warning| warning.kind == kind)
     }
 
-    /// Returns what the run shows about the program. Every command relies on this classification.
+    /// Classifies the run as passed, buggy, inconclusive, or a harness error. Every command relies on this
+    /// classification.
     pub fn outcome(&self) -> Outcome {
         let reason = |headline: &str, detail: Option<&str>| match detail.and_then(first_statement) {
             Some(statement) => format!("{headline}: {statement}"),
@@ -195,7 +204,7 @@ impl RunResult {
                 return Outcome::Inconclusive("The machine stalled during the run".to_owned());
             }
             Ending::NotSimulated => {
-                // Keep only the first line. The others are advice for `eddy test -w`.
+                // Keep only the first line. The remaining lines contain advice that applies only to `eddy test -w`.
                 let cause = explanation.and_then(|text| text.lines().next());
                 return Outcome::Inconclusive(format!(
                     "{} With --bench eddy, the test runs in real time.",
@@ -203,13 +212,15 @@ impl RunResult {
                 ));
             }
         };
-        if let Some(outcome) = self.outcome_of_recovery() {
+        if let Some(outcome) = self.recovery_outcome() {
             return outcome;
         }
         let bug = self.bug().map(|bug| &*bug.first);
         let (headline, detail) = match (verdict, bug, self.denied_warnings.as_deref()) {
             (Verdict::Valid, None, None) => return Outcome::Passed,
-            (Verdict::Valid, None, denied) => ("Valid, but --deny-warnings fails it", denied),
+            (Verdict::Valid, None, denied_warnings) => {
+                ("Valid, but --deny-warnings fails it", denied_warnings)
+            }
             (Verdict::Valid, bug, _) => ("Valid, but a warning proves a bug", bug),
             (Verdict::Unknown, None, _) if self.is_valid_in_eddy => {
                 return Outcome::Inconclusive(reason("No verdict on Maelstrom", explanation));
@@ -226,7 +237,7 @@ impl RunResult {
         }
     }
 
-    /// Returns why this run shows that the program is incorrect, in one line.
+    /// Returns a one-line description of the bug that this run revealed, if any.
     pub fn flaw(&self) -> Option<String> {
         match self.outcome() {
             Outcome::Bug(reason) => Some(reason),
@@ -234,7 +245,7 @@ impl RunResult {
         }
     }
 
-    /// Returns the path of the run's report, or of its directory if it has none.
+    /// Returns the path of the run's `index.html`, or the run's directory if that page does not exist.
     pub fn report(&self) -> Option<PathBuf> {
         let directory = self.directory.clone()?;
         let page = directory.join("index.html");
@@ -244,19 +255,21 @@ impl RunResult {
 
 /// Returns whether the only problem in a run's results is that Maelstrom's checker crashes on the history.
 pub fn is_valid_in_eddy(results: &Value) -> bool {
-    let is_excused = |section: &Value| section.get(VALID_IN_EDDY) == Some(&Value::Bool(true));
+    let is_accepted_by_eddy =
+        |section: &Value| section.get(VALID_IN_EDDY) == Some(&Value::Bool(true));
     let is_valid = |section: &Value| {
         section
             .get("valid?")
             .is_none_or(|valid| *valid == Value::Bool(true))
     };
     let mut sections = results.as_map().into_iter().flatten();
-    results.get("workload").is_some_and(is_excused)
+    results.get("workload").is_some_and(is_accepted_by_eddy)
         && results.get("interrupted").is_none()
-        && sections.all(|(_, section)| is_valid(section) || is_excused(section))
+        && sections.all(|(_, section)| is_valid(section) || is_accepted_by_eddy(section))
 }
 
-/// Returns the first line of an explanation that names a problem, with the indented lines that continue it.
+/// Returns the first problem that an explanation reports. The result consists of one line and its indented continuation
+/// lines.
 pub fn first_statement(explanation: &str) -> Option<String> {
     let mut lines = explanation
         .lines()
@@ -279,7 +292,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn crash_of_maelstroms_checker_is_a_bug_only_if_another_check_fails() {
+    fn maelstrom_checker_crash_is_a_bug_only_if_another_check_fails() {
         for (valid_in_eddy, stats, is_bug) in [
             (true, "true", false),
             (false, "true", true),
@@ -298,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn statement_includes_the_lines_that_continue_it() {
+    fn first_statement_includes_continuation_lines() {
         let text = "workload: a read may show 5, but\n  4 was read\navailability: too low";
         let expected = "a read may show 5, but 4 was read";
         assert_eq!(first_statement(text).as_deref(), Some(expected));

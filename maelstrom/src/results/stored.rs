@@ -28,12 +28,13 @@ pub struct StoredRun {
     pub is_running: bool,
     /// Whether the user interrupted the run.
     pub is_interrupted: bool,
-    /// `None` if the run is still in progress, or was killed.
+    /// The result, or `None` if the run is still in progress or was killed.
     pub result: Option<RunResult>,
 }
 
 impl StoredRun {
-    /// Reads a run without its history, which is fast. The result lacks request latencies, which Fly.io does not limit.
+    /// Reads a run without its history, which is fast. The result lacks request latencies, but none of Fly.io's limits
+    /// applies to those.
     pub fn read(directory: &RunDirectory) -> StoredRun {
         StoredRun::with_history(directory, &History::default())
     }
@@ -42,27 +43,27 @@ impl StoredRun {
     pub fn with_history(directory: &RunDirectory, history: &History) -> StoredRun {
         let (state, results) = (directory.state(), directory.results_edn());
         let record = directory.record().ok().flatten();
-        let workload = workload_of(directory.path());
+        let workload = workload_name(directory.path());
         let result = match (&results, &state) {
             (Some(results), _) => Some(RunResult {
-                explanation: explanation(directory, results),
-                warnings: warnings(directory, &workload, record.as_ref(), history),
+                explanation: read_explanation(directory, results),
+                warnings: read_warnings(directory, &workload, record.as_ref(), history),
                 is_valid_in_eddy: is_valid_in_eddy(results),
                 ..RunResult::checked(Metrics::read(results, history))
             }),
             (None, RunState::Aborted(reason)) => Some(RunResult::aborted(reason.clone())),
             (None, _) => None,
         };
-        let at = |path| value_at(results.as_ref()?, path);
+        let lookup = |path| value_at(results.as_ref()?, path);
         let program = record.as_ref().map(|record| &record.program[..]);
         StoredRun {
             workload,
-            program: program_of(program.unwrap_or_default(), directory.path()),
-            operations: at("stats count")
+            program: format_program(program.unwrap_or_default(), directory.path()),
+            operations: lookup("stats count")
                 .and_then(Value::as_number)
                 .map(|count| count as u64),
             is_running: state == RunState::Running,
-            is_interrupted: at("interrupted").is_some(),
+            is_interrupted: lookup("interrupted").is_some(),
             result: result.map(|result| RunResult {
                 seed: record.as_ref().and_then(RunRecord::known_seed),
                 replay: record.as_ref().and_then(|record| record.command.clone()),
@@ -82,7 +83,7 @@ impl StoredRun {
         }
     }
 
-    /// Returns the [status](StoredRun::status) for a table, in capitals if it needs attention.
+    /// Returns the [status](StoredRun::status) as shown in a table. A status that needs attention is in uppercase.
     pub fn display_status(&self) -> String {
         match self.status() {
             "running" => "still running".to_owned(),
@@ -96,7 +97,8 @@ impl StoredRun {
         self.result.as_ref()?.metrics()?.values.get(metric).copied()
     }
 
-    /// Returns why the verdict is not valid, or a bug that a valid verdict does not reflect, in one line.
+    /// Returns a one-line reason why the verdict is not valid. For a valid run, returns a bug that the verdict does not
+    /// reflect, if there is one.
     pub fn cause(&self) -> Option<String> {
         let result = self.result.as_ref()?;
         if result.verdict() == Some(Verdict::Valid) {
@@ -107,7 +109,8 @@ impl StoredRun {
     }
 }
 
-/// Returns a status as it appears in CSV and JSON files. Aborted runs keep an older name that scripts depend on.
+/// Returns a status as it appears in CSV and JSON files. The status `aborted` is exported under its older name, because
+/// scripts depend on that name.
 pub fn exported_status(status: &str) -> &str {
     if status == "aborted" {
         "broke off"
@@ -116,15 +119,16 @@ pub fn exported_status(status: &str) -> &str {
     }
 }
 
-fn explanation(directory: &RunDirectory, results: &Value) -> Option<String> {
+fn read_explanation(directory: &RunDirectory, results: &Value) -> Option<String> {
     let json = directory.results_json().unwrap_or_default();
     let text = json["explanation"]["text"].as_str().map(str::to_owned);
     text.or_else(|| Some(directory.maelstrom_failure()?.to_string()))
         .or_else(|| failed_checkers(results))
 }
 
-/// Returns the warnings of a run. Maelstrom stores no warnings about the history, so they are derived here.
-fn warnings(
+/// Returns the warnings of a run. Maelstrom does not store warnings about the history, so for a Maelstrom run they are
+/// computed here.
+fn read_warnings(
     directory: &RunDirectory,
     workload: &str,
     record: Option<&RunRecord>,
@@ -150,18 +154,23 @@ fn warnings(
     warnings
 }
 
-/// Returns the name of a run's parent directory, which is its workload.
-fn workload_of(run: &Path) -> String {
-    let run = run.canonicalize().unwrap_or_else(|_| run.to_owned());
-    let name = run.parent().and_then(Path::file_name);
+/// Returns the name of a run's workload, which is the name of the run's parent directory.
+fn workload_name(run_directory: &Path) -> String {
+    let run_directory = run_directory
+        .canonicalize()
+        .unwrap_or_else(|_| run_directory.to_owned());
+    let name = run_directory.parent().and_then(Path::file_name);
     name.unwrap_or_default().to_string_lossy().into_owned()
 }
 
-/// Shortens a command for display. Paths become relative to the store's parent, and interpreters lose their directory.
-fn program_of(command: &[String], run: &Path) -> String {
+/// Shortens a command for display. Paths are made relative to the store's parent directory, and an interpreter such as
+/// `/usr/bin/python3` is reduced to its file name.
+fn format_program(command: &[String], run_directory: &Path) -> String {
     // The run is in STORE/WORKLOAD/TIME.
-    let run = run.canonicalize().unwrap_or_else(|_| run.to_owned());
-    let mut store = run.ancestors().nth(2).unwrap_or(Path::new("/"));
+    let run_directory = run_directory
+        .canonicalize()
+        .unwrap_or_else(|_| run_directory.to_owned());
+    let mut store = run_directory.ancestors().nth(2).unwrap_or(Path::new("/"));
     if store.ends_with(MAELSTROM_STORE) {
         store = store.ancestors().nth(2).unwrap_or(store);
     }
@@ -187,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn aborted_run_has_its_program_and_the_first_line_of_its_reason() {
+    fn aborted_run_reports_program_and_one_line_cause() {
         let temp_dir = tempfile::tempdir().unwrap();
         let path = temp_dir.path().join("store/echo/time");
         fs::create_dir_all(&path).unwrap();
@@ -211,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn run_of_maelstrom_is_explained_by_its_failed_checkers() {
+    fn maelstrom_run_reports_failed_checkers_as_cause() {
         let temp_dir = tempfile::tempdir().unwrap();
         let directory = RunDirectory::open(temp_dir.path());
         for (section, is_valid, cause) in [

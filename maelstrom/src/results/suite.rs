@@ -1,4 +1,4 @@
-//! The runs of one suite on one test harness.
+//! The results of running one suite on one test harness.
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use eddy_bench::runner::Warning;
 
 use super::assessment::is_slow_only_under_load;
-use super::targets::{missed, worst};
+use super::targets::{missed_targets, worst_value};
 use super::{Assessment, Bench, Metric, Outcome, RunResult, first_statement};
 use crate::suite::{GoalUse, Suite};
 use crate::workload::Settings;
@@ -15,11 +15,11 @@ use crate::workload::Settings;
 /// A run is reported as too slow if its request rate is below this fraction of the requested rate.
 const MIN_RATE_FRACTION: f64 = 0.9;
 
-/// Requests arrive at random, so a short test misses its rate by chance. A shortfall of fewer standard deviations than
-/// this is not reported.
-const RATE_DEVIATIONS: f64 = 4.0;
+/// Requests are generated at random times, so a short test can miss its requested rate by chance. A shortfall is
+/// reported only if it exceeds this many standard deviations.
+const RATE_TOLERANCE_STD_DEVS: f64 = 4.0;
 
-/// A suite on one test harness, run once or several times.
+/// The result of running a suite one or more times on one test harness.
 #[derive(Clone)]
 pub struct SuiteResult {
     /// The suite.
@@ -30,7 +30,7 @@ pub struct SuiteResult {
     pub skipped: Option<String>,
     /// Whether the user interrupted the command before all runs of this suite had finished.
     pub is_interrupted: bool,
-    /// Whether the user's options changed the official test of the suite's challenge.
+    /// Whether the user's options make the test differ from the challenge's official test.
     pub is_changed: bool,
     /// The settings of the test, if they are known.
     pub settings: Option<Settings>,
@@ -52,7 +52,7 @@ impl SuiteResult {
         }
     }
 
-    /// Returns what the runs show about the program.
+    /// Returns whether the runs show that the program solves the suite.
     pub fn assessment(&self) -> Assessment {
         match Assessment::of(&self.suite, &self.runs) {
             Assessment::Solved if self.is_interrupted => {
@@ -66,12 +66,12 @@ impl SuiteResult {
         }
     }
 
-    /// Returns whether the program solves the suite and reaches the goals that are enforced. A skipped suite counts as
-    /// met.
+    /// Returns whether the suite passes: the program solves it and reaches all enforced goals. A skipped suite also
+    /// passes.
     pub fn is_met(&self) -> bool {
         self.skipped.is_some()
             || self.assessment() == Assessment::Solved
-                && self.enforced_misses(&self.runs).is_empty()
+                && self.missed_enforced_goals(&self.runs).is_empty()
     }
 
     /// Returns whether runs are missing, because the user interrupted them or the harness failed.
@@ -86,48 +86,48 @@ impl SuiteResult {
         is_slow_only_under_load(&self.suite, &self.runs)
     }
 
-    /// Returns whether no run shows that the program is incorrect.
+    /// Returns whether all runs are free of bugs.
     pub fn is_correct(&self) -> bool {
         self.runs.iter().all(|run| run.flaw().is_none())
     }
 
-    /// Returns the virtual time of all runs that were simulated in memory.
+    /// Returns the total virtual time of all runs that were simulated in memory.
     pub fn virtual_time(&self) -> Duration {
         self.runs.iter().map(|run| run.virtual_time).sum()
     }
 
     /// Returns the worst value of a metric in any run.
     pub fn worst(&self, metric: &Metric) -> Option<f64> {
-        worst(&self.runs, metric)
+        worst_value(&self.runs, metric)
     }
 
-    /// Returns a sentence for each goal that a run misses, unless the goals are waived.
+    /// Returns a message for each goal that any run misses. Returns no messages if the goals are waived.
     pub fn missed_goals(&self) -> Vec<String> {
         if self.suite.goal_use == GoalUse::Waived {
             return Vec::new();
         }
-        missed(&self.runs, &self.suite.goals, "our goal")
+        missed_targets(&self.runs, &self.suite.goals, "our goal")
     }
 
-    fn enforced_misses(&self, runs: &[RunResult]) -> Vec<String> {
+    fn missed_enforced_goals(&self, runs: &[RunResult]) -> Vec<String> {
         if !self.suite.goal_use.is_enforced() {
             return Vec::new();
         }
-        missed(runs, &self.suite.goals, "our goal")
+        missed_targets(runs, &self.suite.goals, "our goal")
     }
 
-    /// Returns why this run alone fails the suite, or `None` if it does not.
+    /// Returns the reason why this run by itself would fail the suite, or `None` if it would not.
     pub fn shortfall(&self, run: &RunResult) -> Option<String> {
         let single_run = slice::from_ref(run);
         if let Assessment::NotSolved(reason) = Assessment::of(&self.suite, single_run) {
             return Some(reason);
         }
-        let misses = self.enforced_misses(single_run);
+        let misses = self.missed_enforced_goals(single_run);
         (!misses.is_empty()).then(|| misses.join("; "))
     }
 
-    /// Returns the position of the run that best shows why the suite is not met: the first incorrect one, or else the
-    /// first that misses a target.
+    /// Returns the index of the run that best shows why the suite failed. This is the first incorrect run, or else the
+    /// first run that misses a target.
     pub fn witness(&self) -> Option<usize> {
         let runs = || self.runs.iter();
         runs()
@@ -135,14 +135,14 @@ impl SuiteResult {
             .or_else(|| runs().position(|run| self.shortfall(run).is_some()))
     }
 
-    /// Returns the first warning of each kind in any run. Those that prove a bug come first.
+    /// Returns the first warning of each kind across all runs. Warnings that prove a bug come first.
     pub fn first_warnings(&self) -> Vec<&Warning> {
-        let mut kinds = BTreeSet::new();
+        let mut seen_kinds = BTreeSet::new();
         let mut warnings: Vec<&Warning> = self
             .runs
             .iter()
             .flat_map(|run| &run.warnings)
-            .filter(|warning| kinds.insert(warning.kind))
+            .filter(|warning| seen_kinds.insert(warning.kind))
             .collect();
         warnings.sort_by_key(|warning| !warning.kind.proves_bug());
         warnings
@@ -152,53 +152,53 @@ impl SuiteResult {
     pub fn low_rate(&self) -> Option<f64> {
         let settings = self.settings.as_ref()?;
         let seconds = settings.time_limit.as_secs_f64();
-        let expected = settings.rate * seconds;
-        let threshold =
-            (MIN_RATE_FRACTION * expected).min(expected - RATE_DEVIATIONS * expected.sqrt());
-        let checked = self.runs.iter().filter(|run| run.metrics().is_some());
-        let fewest = checked.map(|run| run.operations).min()? as f64;
-        (fewest < threshold).then_some(fewest / seconds)
+        let expected_operations = settings.rate * seconds;
+        let threshold = (MIN_RATE_FRACTION * expected_operations)
+            .min(expected_operations - RATE_TOLERANCE_STD_DEVS * expected_operations.sqrt());
+        let checked_runs = self.runs.iter().filter(|run| run.metrics().is_some());
+        let min_operations = checked_runs.map(|run| run.operations).min()? as f64;
+        (min_operations < threshold).then_some(min_operations / seconds)
     }
 
-    /// Returns a sentence about a rate well below the requested one.
+    /// Returns a note for the user if the actual request rate was well below the requested rate.
     pub fn rate_caveat(&self) -> Option<String> {
-        let (reached, rate) = (self.low_rate()?, self.settings.as_ref()?.rate);
+        let (actual_rate, requested_rate) = (self.low_rate()?, self.settings.as_ref()?.rate);
         Some(format!(
-            "The clients reached only {reached:.0} of {rate} ops/s."
+            "The clients reached only {actual_rate:.0} of {requested_rate} ops/s."
         ))
     }
 
-    /// Returns a sentence about an overloaded machine, if that may explain a missed target or a low rate in any of
-    /// these results.
+    /// Returns a note for the user if the machine was overloaded, and the overload may explain a missed target or a low
+    /// request rate in any of these results.
     pub fn load_caveat<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Option<String> {
-        let is_suspect = |result: &&SuiteResult| {
+        let is_below_target = |result: &&SuiteResult| {
             result.low_rate().is_some()
                 || !result.missed_goals().is_empty()
-                || !missed(&result.runs, &result.suite.limits, "").is_empty()
+                || !missed_targets(&result.runs, &result.suite.limits, "").is_empty()
         };
-        let busiest = results
+        let highest_load = results
             .into_iter()
-            .filter(is_suspect)
+            .filter(is_below_target)
             .flat_map(|result| &result.runs)
             .filter_map(|run| run.load)
             .filter(|load| load.is_busy())
             .max_by(|a, b| a.average.total_cmp(&b.average))?;
         Some(format!(
-            "The machine was overloaded ({busiest}), which raises latencies and msgs/op."
+            "The machine was overloaded ({highest_load}), which raises latencies and msgs/op."
         ))
     }
 
-    /// Returns a sentence about options that change an official test.
+    /// Returns a note for the user if their options differ from those of the official test.
     pub fn change_caveat(&self) -> Option<String> {
         let text = "Your options change the test, so this is not the result of the official one.";
         self.is_changed.then(|| text.to_owned())
     }
 
-    /// Returns a sentence about the runs of a solved suite on which Maelstrom's checker crashes.
+    /// Returns a note for the user if the suite is solved, but Maelstrom's checker would crash on some of the runs.
     pub fn checker_caveat(&self) -> Option<String> {
-        let unchecked = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
-        let cause = first_statement(unchecked().next()?.explanation.as_deref()?)?;
-        let (count, total) = (unchecked().count(), self.runs.len());
+        let unchecked_runs = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
+        let cause = first_statement(unchecked_runs().next()?.explanation.as_deref()?)?;
+        let (count, total) = (unchecked_runs().count(), self.runs.len());
         (self.assessment() == Assessment::Solved).then(|| {
             format!("Maelstrom would give no verdict on {count} of {total} runs: {cause}.")
         })
@@ -215,21 +215,22 @@ impl SuiteResult {
         caveats
             .into_iter()
             .flatten()
-            .reduce(|all, next| format!("{all} {next}"))
+            .reduce(|joined, next| format!("{joined} {next}"))
     }
 }
 
 #[cfg(test)]
 impl SuiteResult {
-    /// Creates the result of a built-in suite with a valid run for each list of metrics.
+    /// Creates a result for a built-in suite, with one valid run for each list of metrics.
     pub fn example(suite: &str, runs: &[&[(&str, f64)]]) -> SuiteResult {
         let run = |metrics: &&[(&str, f64)]| {
-            let named = |&(name, value): &(&str, f64)| (name.to_owned().try_into().unwrap(), value);
+            let parse_metric =
+                |&(name, value): &(&str, f64)| (name.to_owned().try_into().unwrap(), value);
             RunResult::checked(super::Metrics {
                 verdict: crate::check::Verdict::Valid,
                 length: std::time::Duration::ZERO,
                 operations: 0,
-                values: metrics.iter().map(named).collect(),
+                values: metrics.iter().map(parse_metric).collect(),
                 unmeasured: Default::default(),
             })
         };
@@ -237,12 +238,13 @@ impl SuiteResult {
         SuiteResult::new(suite, Bench::Eddy, runs.iter().map(run).collect())
     }
 
-    /// Creates the result of challenge 3d, with a goal of 1.1 messages per operation and a valid run for each number.
+    /// Creates a result for challenge 3d with a goal of 1.1 messages per operation. The result has one valid run for
+    /// each value in `msgs_per_op`.
     pub fn example_3d(msgs_per_op: &[f64]) -> SuiteResult {
-        let others = [("ok", 1.0), ("median", 254.0), ("max", 488.0)];
+        let other_metrics = [("ok", 1.0), ("median", 254.0), ("max", 488.0)];
         let runs: Vec<_> = msgs_per_op
             .iter()
-            .map(|&value| [&others[..], &[("msgs_per_op", value)]].concat())
+            .map(|&value| [&other_metrics[..], &[("msgs_per_op", value)]].concat())
             .collect();
         let mut result =
             SuiteResult::example("3d", &runs.iter().map(Vec::as_slice).collect::<Vec<_>>());
@@ -258,7 +260,7 @@ mod tests {
     use crate::results::Load;
 
     #[test]
-    fn misspelt_target_is_reported_with_the_metric_that_was_meant() {
+    fn misspelled_target_gets_a_suggestion() {
         let mut result = SuiteResult::example("echo", &[&[("lost-count", 0.0)]]);
         result.suite.goals = [(Metric::Workload("lost-cout".into()), 0.0)].into();
         assert_eq!(
@@ -268,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn worst_run_decides_and_a_narrow_miss_is_not_rounded_away() {
+    fn narrow_miss_in_worst_run_is_not_rounded_away() {
         let result = SuiteResult::example_3d(&[1.0, 1.1004, 1.05]);
         assert_eq!(
             result.missed_goals(),
@@ -279,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn goals_that_are_not_enforced_leave_only_the_limits() {
+    fn only_limits_apply_if_goals_are_not_enforced() {
         for goal_use in [GoalUse::Shown, GoalUse::Waived] {
             for (msgs_per_op, is_met) in [(24.0, true), (31.0, false)] {
                 let mut result = SuiteResult::example_3d(&[msgs_per_op]);

@@ -1,4 +1,4 @@
-//! Compares the metrics of runs with their targets, and formats both.
+//! Compares the metrics of runs with their targets, and formats metrics and targets for display.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::{Metric, Metrics, RunResult};
 use crate::history::quantile;
 use crate::suite::Suite;
 
-/// The values of one metric over several runs.
+/// The minimum, median and maximum of one metric over several runs.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Spread {
     pub min: f64,
@@ -35,7 +35,7 @@ impl Spread {
 }
 
 /// Returns the worst value of a metric in any run.
-pub(super) fn worst(runs: &[RunResult], metric: &Metric) -> Option<f64> {
+pub(super) fn worst_value(runs: &[RunResult], metric: &Metric) -> Option<f64> {
     let spread = Spread::of(runs, metric)?;
     Some(if metric.is_least() {
         spread.min
@@ -44,22 +44,23 @@ pub(super) fn worst(runs: &[RunResult], metric: &Metric) -> Option<f64> {
     })
 }
 
-/// Returns a message for each target that a run misses. `kind` describes the targets, such as `our goal`.
+/// Returns a message for each target that any run misses. `target_label` describes the targets in those messages, such
+/// as `our goal`.
 ///
 /// A missing metric counts as a miss, unless the run reports that there was nothing to measure.
-pub(super) fn missed(
+pub(super) fn missed_targets(
     runs: &[RunResult],
     targets: &BTreeMap<Metric, f64>,
-    kind: &str,
+    target_label: &str,
 ) -> Vec<String> {
-    let miss = |(metric, &target): (&Metric, &f64)| {
-        let without_metric = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
+    let describe_miss = |(metric, &target): (&Metric, &f64)| {
+        let incomplete_metrics = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
             !metrics.values.contains_key(metric) && !metrics.unmeasured.contains(metric)
         });
-        if let Some(metrics) = without_metric {
-            return Some(no_such_metric(metric, metrics));
+        if let Some(metrics) = incomplete_metrics {
+            return Some(missing_metric_message(metric, metrics));
         }
-        let value = worst(runs, metric).filter(|&v| !metric.is_within(v, target))?;
+        let value = worst_value(runs, metric).filter(|&v| !metric.is_within(v, target))?;
         let mut value_text = number(metric, value);
         // Print more digits if the rounded value would appear to meet the target.
         if value_text
@@ -68,17 +69,17 @@ pub(super) fn missed(
         {
             value_text = rounded(value, 7);
         }
-        let side = if metric.is_least() { "below" } else { "above" };
-        let (name, unit) = in_words(metric);
+        let direction = if metric.is_least() { "below" } else { "above" };
+        let (name, unit) = description_and_unit(metric);
         Some(format!(
-            "{name} is {value_text}{unit}, {side} {kind} of {target}{unit}"
+            "{name} is {value_text}{unit}, {direction} {target_label} of {target}{unit}"
         ))
     };
-    targets.iter().filter_map(miss).collect()
+    targets.iter().filter_map(describe_miss).collect()
 }
 
-/// Returns a metric as the subject of a sentence, and its unit.
-fn in_words(metric: &Metric) -> (&str, &str) {
+/// Returns a description of a metric that can be the subject of a sentence, and the metric's unit.
+fn description_and_unit(metric: &Metric) -> (&str, &str) {
     match metric {
         Metric::Ok => ("the fraction of successful operations", ""),
         Metric::Median => ("the median latency", " ms"),
@@ -90,20 +91,20 @@ fn in_words(metric: &Metric) -> (&str, &str) {
     }
 }
 
-fn no_such_metric(metric: &Metric, metrics: &Metrics) -> String {
+fn missing_metric_message(metric: &Metric, metrics: &Metrics) -> String {
     let name = metric.name();
     let similar = similar(name, metrics.values.keys().map(Metric::name));
     match (metric, similar.first()) {
-        (Metric::Workload(_), Some(nearest)) => {
-            format!("the run has no metric {name}; did you mean {nearest}?")
+        (Metric::Workload(_), Some(suggestion)) => {
+            format!("the run has no metric {name}; did you mean {suggestion}?")
         }
         _ => format!("the run has no metric {name}"),
     }
 }
 
-/// Formats the metrics of a run next to Fly.io's limits for a suite. Returns `None` if there are no limits.
+/// Formats each of a run's metrics next to Fly.io's limit for that metric. Returns `None` if the suite has no limits.
 pub fn format_against_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
-    let beside = |(metric, &limit): (&Metric, &f64)| {
+    let format_metric = |(metric, &limit): (&Metric, &f64)| {
         let value = metrics.values.get(metric).copied();
         let is_met = value.is_some_and(|value| metric.is_within(value, limit));
         let mark = if is_met { "✓" } else { "✗ MISSED" };
@@ -114,7 +115,7 @@ pub fn format_against_limits(suite: &Suite, metrics: &Metrics) -> Option<String>
             bound(metric, limit)
         )
     };
-    let metrics: Vec<String> = suite.limits.iter().map(beside).collect();
+    let metrics: Vec<String> = suite.limits.iter().map(format_metric).collect();
     let name = &suite.name;
     (!metrics.is_empty()).then(|| format!("official targets of {name}: {}", metrics.join(", ")))
 }
@@ -132,12 +133,12 @@ pub fn number(metric: &Metric, value: f64) -> String {
     }
 }
 
-/// Returns the value of a metric as [`number`] does, or a dash if it was not measured.
+/// Formats the value of a metric as [`number`] does, or returns a dash if the metric was not measured.
 pub fn number_or_dash(metric: &Metric, value: Option<f64>) -> String {
     value.map_or("–".to_owned(), |value| number(metric, value))
 }
 
-/// Returns a target, such as `≤ 30`.
+/// Formats a target as an inequality, such as `≤ 30`.
 pub fn bound(metric: &Metric, target: f64) -> String {
     let sign = if metric.is_least() { "≥" } else { "≤" };
     format!("{sign} {target}")
@@ -150,7 +151,7 @@ mod tests {
     use super::*;
     use crate::edn;
 
-    fn beside_3d(workload: &str) -> String {
+    fn format_against_3d_limits(workload: &str) -> String {
         let results = format!(
             "{{:valid? true, :net {{:servers {{:msgs-per-op 24.0}}}}, :workload {workload}}}"
         );
@@ -160,9 +161,9 @@ mod tests {
     }
 
     #[test]
-    fn metrics_appear_beside_the_limits() {
+    fn metrics_are_shown_next_to_limits() {
         assert_eq!(
-            beside_3d("{:stable-latencies {0.5 412, 1 590}}"),
+            format_against_3d_limits("{:stable-latencies {0.5 412, 1 590}}"),
             "official targets of broadcast-3d: msgs/op 24.00 ≤ 30 ✓, median ms 412 ≤ 400 ✗ \
              MISSED, max ms 590 ≤ 600 ✓"
         );
@@ -170,7 +171,7 @@ mod tests {
 
     #[test]
     fn run_without_stable_values_has_no_latency() {
-        let line = beside_3d("{:stable-count 0}");
+        let line = format_against_3d_limits("{:stable-count 0}");
         assert!(
             line.ends_with("median ms – ≤ 400 ✗ MISSED, max ms – ≤ 600 ✗ MISSED"),
             "{line}"

@@ -1,4 +1,5 @@
-//! The output of `eddy test 3c`: whether the challenge is solved, the metrics, the diagnosis, and the next steps.
+//! Prints the output of a command such as `eddy test 3c`: whether the challenge is solved, the metrics, the diagnosis,
+//! and the next steps.
 
 use eddy_bench::terminal::{Colour, print, print_in};
 use eddy_bench::text::counted;
@@ -15,8 +16,9 @@ use crate::table::{Table, aligned, wrapped};
 /// The maximum number of warning kinds to show.
 const WARNINGS_MAX: usize = 3;
 
-/// The user's attempt at one challenge.
+/// The terminal report on the user's attempt at one challenge.
 pub struct Screen<'a> {
+    /// The challenge and the results of the attempt.
     pub line: &'a Line,
     /// The test, with the user's program and options.
     pub spec: &'a TestSpec,
@@ -25,13 +27,13 @@ pub struct Screen<'a> {
 }
 
 impl Screen<'_> {
-    /// Prints the assessment in one line. Unless `is_brief`, also prints the details.
+    /// Prints the assessment in one line. Unless `is_brief` is set, also prints the details.
     pub fn print(&self, is_brief: bool) {
         let Some(Attempt { result, .. }) = &self.line.attempt else {
             return;
         };
         let assessment = result.assessment();
-        let colour = match assessment {
+        let color = match assessment {
             Assessment::Solved => Colour::Green,
             Assessment::NotSolved(_) => Colour::Red,
             Assessment::Inconclusive(_) => Colour::Yellow,
@@ -44,13 +46,13 @@ impl Screen<'_> {
             counted(result.runs.len(), "run"),
             result.bench.phrase()
         );
-        print_in(colour, &headline);
+        print_in(color, &headline);
         if !is_brief {
-            print(&self.details(result));
+            print(&self.format_details(result));
         }
     }
 
-    fn details(&self, result: &SuiteResult) -> String {
+    fn format_details(&self, result: &SuiteResult) -> String {
         let assessment = result.assessment();
         let featured_run = result.runs.get(result.witness().unwrap_or(0));
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrapped(reason, "")));
@@ -61,7 +63,11 @@ impl Screen<'_> {
                 .flat_map(|run| run.log_lines.clone()),
         );
         if assessment == Assessment::Solved && !self.spec.config.faults().is_empty() {
-            remarks.extend(Recoveries(&result.runs).confirmation().map(str::to_owned));
+            remarks.extend(
+                Recoveries(&result.runs)
+                    .success_message()
+                    .map(str::to_owned),
+            );
         }
         // The rate and the load are irrelevant if the program is incorrect.
         let caveat = if result.is_correct() {
@@ -70,11 +76,11 @@ impl Screen<'_> {
             result.change_caveat()
         };
         remarks.extend(caveat.map(|caveat| wrapped(&caveat, "")));
-        remarks.extend(warnings(result));
+        remarks.extend(format_warnings(result));
         let mut parts = vec![String::from_iter(
             remarks.iter().map(|remark| format!("{remark}\n")),
         )];
-        parts.extend(self.metrics(result));
+        parts.extend(self.format_metrics(result));
         let mut links = Vec::new();
         if let Some(command) = featured_run
             .and_then(|run| run.replay.as_ref())
@@ -94,20 +100,20 @@ impl Screen<'_> {
         parts.join("\n").trim_end().to_owned()
     }
 
-    fn metrics(&self, result: &SuiteResult) -> Option<String> {
+    fn format_metrics(&self, result: &SuiteResult) -> Option<String> {
         result.runs.iter().find_map(RunResult::metrics)?;
         let mut metrics = Vec::new();
-        if self.line.has_peers() {
+        if self.line.has_multiple_nodes() {
             metrics.extend(Metric::MAIN);
         }
         metrics.push(Metric::Ok);
         let comparisons = self.line.comparisons(&metrics);
         let has_limits = comparisons.iter().any(Comparison::has_limit);
-        let row = |[metric, yours, limit, ours]: [String; 4]| {
+        let row = |[metric, user_value, limit, reference_value]: [String; 4]| {
             if has_limits {
-                vec![metric, yours, limit, ours]
+                vec![metric, user_value, limit, reference_value]
             } else {
-                vec![metric, yours, ours]
+                vec![metric, user_value, reference_value]
             }
         };
         let header = ["worst run", "yours", "Fly.io's limit", "our solution"];
@@ -118,7 +124,7 @@ impl Screen<'_> {
         Some(table.to_text())
     }
 
-    /// Returns commands to run or files to read, each with its purpose as a shell comment.
+    /// Returns suggested commands to run next, each followed by its purpose as a shell comment.
     fn next_steps(&self, result: &SuiteResult, featured_run: Option<&RunResult>) -> Vec<String> {
         let (eddy, suite) = (this_program(), &self.line.suite);
         let program = program_options(&self.spec.config);
@@ -130,19 +136,19 @@ impl Screen<'_> {
                 .map(|directory| format!("{eddy} {command} {directory}  # {purpose}"))
         };
         let name = suite.short_name();
-        let protocol = format!(
+        let protocol_command = format!(
             "{eddy} workloads {}  # the messages, and what the checker requires",
             self.spec.workload.name()
         );
         let steps = match result.assessment() {
             Assessment::Solved => {
                 // Suggest the same harness, because a program that ran in real time may not work in simulation.
-                let (flags, time) = match result.bench {
+                let (flags, duration) = match result.bench {
                     Bench::Simulated => ("--swarm", "a minute"),
                     _ => ("--swarm --bench eddy", "three minutes"),
                 };
-                let swarm = format!(
-                    "{eddy} test {name} {flags} {program}  # a search for deeper bugs, for {time}"
+                let swarm_command = format!(
+                    "{eddy} test {name} {flags} {program}  # a search for deeper bugs, for {duration}"
                 );
                 let next_step = match next_challenge(suite) {
                     Some(next) => format!(
@@ -152,13 +158,13 @@ impl Screen<'_> {
                     ),
                     None => format!("{eddy} scorecard  # all challenges at once"),
                 };
-                vec![Some(swarm), Some(next_step)]
+                vec![Some(swarm_command), Some(next_step)]
             }
             Assessment::Inconclusive(_) if result.is_incomplete() || result.skipped.is_some() => {
                 Vec::new()
             }
             Assessment::Inconclusive(_) if result.runs.iter().all(|run| run.is_valid_in_eddy) => {
-                vec![Some(protocol)]
+                vec![Some(protocol_command)]
             }
             Assessment::Inconclusive(_) if featured_run.and_then(RunResult::metrics).is_some() => {
                 vec![Some(format!("{eddy} test {name} --seeds 20 {program}"))]
@@ -177,11 +183,18 @@ impl Screen<'_> {
                     && !self.is_shrunk
                     && featured_run
                         .is_some_and(|run| !run.anomalies.is_empty() && !breaks_protocol(run));
-                let shrink =
+                let shrink_command =
                     format!("{eddy} test {name} --shrink {program}  # the smallest run that fails");
-                let messages = command_for_run("messages", "every message of the run")
+                let messages_command = command_for_run("messages", "every message of the run")
                     .filter(|_| result.bench != Bench::Maelstrom);
-                vec![messages, Some(if can_shrink { shrink } else { protocol })]
+                vec![
+                    messages_command,
+                    Some(if can_shrink {
+                        shrink_command
+                    } else {
+                        protocol_command
+                    }),
+                ]
             }
         };
         steps.into_iter().flatten().collect()
@@ -208,12 +221,14 @@ fn breaks_protocol(run: &RunResult) -> bool {
 
 /// Returns the challenge after this one.
 fn next_challenge(suite: &Suite) -> Option<Suite> {
-    let official = Suite::official().into_iter();
-    official.skip_while(|other| other.name != suite.name).nth(1)
+    let official_suites = Suite::official().into_iter();
+    official_suites
+        .skip_while(|other| other.name != suite.name)
+        .nth(1)
 }
 
-/// Returns what an aborted run reports beyond its first statement. The harness has already limited the excerpts of the
-/// node's output.
+/// Returns the rest of an aborted run's explanation, after the first problem statement. The harness has already
+/// truncated any node output in the explanation.
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     let report = run
         .explanation
@@ -228,22 +243,22 @@ pub(super) fn crash_details(run: &RunResult) -> Option<String> {
 }
 
 /// Returns one line per kind of warning, up to [`WARNINGS_MAX`].
-fn warnings(result: &SuiteResult) -> Vec<String> {
-    unquoted_warnings(result)
+fn format_warnings(result: &SuiteResult) -> Vec<String> {
+    unreported_warnings(result)
         .take(WARNINGS_MAX)
         .map(|warning| wrapped(&format!("warning: {warning}"), ""))
         .collect()
 }
 
-/// Returns the first warning of each kind, except those that the assessment quotes.
-pub(super) fn unquoted_warnings(result: &SuiteResult) -> impl Iterator<Item = &Warning> {
+/// Returns the first warning of each kind, except for warnings that the assessment's reason already quotes.
+pub(super) fn unreported_warnings(result: &SuiteResult) -> impl Iterator<Item = &Warning> {
     let assessment = result.assessment();
     result.first_warnings().into_iter().filter(move |warning| {
         // A checker reports the same error with a different prefix, so compare only the end of the first line.
         let line = warning.first.lines().next().unwrap_or_default();
-        let end = line.rsplit_once(": ").map_or(line, |(_, end)| end);
+        let suffix = line.rsplit_once(": ").map_or(line, |(_, suffix)| suffix);
         !assessment
             .reason()
-            .is_some_and(|reason| reason.contains(end))
+            .is_some_and(|reason| reason.contains(suffix))
     })
 }

@@ -1,4 +1,4 @@
-//! The JSON of `eddy suite`. The scorecard lists runs in the same form.
+//! Writes the JSON output of `eddy suite`. The scorecard uses the same format for its runs.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
         .strftime("%Y%m%dT%H%M%S.%3f%z.json")
         .to_string();
     let path = path.map_or_else(|| Path::new("store/suites").join(name), Path::to_owned);
-    let json: Json = results.iter().map(of_suite).collect();
+    let json: Json = results.iter().map(suite_to_json).collect();
     write_file(&path, &format!("{json:#}\n"))?;
     Ok(path)
 }
@@ -37,7 +37,7 @@ pub fn write_file(path: &Path, text: &str) -> Result<()> {
         .with_context(|| format!("cannot write {}", path.display()))
 }
 
-fn of_suite(result: &SuiteResult) -> Json {
+fn suite_to_json(result: &SuiteResult) -> Json {
     let suite = &result.suite;
     let targets: BTreeMap<&str, f64> = suite
         .targeted_metrics()
@@ -46,7 +46,7 @@ fn of_suite(result: &SuiteResult) -> Json {
         .collect();
     let has_metrics = result.runs.iter().any(|run| run.metrics().is_some());
     let rate = match (&result.settings, result.low_rate()) {
-        (Some(settings), Some(reached)) => format!("{reached:.0} of {}", settings.rate),
+        (Some(settings), Some(actual_rate)) => format!("{actual_rate:.0} of {}", settings.rate),
         (Some(settings), None) if has_metrics => settings.rate.to_string(),
         _ => "–".to_owned(),
     };
@@ -57,25 +57,25 @@ fn of_suite(result: &SuiteResult) -> Json {
         "bench": result.bench.name(),
         "args": suite.args,
         "met": result.is_met(),
-        "status": assessment.as_ref().map(|it| it.name()),
-        "reason": assessment.as_ref().and_then(|it| it.reason()),
+        "status": assessment.as_ref().map(|assessment| assessment.name()),
+        "reason": assessment.as_ref().and_then(|assessment| assessment.reason()),
         "caveat": result.caveat(),
         "skipped": result.skipped,
         "op/s": rate,
         "targets": targets,
-        "limits": by_name(&suite.limits),
-        "goals": by_name(&suite.goals),
+        "limits": metrics_by_name(&suite.limits),
+        "goals": metrics_by_name(&suite.goals),
         "goals-apply": suite.goal_use.is_enforced(),
-        "runs": of_runs(&result.runs),
+        "runs": runs_to_json(&result.runs),
     })
 }
 
-pub(super) fn of_runs(runs: &[RunResult]) -> Json {
-    let of_run = |run: &RunResult| {
+pub(super) fn runs_to_json(runs: &[RunResult]) -> Json {
+    let run_to_json = |run: &RunResult| {
         let mut json = match run.metrics() {
             Some(metrics) => json!({
                 "valid?": metrics.verdict.to_edn().to_json(),
-                "figures": by_name(&metrics.values),
+                "figures": metrics_by_name(&metrics.values),
             }),
             None => json!({ "valid?": null, "problem": run.explanation }),
         };
@@ -85,10 +85,10 @@ pub(super) fn of_runs(runs: &[RunResult]) -> Json {
         json["warnings"] = run.warnings.iter().map(Warning::to_string).collect();
         json
     };
-    runs.iter().map(of_run).collect()
+    runs.iter().map(run_to_json).collect()
 }
 
-pub(super) fn by_name(values: &BTreeMap<Metric, f64>) -> BTreeMap<&str, f64> {
+pub(super) fn metrics_by_name(values: &BTreeMap<Metric, f64>) -> BTreeMap<&str, f64> {
     values
         .iter()
         .map(|(metric, value)| (metric.name(), *value))

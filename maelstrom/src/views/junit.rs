@@ -10,11 +10,11 @@ use maud::html;
 use crate::results::{Assessment, RunResult, SuiteResult};
 use crate::simulation::WarningKind;
 
-/// One run, as a test case.
+/// A JUnit test case, which represents one run.
 pub struct Case {
     /// The name, such as `seed 7`.
     name: String,
-    /// The length of the run.
+    /// The duration of the run.
     time: Duration,
     outcome: CaseOutcome,
 }
@@ -25,7 +25,7 @@ enum CaseOutcome {
     Failed(String),
     /// The run aborted.
     Error(String),
-    /// There was no run.
+    /// The suite was skipped, so nothing ran.
     Skipped(String),
 }
 
@@ -40,7 +40,7 @@ impl Case {
         }
     }
 
-    /// Returns the case of a run that has no verdict.
+    /// Creates the test case for a run that has no verdict.
     pub fn aborted(name: &str, failure_text: &str) -> Case {
         Case::new(
             name,
@@ -49,16 +49,16 @@ impl Case {
         )
     }
 
-    /// Returns the test case for a run. `problem` is the reason for its failure, if any.
+    /// Creates the test case for a run. `problem` is the reason why the run failed, if it did.
     pub fn of_run(name: &str, run: &RunResult, problem: Option<String>) -> Case {
-        let difference = run.warning(WarningKind::ReplayDiffers);
-        let report = |problem: Option<String>| {
+        let replay_warning = run.warning(WarningKind::ReplayDiffers);
+        let format_failure = |problem: Option<String>| {
             let lines = [
                 problem,
                 run.explanation.clone(),
                 run.denied_warnings.clone(),
                 run.bug().map(|bug| format!("warning: {bug}")),
-                difference.map(|warning| format!("warning: {warning}")),
+                replay_warning.map(|warning| format!("warning: {warning}")),
                 run.replay
                     .as_ref()
                     .map(|command| format!("\nreplay: {command}")),
@@ -66,15 +66,17 @@ impl Case {
             Vec::from_iter(lines.into_iter().flatten()).join("\n")
         };
         match run.metrics() {
-            None => Case::aborted(name, &report(None)),
-            Some(metrics) if problem.is_some() => {
-                Case::new(name, metrics.length, CaseOutcome::Failed(report(problem)))
-            }
+            None => Case::aborted(name, &format_failure(None)),
+            Some(metrics) if problem.is_some() => Case::new(
+                name,
+                metrics.length,
+                CaseOutcome::Failed(format_failure(problem)),
+            ),
             Some(metrics) => Case::new(name, metrics.length, CaseOutcome::Passed),
         }
     }
 
-    /// Returns the case of one seed of a test without targets.
+    /// Creates the test case for one seed of a test that has no performance targets.
     pub fn of_seed(run: &RunResult) -> Case {
         Case::of_run(
             &format!("seed {}", run.seed.unwrap_or_default()),
@@ -84,7 +86,7 @@ impl Case {
     }
 }
 
-/// Returns a case for each run of each suite, and one for each suite that was skipped or interrupted.
+/// Returns a test case for each run of each suite. Adds a test case for each suite that was skipped or interrupted.
 pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
     let mut cases = Vec::new();
     for result in results {
@@ -115,7 +117,8 @@ pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
     cases
 }
 
-/// Writes the report of the runs so far, if `path` is given. `start_time` is when the first run began.
+/// Writes a JUnit report with these test cases, if `path` is given. `start_time` is the time at which the first run
+/// started.
 ///
 /// # Errors
 ///
@@ -129,36 +132,36 @@ pub fn write(
     let Some(path) = path else {
         return Ok(());
     };
-    let text = xml(suite, start_time, cases);
+    let text = to_xml(suite, start_time, cases);
     std::fs::write(path, text).with_context(|| format!("--junit {}", path.display()))
 }
 
-fn xml(suite: &str, start_time: &ZonedDateTime, cases: &[Case]) -> String {
-    let count = |matches: fn(&CaseOutcome) -> bool| {
-        cases.iter().filter(|case| matches(&case.outcome)).count()
+fn to_xml(suite: &str, start_time: &ZonedDateTime, cases: &[Case]) -> String {
+    let count = |predicate: fn(&CaseOutcome) -> bool| {
+        cases.iter().filter(|case| predicate(&case.outcome)).count()
     };
     let seconds = |time: Duration| format!("{:.3}", time.as_secs_f64());
     let class = format!("eddy.{suite}");
     let report = html! {
-        testsuite name=(printable(suite)) tests=(cases.len())
+        testsuite name=(sanitize_xml(suite)) tests=(cases.len())
             failures=(count(|outcome| matches!(outcome, CaseOutcome::Failed(_))))
             errors=(count(|outcome| matches!(outcome, CaseOutcome::Error(_))))
             skipped=(count(|outcome| matches!(outcome, CaseOutcome::Skipped(_))))
             time=(seconds(cases.iter().map(|case| case.time).sum()))
-            timestamp=(start_time.strftime("%Y-%m-%dT%H:%M:%S")) hostname=(printable(&host_name())) {
+            timestamp=(start_time.strftime("%Y-%m-%dT%H:%M:%S")) hostname=(sanitize_xml(&host_name())) {
             properties {}
             @for case in cases {
-                testcase classname=(printable(&class)) name=(printable(&case.name)) time=(seconds(case.time)) {
+                testcase classname=(sanitize_xml(&class)) name=(sanitize_xml(&case.name)) time=(seconds(case.time)) {
                     @match &case.outcome {
                         CaseOutcome::Passed => {}
                         CaseOutcome::Failed(failure_text) => {
-                            failure message=(first_line(failure_text)) type="verdict" { (printable(failure_text)) }
+                            failure message=(first_line(failure_text)) type="verdict" { (sanitize_xml(failure_text)) }
                         }
                         CaseOutcome::Error(failure_text) => {
-                            error message=(first_line(failure_text)) type="broke-off" { (printable(failure_text)) }
+                            error message=(first_line(failure_text)) type="broke-off" { (sanitize_xml(failure_text)) }
                         }
                         CaseOutcome::Skipped(failure_text) => {
-                            skipped message=(first_line(failure_text)) { (printable(failure_text)) }
+                            skipped message=(first_line(failure_text)) { (sanitize_xml(failure_text)) }
                         }
                     }
                 }
@@ -174,10 +177,10 @@ fn xml(suite: &str, start_time: &ZonedDateTime, cases: &[Case]) -> String {
 }
 
 fn first_line(failure_text: &str) -> String {
-    printable(failure_text.lines().next().unwrap_or_default())
+    sanitize_xml(failure_text.lines().next().unwrap_or_default())
 }
 
-/// Returns the host name, or `localhost` if it is unknown, as the schema requires.
+/// Returns the host name. If it is unknown, returns `localhost`, as the JUnit schema requires.
 fn host_name() -> String {
     let name = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
     let name = name.or_else(|| std::env::var("HOSTNAME").ok());
@@ -187,7 +190,7 @@ fn host_name() -> String {
 }
 
 /// Replaces the characters that XML does not allow.
-fn printable(text: &str) -> String {
+fn sanitize_xml(text: &str) -> String {
     let is_control = |c: char| c.is_control() && !"\n\t".contains(c);
     let is_forbidden = |c| is_control(c) || "\u{fffe}\u{ffff}".contains(c);
     text.replace(is_forbidden, "\u{fffd}")
@@ -202,7 +205,7 @@ mod tests {
     use crate::results::Metrics;
 
     #[test]
-    fn cases_are_counted_by_outcome_and_any_text_is_well_formed() {
+    fn report_counts_outcomes_and_escapes_special_characters() {
         let metrics = Metrics::read(&Value::Nil, &history("0 invoke read nil\n0 ok read 1"));
         let run = RunResult::checked(metrics);
         let cases = [
@@ -220,7 +223,7 @@ mod tests {
             ),
         ];
         let start_time: ZonedDateTime = "2026-11-25T18:30:00+00:00[UTC]".parse().unwrap();
-        let text = xml("echo & co", &start_time, &cases);
+        let text = to_xml("echo & co", &start_time, &cases);
         let document = roxmltree::Document::parse(&text).unwrap();
         let suite = document.root_element();
         let counts = ["tests", "failures", "errors", "skipped"].map(|name| suite.attribute(name));

@@ -1,4 +1,4 @@
-//! The output of `eddy list`.
+//! Formats the output of `eddy list`.
 
 use std::path::{Path, PathBuf};
 
@@ -8,8 +8,9 @@ use crate::report::RunRecord;
 use crate::results::{Metric, StoredRun, exported_status, number_or_dash};
 use crate::table::Table;
 
-/// Returns a line for each run, with the cause of any failure. `hidden` is the number of older runs that are omitted.
-pub fn to_text(runs: &[(&PathBuf, StoredRun)], hidden: usize) -> String {
+/// Returns a line for each run, with the cause of any failure. `omitted_count` is the number of older runs that are not
+/// listed.
+pub fn to_text(runs: &[(&PathBuf, StoredRun)], omitted_count: usize) -> String {
     let header = [
         "run",
         "verdict",
@@ -27,8 +28,8 @@ pub fn to_text(runs: &[(&PathBuf, StoredRun)], hidden: usize) -> String {
         }
     }
     let mut text = table.to_text();
-    if hidden > 0 {
-        text += &format!("… and {hidden} older runs (--number 0 shows all)");
+    if omitted_count > 0 {
+        text += &format!("… and {omitted_count} older runs (--number 0 shows all)");
     }
     text.trim_end().to_owned()
 }
@@ -52,7 +53,7 @@ fn cells(path: &Path, run: &StoredRun) -> [String; 7] {
 
 /// Returns a JSON object for each run. Unknown values are `null`.
 pub fn to_json(runs: &[(&PathBuf, StoredRun)]) -> Json {
-    let of_run = |(path, run): &(&PathBuf, StoredRun)| {
+    let run_to_json = |(path, run): &(&PathBuf, StoredRun)| {
         let record = run.record.as_ref();
         json!({
             "verdict": exported_status(run.status()),
@@ -68,5 +69,5 @@ pub fn to_json(runs: &[(&PathBuf, StoredRun)]) -> Json {
             "run": path,
         })
     };
-    runs.iter().map(of_run).collect()
+    runs.iter().map(run_to_json).collect()
 }

@@ -13,7 +13,7 @@ pub enum Entry<'a> {
 }
 
 impl Entry<'_> {
-    /// Returns the entry as a line of text or of JSON.
+    /// Formats the entry as one line of text or JSON.
     pub fn to_line(&self, table: &MessageTable, is_json: bool) -> String {
         match self {
             Entry::Message(row) if is_json => json_line(table, row),
@@ -24,7 +24,7 @@ impl Entry<'_> {
     }
 }
 
-/// Returns the fate of a message, such as `partitioned`.
+/// Returns the delivery status of a message, such as `partitioned`.
 pub fn fate(row: &MessageRow) -> &'static str {
     row.fate.map_or("unknown", Fate::name)
 }
@@ -71,7 +71,7 @@ fn log_line(line: &LogLine, is_json: bool) -> String {
 fn state_line(state: &NodeState, is_json: bool) -> String {
     let NodeState { at_us, node, state } = state;
     if is_json {
-        // A state is a JSON object already.
+        // The state is already serialized as a JSON object.
         format!(
             "{{\"node\":{},\"at_us\":{at_us},\"state\":{state}}}",
             json!(node)
@@ -98,7 +98,7 @@ fn json_line(table: &MessageTable, row: &MessageRow) -> String {
         "fate": fate(row),
         "duplicated": row.is_duplicated,
         "operation": row.operation,
-        // A body that was shortened is no longer JSON.
+        // A truncated body is not valid JSON, so it is included as a string.
         "body": serde_json::from_str(body).unwrap_or_else(|_| json!(body)),
     });
     line.to_string()

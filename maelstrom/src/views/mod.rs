@@ -1,4 +1,4 @@
-//! Formats results for the commands. A view chooses rows and columns, but does not run or assess anything.
+//! Formats results for the CLI commands. A view chooses rows and columns, but does not run or assess anything.
 
 pub mod challenge;
 pub mod json;
@@ -19,8 +19,9 @@ use crate::results::SuiteResult;
 use crate::spec::TestSpec;
 use crate::table::Table;
 
-/// Adds notes to the table: why the suite is not solved, any caveats, and how to replay the failed run.
-fn note_assessment(table: &mut Table, result: &SuiteResult) {
+/// Adds notes to the table: the reason why the suite is not solved, any caveats, and the command that replays the
+/// failed run.
+fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.note(reason);
     }
@@ -45,7 +46,7 @@ fn note_assessment(table: &mut Table, result: &SuiteResult) {
     }
 }
 
-/// Returns the size, the latency and the faults of a test, in words.
+/// Describes a test's cluster size, request rate, latency and faults in one line.
 pub fn conditions(spec: &TestSpec) -> String {
     let TestSpec {
         settings, config, ..

@@ -1,4 +1,4 @@
-//! Compares programs in one official test, as a table, a chart or JSON.
+//! Formats a comparison of several programs on one official test, as a table, a chart or JSON.
 
 use eddy_bench::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use eddy_bench::text::{counted, shortened};
@@ -8,14 +8,14 @@ use crate::results::{Assessment, Bench, Metric, Spread, SuiteResult, bound, numb
 use crate::suite::Suite;
 use crate::table::{Table, wrapped};
 
-/// The maximum length of a program name. It keeps the table within 100 columns.
+/// The maximum length of a program name, in characters. This limit keeps the table within 100 columns.
 const NAME_CHARS_MAX: usize = 22;
 
 /// The results of several programs.
 pub struct Ranking {
     /// The challenges that share the test, such as 3d and 3e. There is at least one.
     pub suites: Vec<Suite>,
-    /// The options of the test, in words.
+    /// A one-line description of the test's options.
     pub conditions: String,
     pub entries: Vec<Entry>,
 }
@@ -30,7 +30,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    fn span(&self, metric: &Metric) -> Option<Span> {
+    fn metric_range(&self, metric: &Metric) -> Option<Span> {
         let Spread { min, median, max } = Spread::of(&self.result.runs, metric)?;
         Some(Span {
             low: min,
@@ -40,7 +40,7 @@ impl Entry {
     }
 
     fn cell(&self, metric: &Metric) -> String {
-        let Some(span) = self.span(metric) else {
+        let Some(span) = self.metric_range(metric) else {
             return "–".to_owned();
         };
         let [low, median, high] = [span.low, span.median, span.high].map(|v| number(metric, v));
@@ -72,23 +72,28 @@ impl Ranking {
     }
 
     /// Describes how the numbers were measured.
-    fn method(&self) -> String {
-        let bench = |is_own: bool| {
+    fn methodology(&self) -> String {
+        let find_bench = |is_user_program: bool| {
             let mut entries = self.entries.iter();
-            let entry = entries.find(|entry| (entry.kind == Kind::Own) == is_own);
+            let entry = entries.find(|entry| (entry.kind == Kind::Own) == is_user_program);
             entry.map(|entry| entry.result.bench)
         };
-        let ours = bench(false).unwrap_or(Bench::Simulated);
-        let harness_phrase = match bench(true).filter(|&users_bench| users_bench != ours) {
-            Some(users_bench) => {
-                format!("yours {} and ours {}", users_bench.phrase(), ours.phrase())
-            }
-            None => ours.phrase().to_owned(),
-        };
+        let reference_bench = find_bench(false).unwrap_or(Bench::Simulated);
+        let harness_phrase =
+            match find_bench(true).filter(|&user_bench| user_bench != reference_bench) {
+                Some(user_bench) => {
+                    format!(
+                        "yours {} and ours {}",
+                        user_bench.phrase(),
+                        reference_bench.phrase()
+                    )
+                }
+                None => reference_bench.phrase().to_owned(),
+            };
         let runs = counted(
             self.entries
                 .iter()
-                .map(|it| it.result.runs.len())
+                .map(|entry| entry.result.runs.len())
                 .max()
                 .unwrap_or(0),
             "run",
@@ -96,11 +101,11 @@ impl Ranking {
         format!("Median and range of {runs} per program, {harness_phrase}.")
     }
 
-    fn with_limits(&self) -> impl Iterator<Item = &Suite> {
+    fn suites_with_limits(&self) -> impl Iterator<Item = &Suite> {
         self.suites.iter().filter(|suite| !suite.limits.is_empty())
     }
 
-    /// Returns the table, with the program that needs the most messages first.
+    /// Returns the table, sorted by messages per operation in descending order.
     pub fn to_text(&self) -> String {
         let mut header = vec!["  program".to_owned()];
         header.extend(Metric::MAIN.iter().map(|metric| metric.name().to_owned()));
@@ -111,11 +116,11 @@ impl Ranking {
         );
         let mut table = Table::new(header);
         let mut entries: Vec<&Entry> = self.entries.iter().collect();
-        let cost = |entry: &Entry| {
-            let span = entry.span(&Metric::MsgsPerOp);
+        let median_msgs_per_op = |entry: &Entry| {
+            let span = entry.metric_range(&Metric::MsgsPerOp);
             span.map_or(f64::INFINITY, |span| span.median)
         };
-        entries.sort_by(|a, b| cost(b).total_cmp(&cost(a)));
+        entries.sort_by(|a, b| median_msgs_per_op(b).total_cmp(&median_msgs_per_op(a)));
         for entry in entries {
             let marker = if entry.kind == Kind::Own { '→' } else { ' ' };
             let mut cells = vec![format!(
@@ -134,7 +139,7 @@ impl Ranking {
             }));
             table.push(cells);
         }
-        for suite in self.with_limits() {
+        for suite in self.suites_with_limits() {
             let limit = |metric: &Metric| Some(bound(metric, *suite.limits.get(metric)?));
             let mut cells = vec![format!("  Fly.io's limit, {}", suite.short_name())];
             cells.extend(
@@ -144,16 +149,21 @@ impl Ranking {
             );
             table.push(cells);
         }
-        let mut text = format!("{}\n{}\n\n{}", self.title(), self.method(), table.to_text());
-        for reason in self.reasons() {
+        let mut text = format!(
+            "{}\n{}\n\n{}",
+            self.title(),
+            self.methodology(),
+            table.to_text()
+        );
+        for reason in self.failure_reasons() {
             text += &format!("\n{}", wrapped(&reason, ""));
         }
         text.trim_end().to_owned()
     }
 
-    /// Returns why the user's programs do not solve each challenge, followed by the caveats for all programs. An
-    /// incorrect program fails every challenge for the same reason, so that reason is listed once.
-    fn reasons(&self) -> Vec<String> {
+    /// Returns the reason why each of the user's programs fails each challenge, followed by the caveats for all
+    /// programs. An incorrect program fails every challenge for the same reason, so that reason is listed once.
+    fn failure_reasons(&self) -> Vec<String> {
         let mut reasons = Vec::new();
         for entry in self.entries.iter().filter(|entry| entry.kind == Kind::Own) {
             let count = if entry.result.is_correct() {
@@ -174,8 +184,8 @@ impl Ranking {
         reasons
     }
 
-    /// Returns the chart, with msgs/op on the x axis and a panel for each latency. A program without metrics has no
-    /// point.
+    /// Returns the chart, with msgs/op on the x-axis and one panel for each latency metric. A program without metrics
+    /// is omitted.
     pub fn to_svg(&self) -> String {
         let [msgs_per_op, latencies @ ..] = &Metric::MAIN;
         let point = |entry: &Entry| {
@@ -186,29 +196,29 @@ impl Ranking {
                     .unwrap_or_else(|| shortened(&entry.name, NAME_CHARS_MAX)),
                 kind: entry.kind,
                 is_correct: entry.result.is_correct(),
-                msgs_per_op: entry.span(msgs_per_op)?,
+                msgs_per_op: entry.metric_range(msgs_per_op)?,
                 latencies: latencies
                     .iter()
-                    .map(|it| entry.span(it))
+                    .map(|metric| entry.metric_range(metric))
                     .collect::<Option<_>>()?,
             })
         };
         let limit = |suite: &Suite| {
-            let of = |metric: &Metric| suite.limits.get(metric).copied();
+            let limit_for = |metric: &Metric| suite.limits.get(metric).copied();
             Some(Limit {
                 name: format!("Fly.io's limit, {}", suite.short_name()),
-                msgs_per_op: of(msgs_per_op)?,
-                latencies: latencies.iter().map(of).collect::<Option<_>>()?,
+                msgs_per_op: limit_for(msgs_per_op)?,
+                latencies: latencies.iter().map(limit_for).collect::<Option<_>>()?,
             })
         };
         let chart = Frontier {
             title: self.title(),
-            subtitle: self.method(),
+            subtitle: self.methodology(),
             panels: ["median latency (ms)", "maximum latency (ms)"]
                 .map(str::to_owned)
                 .into(),
             points: self.entries.iter().filter_map(point).collect(),
-            limits: self.with_limits().filter_map(limit).collect(),
+            limits: self.suites_with_limits().filter_map(limit).collect(),
         };
         chart.to_svg()
     }

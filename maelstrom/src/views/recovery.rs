@@ -1,4 +1,4 @@
-//! Summarizes the recovery checks of a test's runs: counts, worst times and notes.
+//! Summarizes how a cluster recovered from faults across several runs: counts by status, the worst times, and notes.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use crate::results::RunResult;
 
 /// The recovery warnings that do not prove a bug, each with its label.
-const NOTES: [(WarningKind, &str); 6] = [
+const WARNING_LABELS: [(WarningKind, &str); 6] = [
     (WarningKind::LateValues, "slow"),
     (WarningKind::SlowRecovery, "slow"),
     (WarningKind::UnavailableMajority, "no failover"),
@@ -18,17 +18,18 @@ const NOTES: [(WarningKind, &str); 6] = [
     (WarningKind::AbortedCheck, "recovery unknown"),
 ];
 
-/// The recoveries of several runs.
+/// A view of the recovery check results in several runs.
 pub(super) struct Recoveries<'a>(pub &'a [RunResult]);
 
 impl Recoveries<'_> {
-    /// Returns a confirmation message if every run recovered.
-    pub fn confirmation(&self) -> Option<&'static str> {
+    /// Returns a success message if the cluster recovered in every run.
+    pub fn success_message(&self) -> Option<&'static str> {
         let text = "Recovered: after the faults, the cluster accepted writes and had every acknowledged value.";
-        (self.count(RecoveryStatus::Recovered) == self.0.len().max(1)).then_some(text)
+        (self.count_with_status(RecoveryStatus::Recovered) == self.0.len().max(1)).then_some(text)
     }
 
-    /// Returns the counts and the worst times, or `None` if no run recovered.
+    /// Describes the number of runs with each status, and the worst recovery and failover times. Returns `None` if the
+    /// cluster never recovered.
     pub fn summary(&self) -> Option<String> {
         let (time, seed) = self.worst_time()?;
         let counts = [
@@ -37,7 +38,7 @@ impl Recoveries<'_> {
             (RecoveryStatus::Stuck, "stuck"),
             (RecoveryStatus::Lost, "with lost values"),
         ]
-        .map(|(status, label)| (self.count(status), label))
+        .map(|(status, label)| (self.count_with_status(status), label))
         .into_iter()
         .filter(|(count, _)| *count > 0)
         .map(|(count, label)| format!("{} {label}", counted(count, "run")));
@@ -61,9 +62,9 @@ impl Recoveries<'_> {
         Some(text)
     }
 
-    /// Returns a line for each kind of note, with its first example.
+    /// Returns a line for each kind of warning in `WARNING_LABELS` that occurred, with the first example.
     pub fn notes(&self) -> impl Iterator<Item = String> {
-        NOTES.into_iter().filter_map(|(kind, label)| {
+        WARNING_LABELS.into_iter().filter_map(|(kind, label)| {
             let mut affected_runs = self
                 .0
                 .iter()
@@ -81,10 +82,10 @@ impl Recoveries<'_> {
     pub fn to_json(&self) -> Json {
         let worst = self.worst_time();
         json!({
-            "recovered": self.count(RecoveryStatus::Recovered),
-            "slow": self.count(RecoveryStatus::Slow),
-            "stuck": self.count(RecoveryStatus::Stuck),
-            "lost": self.count(RecoveryStatus::Lost),
+            "recovered": self.count_with_status(RecoveryStatus::Recovered),
+            "slow": self.count_with_status(RecoveryStatus::Slow),
+            "stuck": self.count_with_status(RecoveryStatus::Stuck),
+            "lost": self.count_with_status(RecoveryStatus::Lost),
             "worst-s": worst.map(|(time, _)| time.as_secs_f64()),
             "worst-seed": worst.map(|(_, seed)| seed),
             "outages": self.failovers().count(),
@@ -98,9 +99,9 @@ impl Recoveries<'_> {
         self.0.iter().filter_map(|run| run.recovery.as_ref())
     }
 
-    fn count(&self, status: RecoveryStatus) -> usize {
+    fn count_with_status(&self, status: RecoveryStatus) -> usize {
         self.checked_recoveries()
-            .filter(|it| it.status == status)
+            .filter(|recovery| recovery.status == status)
             .count()
     }
 

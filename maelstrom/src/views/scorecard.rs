@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::challenge::unquoted_warnings;
-use super::json::of_runs;
-use super::note_assessment;
+use super::add_assessment_notes;
+use super::challenge::unreported_warnings;
+use super::json::runs_to_json;
 use crate::results::{Assessment, Bench, Metric, Reference, SuiteResult, bound, number_or_dash};
 use crate::suite::Suite;
 use crate::table::{Table, wrapped};
 
-const METHOD: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, in simulation.";
+const FOOTNOTE: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, in simulation.";
 
-/// The scorecard.
+/// The scorecard, which has one line per challenge.
 pub struct Card {
     pub lines: Vec<Line>,
 }
@@ -22,7 +22,7 @@ pub struct Card {
 pub struct Line {
     /// The built-in suite, with the arguments of our solution.
     pub suite: Suite,
-    /// `None` if there is no program for the challenge.
+    /// The user's attempt, or `None` if the user has no program for the challenge.
     pub attempt: Option<Attempt>,
 }
 
@@ -32,12 +32,12 @@ pub struct Attempt {
     pub result: SuiteResult,
 }
 
-/// A metric of the program, compared with the limit and with our solution.
+/// One metric of the user's program, compared with Fly.io's limit and with our reference solution.
 pub(super) struct Comparison {
     metric: Metric,
-    own: Option<f64>,
+    user_value: Option<f64>,
     limit: Option<f64>,
-    ours: Option<f64>,
+    reference_value: Option<f64>,
 }
 
 impl Comparison {
@@ -45,16 +45,16 @@ impl Comparison {
         self.limit.is_some()
     }
 
-    /// Returns the name, the program's value, the limit and our value.
+    /// Returns the metric's name, the user's value, the limit, and the reference value.
     pub(super) fn cells(&self) -> [String; 4] {
         let metric = &self.metric;
         [
             metric.name().to_owned(),
-            number_or_dash(metric, self.own),
+            number_or_dash(metric, self.user_value),
             self.limit
                 .map(|limit| bound(metric, limit))
                 .unwrap_or_default(),
-            number_or_dash(metric, self.ours),
+            number_or_dash(metric, self.reference_value),
         ]
     }
 }
@@ -84,7 +84,8 @@ impl Line {
         self.assessment()?.reason().map(str::to_owned)
     }
 
-    /// Compares the worst value in any run, for `metrics` and for every metric that has a limit.
+    /// Returns a comparison for each of `metrics`, and for every metric that has a limit. Each comparison uses the
+    /// worst value in any run.
     pub(super) fn comparisons(&self, metrics: &[Metric]) -> Vec<Comparison> {
         let Some(result) = self.result() else {
             return Vec::new();
@@ -94,33 +95,44 @@ impl Line {
             .find(|reference| reference.args == self.suite.args)
             .map(|reference| reference.to_result(&self.suite, result.runs.len()));
         let limits = &self.suite.limits;
-        let others = metrics.iter().filter(|metric| !limits.contains_key(metric));
+        let metrics_without_limit = metrics.iter().filter(|metric| !limits.contains_key(metric));
         let comparison = |metric: &Metric| Comparison {
             metric: metric.clone(),
-            own: result.worst(metric),
+            user_value: result.worst(metric),
             limit: limits.get(metric).copied(),
-            ours: solution.as_ref().and_then(|ours| ours.worst(metric)),
+            reference_value: solution
+                .as_ref()
+                .and_then(|reference| reference.worst(metric)),
         };
-        limits.keys().chain(others).map(comparison).collect()
+        limits
+            .keys()
+            .chain(metrics_without_limit)
+            .map(comparison)
+            .collect()
     }
 
-    /// Returns whether the test has several nodes, so that its messages and latencies are worth comparing.
-    pub(super) fn has_peers(&self) -> bool {
+    /// Returns whether the test has several nodes. Messages and latencies are worth comparing only in that case.
+    pub(super) fn has_multiple_nodes(&self) -> bool {
         let settings = self.result().and_then(|result| result.settings.as_ref());
         settings.is_some_and(|settings| settings.nodes.len() > 1)
     }
 
-    /// Returns the metrics of a row. The success rate appears only if some requests did not succeed.
-    fn metrics(&self) -> Vec<Comparison> {
+    /// Returns the comparisons to show in this line of the scorecard. The success rate is included only if some
+    /// requests did not succeed.
+    fn displayed_comparisons(&self) -> Vec<Comparison> {
         let ok = self.result().and_then(|result| result.worst(&Metric::Ok));
-        let mut metrics = Vec::from_iter(self.has_peers().then_some(Metric::MsgsPerOp));
+        let mut metrics = Vec::from_iter(self.has_multiple_nodes().then_some(Metric::MsgsPerOp));
         metrics.extend(ok.filter(|ok| *ok < 1.0).map(|_| Metric::Ok));
         self.comparisons(&metrics)
     }
 
-    /// Returns the columns of the metrics, each with a line for each metric.
+    /// Returns the cells for the name, value, limit and reference columns. Each cell has one line of text per metric.
     fn metric_cells(&self) -> [String; 4] {
-        let metrics: Vec<[String; 4]> = self.metrics().iter().map(Comparison::cells).collect();
+        let metrics: Vec<[String; 4]> = self
+            .displayed_comparisons()
+            .iter()
+            .map(Comparison::cells)
+            .collect();
         std::array::from_fn(|column| {
             let lines: Vec<&str> = metrics.iter().map(|cells| &*cells[column]).collect();
             lines.join("\n")
@@ -129,11 +141,15 @@ impl Line {
 
     fn to_json(&self) -> Json {
         let metrics: BTreeMap<String, Json> = self
-            .metrics()
+            .displayed_comparisons()
             .iter()
-            .map(|it| {
-                let values = json!({ "worst": it.own, "limit": it.limit, "ours": it.ours });
-                (it.metric.name().to_owned(), values)
+            .map(|comparison| {
+                let values = json!({
+                    "worst": comparison.user_value,
+                    "limit": comparison.limit,
+                    "ours": comparison.reference_value,
+                });
+                (comparison.metric.name().to_owned(), values)
             })
             .collect();
         json!({
@@ -144,19 +160,24 @@ impl Line {
             "caveat": self.result().and_then(SuiteResult::caveat),
             "program": self.attempt.as_ref().map(|attempt| &attempt.program),
             "metrics": metrics,
-            "runs": of_runs(self.result().map_or(&[], |result| &result.runs)),
+            "runs": runs_to_json(self.result().map_or(&[], |result| &result.runs)),
         })
     }
 }
 
 impl Card {
     fn bench(&self) -> Bench {
-        let attempted = self.lines.iter().find_map(Line::result);
-        attempted.map_or(Bench::Simulated, |result| result.bench)
+        let first_result = self.lines.iter().find_map(Line::result);
+        first_result.map_or(Bench::Simulated, |result| result.bench)
     }
 
     fn summary(&self) -> String {
-        let count = |status: &str| self.lines.iter().filter(|l| l.status() == status).count();
+        let count = |status: &str| {
+            self.lines
+                .iter()
+                .filter(|line| line.status() == status)
+                .count()
+        };
         let (solved, total) = (count("solved"), self.lines.len());
         let mut summary = format!("{solved} of {total} solved {}", self.bench().phrase());
         for status in ["not solved", "inconclusive", "not attempted"] {
@@ -176,28 +197,30 @@ impl Card {
             "yours",
             "limit",
             "ours",
-            // This column is last because it can be wide. Paths are not shortened, since any part may distinguish two
-            // programs.
+            // This column is last because it can be wide. Paths are not shortened, because two programs may differ in
+            // any part of their paths.
             "program",
         ]);
         for line in &self.lines {
-            let start = [line.title(), line.status().to_owned()];
+            let leading_cells = [line.title(), line.status().to_owned()];
             let Some(Attempt { program, result }) = &line.attempt else {
-                table.push(start);
+                table.push(leading_cells);
                 continue;
             };
-            let mut cells = start.to_vec();
+            let mut cells = leading_cells.to_vec();
             cells.push(result.runs.len().to_string());
             cells.extend(line.metric_cells());
             cells.push(program.clone());
             table.push(cells);
-            note_assessment(&mut table, result);
-            // A mistake in the format of a message is often the cause of the anomaly.
-            if let Some(warning) = unquoted_warnings(result).find(|it| it.kind.is_violation()) {
+            add_assessment_notes(&mut table, result);
+            // A malformed message is often the cause of the anomaly.
+            if let Some(warning) =
+                unreported_warnings(result).find(|warning| warning.kind.is_violation())
+            {
                 table.note(&format!("warning: {warning}"));
             }
         }
-        let mut notes = vec![METHOD.to_owned()];
+        let mut notes = vec![FOOTNOTE.to_owned()];
         notes.extend(SuiteResult::load_caveat(
             self.lines.iter().filter_map(Line::result),
         ));
@@ -224,11 +247,18 @@ impl Card {
             };
             let caveat = line.result().and_then(SuiteResult::caveat);
             let notes: Vec<String> = line.reason().into_iter().chain(caveat).collect();
-            let start = [line.title(), format!("{mark}{}", line.status())];
-            table.push([&start[..], &line.metric_cells(), &[notes.join("\n")]].concat());
+            let leading_cells = [line.title(), format!("{mark}{}", line.status())];
+            table.push(
+                [
+                    &leading_cells[..],
+                    &line.metric_cells(),
+                    &[notes.join("\n")],
+                ]
+                .concat(),
+            );
         }
         format!(
-            "**Gossip Glomers: {}**\n\n{}\n{METHOD}",
+            "**Gossip Glomers: {}**\n\n{}\n{FOOTNOTE}",
             self.summary(),
             table.to_markdown()
         )

@@ -1,4 +1,4 @@
-//! The report of `eddy test --seeds`: metric ranges, warnings by kind, and failures grouped by anomaly.
+//! Formats the report of `eddy test --seeds`: metric ranges, warnings by kind, and failures grouped by anomaly.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use eddy_bench::text::{counted, cut_off, rounded};
 use serde_json::{Value as Json, json};
 
-use super::json::by_name;
+use super::json::metrics_by_name;
 use crate::check::Verdict;
 use crate::harness::SeedList;
 use crate::results::{Metric, RunResult, Spread};
@@ -19,13 +19,13 @@ use crate::table::{Table, aligned};
 /// The maximum number of seeds listed on a line.
 const MAX_LISTED_SEEDS: usize = 8;
 
-/// The maximum number of explanation lines to show. The stored run has the rest.
+/// The maximum number of explanation lines to show. The full explanation is in the stored run.
 const MAX_EXPLANATION_LINES: usize = 6;
 
 /// The maximum length of an explanation line, in characters.
 const LINE_CHARS_MAX: usize = 600;
 
-/// The report on the seeds of one test.
+/// The report for one test that was run with several seeds.
 pub struct Report<'a> {
     pub spec: &'a TestSpec,
     pub seeds: &'a SeedList,
@@ -54,20 +54,23 @@ impl Report<'_> {
         let verdicts = self
             .results
             .iter()
-            .map(|it| it.verdict().unwrap_or(Verdict::Unknown));
+            .map(|result| result.verdict().unwrap_or(Verdict::Unknown));
         let incomplete = self.is_interrupted.then_some(Verdict::Unknown);
         verdicts.chain(incomplete).max().unwrap_or_default()
     }
 
-    fn failed(&self) -> usize {
-        self.results.iter().filter(|it| it.has_failed()).count()
+    fn failure_count(&self) -> usize {
+        self.results
+            .iter()
+            .filter(|result| result.has_failed())
+            .count()
     }
 
     fn virtual_time(&self) -> Duration {
         self.results.iter().map(|result| result.virtual_time).sum()
     }
 
-    /// Describes what all seeds have in common, in one line.
+    /// Returns a one-line description of the settings that all seeds share.
     fn description(&self) -> String {
         let spec = self.spec;
         let test = if spec.config.swarm {
@@ -89,46 +92,50 @@ impl Report<'_> {
 
     fn spreads(&self) -> BTreeMap<&Metric, Spread> {
         let metrics = self.results.iter().filter_map(RunResult::metrics);
-        let metrics: BTreeSet<&Metric> = metrics.flat_map(|it| it.values.keys()).collect();
+        let metrics: BTreeSet<&Metric> =
+            metrics.flat_map(|metrics| metrics.values.keys()).collect();
         metrics
             .into_iter()
             .filter_map(|metric| Some((metric, Spread::of(self.results, metric)?)))
             .collect()
     }
 
-    /// Groups the runs by the keys that `keys` returns. A run may be in several groups.
-    fn grouped<K: Ord>(&self, keys: fn(&RunResult) -> BTreeSet<K>) -> BTreeMap<K, Vec<&RunResult>> {
+    /// Groups the runs by the keys that `key_fn` returns. A run may be in several groups.
+    fn group_runs<K: Ord>(
+        &self,
+        key_fn: fn(&RunResult) -> BTreeSet<K>,
+    ) -> BTreeMap<K, Vec<&RunResult>> {
         let mut groups: BTreeMap<K, Vec<&RunResult>> = BTreeMap::new();
         for result in self.results {
-            for key in keys(result) {
+            for key in key_fn(result) {
                 groups.entry(key).or_default().push(result);
             }
         }
         groups
     }
 
-    /// Returns the report as text. Its last line is Maelstrom's verdict line, which scripts search for.
+    /// Returns the report as text. The last line is Maelstrom's verdict line, which scripts search for.
     pub fn to_text(&self) -> String {
         let mut paragraphs = vec![
             self.description(),
             self.metric_table(),
             self.warning_lines(),
         ];
-        let anomalies = self.grouped(RunResult::failure_kinds);
+        let anomalies = self.group_runs(RunResult::failure_kinds);
         paragraphs.extend(
             anomalies
                 .iter()
-                .map(|(name, seeds)| anomaly_lines(name, seeds)),
+                .map(|(name, runs)| anomaly_lines(name, runs)),
         );
-        paragraphs.push(self.difference_lines());
+        paragraphs.push(self.replay_difference_lines());
         let clock = if self.spec.config.is_simulated() {
             format!("{:.0} s of virtual time", self.virtual_time().as_secs_f64())
         } else {
             "real time,".to_owned()
         };
-        let mut ending = vec![format!(
+        let mut footer = vec![format!(
             "{} of {} failed{} ({clock} in {:.1} s)",
-            self.failed(),
+            self.failure_count(),
             counted(self.results.len(), "seed"),
             if self.is_interrupted {
                 " before the interrupt"
@@ -138,12 +145,12 @@ impl Report<'_> {
             self.wall_time.as_secs_f64(),
         )];
         let bug = self.results.iter().find_map(RunResult::bug);
-        ending.extend(
+        footer.extend(
             bug.filter(|_| self.verdict() != Verdict::Invalid)
                 .map(bug_line),
         );
-        ending.push(verdict_line(self.verdict()).to_owned());
-        paragraphs.push(ending.join("\n"));
+        footer.push(verdict_line(self.verdict()).to_owned());
+        paragraphs.push(footer.join("\n"));
         paragraphs.retain(|paragraph| !paragraph.is_empty());
         paragraphs.join("\n\n")
     }
@@ -161,15 +168,16 @@ impl Report<'_> {
         table.to_text().trim_end().to_owned()
     }
 
-    /// Returns a line for each kind of warning. A kind that proves a bug also gets an example and a replay command.
+    /// Returns a line for each kind of warning. If the warning proves a bug, the line is followed by an example and a
+    /// replay command.
     fn warning_lines(&self) -> String {
         let mut lines = Vec::new();
-        for (kind, seeds) in self.grouped(warning_kinds) {
-            lines.push(format!("warning: {}: {}", kind.label(), seed_list(&seeds)));
-            if let Some(warning) = seeds[0].warning(kind).filter(|_| kind.proves_bug()) {
+        for (kind, runs) in self.group_runs(warning_kinds) {
+            lines.push(format!("warning: {}: {}", kind.label(), seed_list(&runs)));
+            if let Some(warning) = runs[0].warning(kind).filter(|_| kind.proves_bug()) {
                 lines.push(format!("  {}", cut_off(&warning.first, LINE_CHARS_MAX)));
                 lines.extend(
-                    seeds[0]
+                    runs[0]
                         .replay
                         .iter()
                         .map(|command| format!("  replay: {command}")),
@@ -179,40 +187,41 @@ impl Report<'_> {
         lines.join("\n")
     }
 
-    fn difference_lines(&self) -> String {
-        let differing: Vec<&RunResult> = self
+    fn replay_difference_lines(&self) -> String {
+        let diverged_runs: Vec<&RunResult> = self
             .results
             .iter()
-            .filter(|it| difference(it).is_some())
+            .filter(|result| replay_difference(result).is_some())
             .collect();
-        let Some(first) = differing.first() else {
+        let Some(first) = diverged_runs.first() else {
             return String::new();
         };
         format!(
             "The replay differs from the first run in {}.\nIn seed {}, {}\n{WHY_REPLAYS_DIFFER}",
-            seed_list(&differing),
+            seed_list(&diverged_runs),
             first.seed.unwrap_or_default(),
-            difference(first).unwrap_or_default()
+            replay_difference(first).unwrap_or_default()
         )
     }
 
     /// Returns the report as JSON.
     pub fn to_json(&self) -> Json {
-        let numbers = |seeds: &[&RunResult]| Vec::from_iter(seeds.iter().map(|it| it.seed));
-        let anomalies = self
-            .grouped(RunResult::failure_kinds)
-            .into_iter()
-            .map(|(name, seeds)| {
-                json!({
-                    "anomaly": name,
-                    "seeds": numbers(&seeds),
-                    "explanation": explanation(seeds[0]),
-                    "replay": seeds[0].replay,
-                    "directory": seeds[0].directory,
-                })
-            });
-        let warnings = self.grouped(warning_kinds).into_iter().map(|(kind, seeds)| {
-            json!({ "kind": kind.name(), "proves-bug": kind.proves_bug(), "seeds": numbers(&seeds) })
+        let seed_numbers =
+            |runs: &[&RunResult]| Vec::from_iter(runs.iter().map(|result| result.seed));
+        let anomalies =
+            self.group_runs(RunResult::failure_kinds)
+                .into_iter()
+                .map(|(name, runs)| {
+                    json!({
+                        "anomaly": name,
+                        "seeds": seed_numbers(&runs),
+                        "explanation": explanation(runs[0]),
+                        "replay": runs[0].replay,
+                        "directory": runs[0].directory,
+                    })
+                });
+        let warnings = self.group_runs(warning_kinds).into_iter().map(|(kind, runs)| {
+            json!({ "kind": kind.name(), "proves-bug": kind.proves_bug(), "seeds": seed_numbers(&runs) })
         });
         let metrics: BTreeMap<&str, Spread> = self
             .spreads()
@@ -225,9 +234,9 @@ impl Report<'_> {
                 "verdict": result.status(),
                 "anomalies": result.failure_kinds(),
                 "operations": result.operations,
-                "metrics": result.metrics().map(|it| by_name(&it.values)).unwrap_or_default(),
-                "warnings": BTreeSet::from_iter(result.warnings.iter().map(|it| it.kind.name())),
-                "replay-difference": difference(result),
+                "metrics": result.metrics().map(|metrics| metrics_by_name(&metrics.values)).unwrap_or_default(),
+                "warnings": BTreeSet::from_iter(result.warnings.iter().map(|warning| warning.kind.name())),
+                "replay-difference": replay_difference(result),
             })
         };
         json!({
@@ -235,7 +244,7 @@ impl Report<'_> {
             "verdict": self.verdict().name(),
             "interrupted": self.is_interrupted,
             "seeds": self.results.len(),
-            "failed": self.failed(),
+            "failed": self.failure_count(),
             "virtual-s": self.virtual_time().as_secs_f64(),
             "wall-s": self.wall_time.as_secs_f64(),
             "metrics": metrics,
@@ -247,7 +256,7 @@ impl Report<'_> {
 }
 
 fn warning_kinds(result: &RunResult) -> BTreeSet<WarningKind> {
-    result.warnings.iter().map(|it| it.kind).collect()
+    result.warnings.iter().map(|warning| warning.kind).collect()
 }
 
 fn explanation(result: &RunResult) -> Option<&str> {
@@ -257,13 +266,13 @@ fn explanation(result: &RunResult) -> Option<&str> {
         .or(result.explanation.as_deref())
 }
 
-fn difference(result: &RunResult) -> Option<&str> {
+fn replay_difference(result: &RunResult) -> Option<&str> {
     Some(&result.warning(WarningKind::ReplayDiffers)?.first)
 }
 
-fn anomaly_lines(name: &str, seeds: &[&RunResult]) -> String {
-    let first = seeds[0];
-    let mut lines = vec![format!("{name}: {}", seed_list(seeds))];
+fn anomaly_lines(name: &str, runs: &[&RunResult]) -> String {
+    let first = runs[0];
+    let mut lines = vec![format!("{name}: {}", seed_list(runs))];
     let explanation = explanation(first).unwrap_or_default();
     let excerpt = explanation.lines().take(MAX_EXPLANATION_LINES);
     lines.extend(excerpt.map(|line| cut_off(line, LINE_CHARS_MAX)));
@@ -284,15 +293,19 @@ fn anomaly_lines(name: &str, seeds: &[&RunResult]) -> String {
     lines.join("\n  ")
 }
 
-/// Returns the number of seeds and the first ones: `3 seeds (4, 17, 20)`.
-fn seed_list(seeds: &[&RunResult]) -> String {
-    let listed = seeds
+/// Formats the number of seeds followed by the first few seeds, as in `3 seeds (4, 17, 20)`.
+fn seed_list(runs: &[&RunResult]) -> String {
+    let listed_seeds = runs
         .iter()
         .take(MAX_LISTED_SEEDS)
         .filter_map(|result| result.seed);
-    let mut listed: Vec<String> = listed.map(|seed| seed.to_string()).collect();
-    if seeds.len() > MAX_LISTED_SEEDS {
-        listed.push("…".to_owned());
+    let mut listed_seeds: Vec<String> = listed_seeds.map(|seed| seed.to_string()).collect();
+    if runs.len() > MAX_LISTED_SEEDS {
+        listed_seeds.push("…".to_owned());
     }
-    format!("{} ({})", counted(seeds.len(), "seed"), listed.join(", "))
+    format!(
+        "{} ({})",
+        counted(runs.len(), "seed"),
+        listed_seeds.join(", ")
+    )
 }

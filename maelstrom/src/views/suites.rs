@@ -1,4 +1,4 @@
-//! The output of `eddy suite`: a line for each suite, with its metrics beside their targets.
+//! Formats the output of `eddy suite`: one line per suite, which shows each metric next to its targets.
 
 mod rows;
 
@@ -7,7 +7,7 @@ use std::path::Path;
 
 use eddy_bench::text::counted;
 
-use super::note_assessment;
+use super::add_assessment_notes;
 use crate::check::Verdict;
 use crate::results::{Assessment, Metric, RunResult, SuiteResult, bound, number_or_dash};
 use crate::suite::{GoalUse, Suite};
@@ -27,9 +27,13 @@ pub fn to_text(results: &[SuiteResult]) -> String {
     for program in programs {
         let group: Vec<&SuiteResult> = results
             .iter()
-            .filter(|it| it.suite.bin == program)
+            .filter(|result| result.suite.bin == program)
             .collect();
-        parts.push(Columns::fitting(&group, results).table(&group).to_text());
+        parts.push(
+            Columns::fit_to_line(&group, results)
+                .table(&group)
+                .to_text(),
+        );
     }
     parts.push(ending(results));
     parts.join("\n")
@@ -46,8 +50,8 @@ pub fn ending(results: &[SuiteResult]) -> String {
     wrapped(&lines.join("\n"), "")
 }
 
-/// Returns the index of the suite whose report is linked at the end: the first suite with limits, or else the first
-/// suite.
+/// Returns the index of the suite whose report is linked at the end of the output. This is the first suite that has
+/// limits, or the first suite if none has limits.
 pub fn featured<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
     suites
         .into_iter()
@@ -55,10 +59,11 @@ pub fn featured<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
         .unwrap_or(0)
 }
 
-/// Returns the paths of the JSON results and of a report. For the built-in suites of one program, adds the lesson.
+/// Returns lines with the paths of the JSON results and of one report. If the results are for the built-in suites of a
+/// single program, also includes the path of the lesson.
 pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String {
     let mut lines = vec![format!("JSON:   {}", json.display())];
-    let featured = &results[featured(results.iter().map(|it| &it.suite))];
+    let featured = &results[featured(results.iter().map(|result| &result.suite))];
     let report = |result: &SuiteResult| {
         let path = result.runs.iter().find_map(RunResult::report)?;
         Some(format!(
@@ -68,22 +73,29 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
         ))
     };
     lines.extend([featured].into_iter().chain(results).find_map(report));
-    if are_built_in && results.iter().all(|it| it.suite.bin == featured.suite.bin) {
+    if are_built_in
+        && results
+            .iter()
+            .all(|result| result.suite.bin == featured.suite.bin)
+    {
         lines.push(format!("Lesson: {}", featured.suite.lesson()));
     }
     lines.join("\n")
 }
 
-/// Returns the metrics that have targets, and the first `main_count` main metrics. The success rate is included only if
-/// it has a limit or is below 1.
-fn metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
-    let mut metrics: BTreeSet<&Metric> = group.iter().flat_map(|it| targeted_metrics(it)).collect();
+/// Returns the metrics to show: those that have targets, and the first `main_count` entries of `Metric::MAIN`. The
+/// success rate is included only if it has a limit or is below 1.
+fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
+    let mut metrics: BTreeSet<&Metric> = group
+        .iter()
+        .flat_map(|result| targeted_metrics(result))
+        .collect();
     metrics.extend(&Metric::MAIN[..main_count]);
-    let is_notable = |result: &&SuiteResult| {
+    let needs_success_rate = |result: &&SuiteResult| {
         result.suite.limits.contains_key(&Metric::Ok)
             || result.worst(&Metric::Ok).is_some_and(|ok| ok < 1.0)
     };
-    if group.iter().any(is_notable) {
+    if group.iter().any(needs_success_rate) {
         metrics.insert(&Metric::Ok);
     } else {
         metrics.remove(&Metric::Ok);
@@ -108,12 +120,15 @@ struct Columns {
 }
 
 impl Columns {
-    /// Returns the columns for the results of one program among `all`, with as many metrics as fit on a line.
-    fn fitting(group: &[&SuiteResult], all: &[SuiteResult]) -> Columns {
+    /// Chooses the columns for `group`, the results of one program, with as many metrics as fit on a line.
+    /// `all_results` contains the results of all programs.
+    fn fit_to_line(group: &[&SuiteResult], all_results: &[SuiteResult]) -> Columns {
         let with_main_metrics = |count: usize| Columns {
-            metrics: metrics(group, count),
-            has_bench: all.iter().any(|it| it.bench != all[0].bench),
-            has_flags: group.iter().any(|it| !it.suite.args.is_empty()),
+            metrics: displayed_metrics(group, count),
+            has_bench: all_results
+                .iter()
+                .any(|result| result.bench != all_results[0].bench),
+            has_flags: group.iter().any(|result| !result.suite.args.is_empty()),
         };
         (1..=Metric::MAIN.len())
             .rev()
@@ -135,9 +150,16 @@ impl Columns {
     fn cells(&self, result: &SuiteResult) -> Vec<String> {
         let mut cells = vec![result.suite.name.clone()];
         cells.extend(self.has_bench.then(|| result.bench.name().to_owned()));
-        cells.push(verdict(result));
-        cells.extend(self.metrics.iter().map(|metric| cell(result, metric)));
-        cells.extend([outcome(result).to_owned(), result.suite.args.join(" ")]);
+        cells.push(verdict_cell(result));
+        cells.extend(
+            self.metrics
+                .iter()
+                .map(|metric| metric_cell(result, metric)),
+        );
+        cells.extend([
+            outcome_label(result).to_owned(),
+            result.suite.args.join(" "),
+        ]);
         cells
     }
 
@@ -145,15 +167,15 @@ impl Columns {
         let mut table = Table::new(self.header());
         for result in results {
             table.push(self.cells(result));
-            notes(&mut table, result);
+            add_notes(&mut table, result);
         }
         table
     }
 }
 
-/// Returns the worst value of a metric with its limit and its goal, such as `1.06 ≤ 30 (1.1)`. A miss is marked only if
-/// the target is enforced.
-fn cell(result: &SuiteResult, metric: &Metric) -> String {
+/// Formats the worst value of a metric, followed by its limit and its goal, such as `1.06 ≤ 30 (1.1)`. A missed target
+/// is marked only if the target is enforced.
+fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
     let (suite, value) = (&result.suite, result.worst(metric));
     let mark = |target: f64| {
         if value.is_some_and(|value| !metric.is_within(value, target)) {
@@ -182,7 +204,7 @@ fn cell(result: &SuiteResult, metric: &Metric) -> String {
 }
 
 /// Returns the worst verdict of any run.
-fn verdict(result: &SuiteResult) -> String {
+fn verdict_cell(result: &SuiteResult) -> String {
     let worst = result
         .runs
         .iter()
@@ -194,7 +216,7 @@ fn verdict(result: &SuiteResult) -> String {
     }
 }
 
-fn outcome(result: &SuiteResult) -> &'static str {
+fn outcome_label(result: &SuiteResult) -> &'static str {
     match result.assessment() {
         _ if result.skipped.is_some() => "skipped",
         Assessment::Inconclusive(_) => "inconclusive",
@@ -203,14 +225,14 @@ fn outcome(result: &SuiteResult) -> &'static str {
     }
 }
 
-fn notes(table: &mut Table, result: &SuiteResult) {
+fn add_notes(table: &mut Table, result: &SuiteResult) {
     if result.suite.goal_use.is_enforced() {
         result
             .missed_goals()
             .iter()
             .for_each(|miss| table.note(miss));
     }
-    note_assessment(table, result);
+    add_assessment_notes(table, result);
     for warning in result.first_warnings() {
         table.note(&format!("warning: {warning}"));
     }
@@ -220,7 +242,7 @@ fn legend(results: &[SuiteResult]) -> String {
     let counts = || {
         results
             .iter()
-            .map(|it| it.runs.len())
+            .map(|result| result.runs.len())
             .filter(|runs| *runs > 0)
     };
     let mut sentences = match (counts().min().unwrap_or(1), counts().max().unwrap_or(1)) {
@@ -230,13 +252,13 @@ fn legend(results: &[SuiteResult]) -> String {
         }
         (min_runs, max_runs) => vec![format!("Worst of {min_runs} to {max_runs} runs.")],
     };
-    if results.iter().any(|it| !it.suite.limits.is_empty()) {
+    if results.iter().any(|result| !result.suite.limits.is_empty()) {
         sentences.push("Fly.io's limit follows ≤ or ≥.".to_owned());
     }
     let has_goals = |goal_use: GoalUse| {
         results
             .iter()
-            .any(|it| it.suite.goal_use == goal_use && !it.suite.goals.is_empty())
+            .any(|result| result.suite.goal_use == goal_use && !result.suite.goals.is_empty())
     };
     if has_goals(GoalUse::Shown) {
         sentences.push("Our goal, in parentheses, counts only in simulation.".to_owned());
@@ -250,26 +272,33 @@ fn legend(results: &[SuiteResult]) -> String {
 
 /// Returns the outcome of all suites in one line.
 fn summary(results: &[SuiteResult]) -> String {
-    let executed: Vec<&SuiteResult> = results.iter().filter(|it| it.skipped.is_none()).collect();
-    let met = executed.iter().filter(|it| it.is_met()).count();
-    let mut line = format!("{met} of {} met", executed.len());
-    if let Some(first) = executed
-        .first()
-        .filter(|first| executed.iter().all(|it| it.bench == first.bench))
-    {
+    let executed_suites: Vec<&SuiteResult> = results
+        .iter()
+        .filter(|result| result.skipped.is_none())
+        .collect();
+    let met_count = executed_suites
+        .iter()
+        .filter(|result| result.is_met())
+        .count();
+    let mut line = format!("{met_count} of {} met", executed_suites.len());
+    if let Some(first) = executed_suites.first().filter(|first| {
+        executed_suites
+            .iter()
+            .all(|result| result.bench == first.bench)
+    }) {
         line += &format!(" {}", first.bench.phrase());
     }
     let count = |name: &str| {
-        executed
+        executed_suites
             .iter()
-            .filter(|it| !it.is_met() && it.assessment().name() == name)
+            .filter(|result| !result.is_met() && result.assessment().name() == name)
             .count()
     };
     for (count, label) in [
         (count("not solved"), "not solved"),
         (count("inconclusive"), "inconclusive"),
         (count("solved"), "missed only our goal"),
-        (results.len() - executed.len(), "skipped"),
+        (results.len() - executed_suites.len(), "skipped"),
     ] {
         if count > 0 {
             line += &format!(", {count} {label}");
@@ -286,7 +315,7 @@ mod tests {
     use crate::results::Bench;
 
     #[test]
-    fn limits_goals_and_flags_are_on_the_line_of_their_suite() {
+    fn suite_row_shows_limits_goals_and_flags() {
         let mut with_shown_goal = SuiteResult::example_3d(&[1.37]);
         with_shown_goal.suite.goal_use = GoalUse::Shown;
         with_shown_goal.suite.args = vec!["--profile".to_owned(), "frugal".to_owned()];

@@ -1,4 +1,5 @@
-//! The output of `eddy test NAME --swarm`: the first bug, if any, and the coverage of the search.
+//! Prints the output of `eddy test NAME --swarm`: the first bug, if any, and the coverage of the search. A swarm
+//! consists of many short runs, each with a cluster and faults that are chosen by its seed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,11 +20,11 @@ use crate::table::{Table, aligned, wrapped};
 /// The factor by which the suggested follow-up search multiplies the number of seeds.
 const LONGER_SEARCH_FACTOR: u64 = 10;
 
-/// The result of a swarm, with the command that started it.
+/// The terminal report on a swarm. It holds the swarm's result and the options that started the swarm.
 pub struct SwarmScreen<'a> {
-    /// The challenge or workload, as the user named it.
+    /// The name of the challenge or workload, as the user typed it.
     pub name: &'a str,
-    /// The options that the user gave.
+    /// The options that the user passed.
     pub config: &'a TestConfig,
     /// Whether `--shrink` was given.
     pub is_shrunk: bool,
@@ -35,39 +36,42 @@ pub struct SwarmScreen<'a> {
 /// The coverage of one strategy's runs.
 #[derive(Default)]
 struct Coverage {
-    runs: usize,
-    preempted: usize,
-    nodes: [usize; 2],
-    clients_per_node: [usize; 2],
-    latency_ms: [usize; 2],
-    operations: usize,
+    run_count: usize,
+    preempted_count: usize,
+    node_range: [usize; 2],
+    clients_per_node_range: [usize; 2],
+    latency_range_ms: [usize; 2],
+    operation_count: usize,
     faults: Vec<String>,
 }
 
 impl Coverage {
-    fn add(&mut self, plan: &RunPlan<'_>, run: &RunResult) {
-        let (settings, is_first) = (&plan.settings, self.runs == 0);
+    fn record_run(&mut self, plan: &RunPlan<'_>, run: &RunResult) {
+        let (settings, is_first) = (&plan.settings, self.run_count == 0);
         let widen = |[low, high]: [usize; 2], value: usize| {
             [
                 if is_first { value } else { low.min(value) },
                 high.max(value),
             ]
         };
-        let nodes = settings.nodes.len();
-        self.runs += 1;
-        self.preempted += usize::from(plan.preempt);
-        self.nodes = widen(self.nodes, nodes);
-        self.clients_per_node = widen(self.clients_per_node, settings.concurrency / nodes);
-        self.latency_ms = widen(self.latency_ms, settings.latency.as_millis() as usize);
-        self.operations += run.operations;
+        let node_count = settings.nodes.len();
+        self.run_count += 1;
+        self.preempted_count += usize::from(plan.preempt);
+        self.node_range = widen(self.node_range, node_count);
+        self.clients_per_node_range = widen(
+            self.clients_per_node_range,
+            settings.concurrency / node_count,
+        );
+        self.latency_range_ms = widen(self.latency_range_ms, settings.latency.as_millis() as usize);
+        self.operation_count += run.operations;
         self.faults = plan.test.config.faults();
     }
 }
 
 impl SwarmScreen<'_> {
-    /// Prints the assessment. Unless `is_brief`, also prints the coverage and the next steps.
+    /// Prints the assessment. Unless `is_brief` is set, also prints the coverage and the next steps.
     pub fn print(&self, is_brief: bool) {
-        let (colour, status) = match self.result.assessment() {
+        let (color, status) = match self.result.assessment() {
             Assessment::Solved => (Colour::Green, "NO BUG FOUND"),
             Assessment::NotSolved(_) => (Colour::Red, "NOT SOLVED"),
             Assessment::Inconclusive(_) => (Colour::Yellow, "INCONCLUSIVE"),
@@ -86,7 +90,7 @@ impl SwarmScreen<'_> {
             counted(self.result.runs.len(), "run"),
             self.wall_time.as_secs_f64()
         );
-        print_in(colour, &headline);
+        print_in(color, &headline);
         if !is_brief {
             let parts = [self.remarks(), self.coverage_text(), self.links()];
             print(parts.join("\n").trim_end());
@@ -102,16 +106,16 @@ impl SwarmScreen<'_> {
             .map(|(strategy, strategy_coverage)| {
                 json!({
                     "strategy": strategy.name(),
-                    "runs": strategy_coverage.runs,
-                    "preempted": strategy_coverage.preempted,
-                    "nodes": strategy_coverage.nodes,
-                    "clients-per-node": strategy_coverage.clients_per_node,
-                    "latency-ms": strategy_coverage.latency_ms,
-                    "operations": strategy_coverage.operations,
+                    "runs": strategy_coverage.run_count,
+                    "preempted": strategy_coverage.preempted_count,
+                    "nodes": strategy_coverage.node_range,
+                    "clients-per-node": strategy_coverage.clients_per_node_range,
+                    "latency-ms": strategy_coverage.latency_range_ms,
+                    "operations": strategy_coverage.operation_count,
                     "faults": strategy_coverage.faults,
                 })
             });
-        let failure = self.witness().map(|run| {
+        let failure = self.failing_run().map(|run| {
             json!({
                 "seed": run.seed,
                 "anomalies": run.failure_kinds(),
@@ -122,10 +126,10 @@ impl SwarmScreen<'_> {
         });
         json!({
             "assessment": assessment.name(),
-            "reason": self.witness().and_then(RunResult::flaw).as_deref().or(assessment.reason()),
+            "reason": self.failing_run().and_then(RunResult::flaw).as_deref().or(assessment.reason()),
             "runs": self.result.runs.len(),
-            "inconclusive": self.inconclusive(),
-            "discarded": self.discarded(),
+            "inconclusive": self.inconclusive_count(),
+            "discarded": self.discarded_count(),
             "bench": self.result.bench.name(),
             "virtual-s": self.result.virtual_time().as_secs_f64(),
             "wall-s": self.wall_time.as_secs_f64(),
@@ -135,18 +139,18 @@ impl SwarmScreen<'_> {
         })
     }
 
-    fn witness(&self) -> Option<&RunResult> {
+    fn failing_run(&self) -> Option<&RunResult> {
         Some(&self.result.runs[self.result.witness()?])
     }
 
-    fn inconclusive(&self) -> usize {
+    fn inconclusive_count(&self) -> usize {
         let is_inconclusive = |run: &&RunResult| {
             !run.is_discarded() && matches!(run.outcome(), Outcome::Inconclusive(_))
         };
         self.result.runs.iter().filter(is_inconclusive).count()
     }
 
-    fn discarded(&self) -> usize {
+    fn discarded_count(&self) -> usize {
         self.result
             .runs
             .iter()
@@ -160,10 +164,10 @@ impl SwarmScreen<'_> {
 
     fn remarks(&self) -> String {
         let mut remarks = Vec::new();
-        if let Some(witness) = self.witness() {
-            remarks.extend(witness.flaw().map(|flaw| wrapped(&flaw, "")));
-            remarks.extend(crash_details(witness));
-            let seed = Seed(witness.seed.unwrap_or_default());
+        if let Some(run) = self.failing_run() {
+            remarks.extend(run.flaw().map(|reason| wrapped(&reason, "")));
+            remarks.extend(crash_details(run));
+            let seed = Seed(run.seed.unwrap_or_default());
             if let Ok(plan) = RunPlan::new(&self.strategies.test_of(seed).1, seed) {
                 remarks.push(wrapped(&format!("Seed {seed}: {}.", plan.summary()), ""));
             }
@@ -176,7 +180,7 @@ impl SwarmScreen<'_> {
         } else if let Some(reason) = self.result.assessment().reason() {
             remarks.push(wrapped(reason, ""));
         }
-        if self.witness().is_none() {
+        if self.failing_run().is_none() {
             let recoveries = Recoveries(&self.result.runs);
             let lines = recoveries.summary().into_iter().chain(recoveries.notes());
             remarks.extend(lines.map(|line| wrapped(&line, "")));
@@ -190,7 +194,7 @@ impl SwarmScreen<'_> {
             let seed = Seed(run.seed.unwrap_or_default());
             let (strategy, spec) = self.strategies.test_of(seed);
             if let Ok(plan) = RunPlan::new(&spec, seed) {
-                coverage.entry(strategy).or_default().add(&plan, run);
+                coverage.entry(strategy).or_default().record_run(&plan, run);
             }
         }
         coverage
@@ -217,12 +221,12 @@ impl SwarmScreen<'_> {
         for (strategy, strategy_coverage) in self.coverage() {
             table.push([
                 strategy.name().to_owned(),
-                strategy_coverage.runs.to_string(),
-                strategy_coverage.preempted.to_string(),
-                range(strategy_coverage.nodes),
-                range(strategy_coverage.clients_per_node),
-                range(strategy_coverage.latency_ms),
-                strategy_coverage.operations.to_string(),
+                strategy_coverage.run_count.to_string(),
+                strategy_coverage.preempted_count.to_string(),
+                range(strategy_coverage.node_range),
+                range(strategy_coverage.clients_per_node_range),
+                range(strategy_coverage.latency_range_ms),
+                strategy_coverage.operation_count.to_string(),
             ]);
             faults.extend(strategy_coverage.faults);
         }
@@ -233,12 +237,12 @@ impl SwarmScreen<'_> {
         } else {
             format!("Faults: {}.", list(faults))
         };
-        if self.inconclusive() > 0 {
-            let runs = counted(self.inconclusive(), "run");
+        if self.inconclusive_count() > 0 {
+            let runs = counted(self.inconclusive_count(), "run");
             notes += &format!(" In {runs}, too few requests succeeded for a verdict.");
         }
-        if self.discarded() > 0 {
-            let runs = counted(self.discarded(), "run");
+        if self.discarded_count() > 0 {
+            let runs = counted(self.discarded_count(), "run");
             notes += &format!(" Eddy discarded {runs} during which the machine stalled.");
         }
         format!("{}{}\n", table.to_text(), wrapped(&notes, ""))
@@ -257,12 +261,18 @@ impl SwarmScreen<'_> {
         };
         let mut links = Vec::new();
         let last_seed = self.result.runs.iter().filter_map(|run| run.seed).max();
-        if let Some(run) = self.witness() {
+        if let Some(run) = self.failing_run() {
             links.extend(run.replay.clone().map(|replay| ("replay:", replay)));
-            links.extend(run.report().map(|it| ("report:", it.display().to_string())));
+            links.extend(
+                run.report()
+                    .map(|path| ("report:", path.display().to_string())),
+            );
             if self.is_simulated() && !self.is_shrunk && run.may_lack_verdict && run.has_anomaly() {
-                let shrink = command("--swarm --shrink", run.seed, None);
-                links.push(("next:", format!("{shrink}  # the smallest run that fails")));
+                let shrink_command = command("--swarm --shrink", run.seed, None);
+                links.push((
+                    "next:",
+                    format!("{shrink_command}  # the smallest run that fails"),
+                ));
             }
         } else if let Some(last) = last_seed.filter(|_| !self.result.is_incomplete()) {
             let extra_seeds = LONGER_SEARCH_FACTOR * self.result.runs.len() as u64;
@@ -272,12 +282,12 @@ impl SwarmScreen<'_> {
             } else {
                 "--swarm --bench eddy"
             };
-            let longer = command(flags, None, Some(Seeds::Range(from..=to)));
-            links.push(("next:", format!("{longer}  # a longer search")));
+            let search_command = command(flags, None, Some(Seeds::Range(from..=to)));
+            links.push(("next:", format!("{search_command}  # a longer search")));
         }
         let rows = links
             .into_iter()
-            .map(|(name, it)| vec![name.to_owned(), it]);
+            .map(|(name, value)| vec![name.to_owned(), value]);
         aligned(&Vec::from_iter(rows))
     }
 }

@@ -1,4 +1,4 @@
-//! The output of `eddy traffic`.
+//! Formats the output of `eddy traffic`.
 
 use eddy_bench::text::{counted, shortened};
 use eddy_bench::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats, advise};
@@ -15,8 +15,8 @@ const TYPES_MAX: usize = 12;
 /// The maximum length of a type name, in characters.
 const TYPE_CHARS_MAX: usize = 40;
 
-const INVALID: &str = "This run is invalid, so its traffic may differ from that of a correct program. Fix that first; \
-                       the run's page explains the failure.";
+const INVALID_NOTE: &str = "This run is invalid, so its traffic may differ from that of a correct program. Fix that \
+                            first; the run's page explains the failure.";
 
 /// A breakdown of a run's messages, with advice on what to improve next.
 pub struct Report<'a> {
@@ -24,7 +24,7 @@ pub struct Report<'a> {
     pub traffic: &'a Traffic,
     /// The challenges whose official test matches the run.
     pub challenges: Vec<Suite>,
-    /// The reason why the nodes did not finish the test, if any. It is shown instead of advice.
+    /// The reason why the nodes did not finish the test, if any. The reason is shown instead of advice.
     pub problem: Option<String>,
     /// The load of the machine, if it was overloaded during a real-time run.
     pub overload: Option<Load>,
@@ -42,23 +42,27 @@ impl Report<'_> {
         if traffic.messages == 0 {
             parts.push("The servers sent each other no messages.".to_owned());
         } else {
-            parts.extend([types(traffic).to_text(), aligned(&facts(traffic))]);
+            parts.extend([
+                message_type_table(traffic).to_text(),
+                aligned(&summary_rows(traffic)),
+            ]);
         }
-        parts.extend(self.slowest().map(path));
+        parts.extend(self.slowest_path().map(format_slowest_path));
         parts.extend(caveats(traffic).iter().map(|caveat| wrapped(caveat, "")));
         parts.push(self.conclusion());
         let parts: Vec<&str> = parts.iter().map(|part| part.trim_end()).collect();
         parts.join("\n\n")
     }
 
-    fn slowest(&self) -> Option<&ValuePath> {
+    fn slowest_path(&self) -> Option<&ValuePath> {
         self.traffic.values.as_ref()?.slowest.as_ref()
     }
 
-    /// Returns the challenges whose latency limit is exceeded only because the slowest value waits too long at nodes.
-    fn missed_by_waiting(&self) -> Vec<&str> {
+    /// Returns the challenges whose latency limit is exceeded only because the slowest value waits too long at nodes
+    /// before it is forwarded.
+    fn challenges_missed_due_to_waiting(&self) -> Vec<&str> {
         let is_missed = |suite: &&Suite| {
-            self.slowest()
+            self.slowest_path()
                 .is_some_and(|path| waits_too_long(path, suite))
         };
         self.challenges
@@ -69,10 +73,10 @@ impl Report<'_> {
     }
 
     fn advice(&self) -> Option<Advice> {
-        // Give no advice if waiting is the only problem. The lesson's steps save messages or hops, which would not
-        // help.
-        let missed = self.missed_by_waiting().len();
-        if self.problem.is_some() || (missed > 0 && missed == self.challenges.len()) {
+        // Give no advice if waiting is the only problem. The advice points to lesson steps that reduce messages or
+        // hops, which would not help here.
+        let missed_count = self.challenges_missed_due_to_waiting().len();
+        if self.problem.is_some() || (missed_count > 0 && missed_count == self.challenges.len()) {
             return None;
         }
         let strictest_limit = self
@@ -87,9 +91,9 @@ impl Report<'_> {
         if let Some(problem) = &self.problem {
             return wrapped(problem, "");
         }
-        let invalid = self.is_invalid.then(|| wrapped(INVALID, ""));
-        let missed = self.missed_by_waiting().join(" and ");
-        let waiting = match self.overload {
+        let invalid_note = self.is_invalid.then(|| wrapped(INVALID_NOTE, ""));
+        let missed_challenges = self.challenges_missed_due_to_waiting().join(" and ");
+        let waiting_note = match self.overload {
             Some(load) => Some(wrapped(
                 &format!(
                     "The machine was overloaded ({load}), which adds to these times. Measure on an idle machine or in \
@@ -97,9 +101,9 @@ impl Report<'_> {
                 ),
                 "",
             )),
-            None if missed.is_empty() => None,
+            None if missed_challenges.is_empty() => None,
             None => Some(format!(
-                "To meet the latency limit of {missed}, send batches more often."
+                "To meet the latency limit of {missed_challenges}, send batches more often."
             )),
         };
         let advice = self.advice().map(|advice| {
@@ -110,7 +114,10 @@ impl Report<'_> {
                 self.record.workload
             )
         });
-        let parts: Vec<String> = [invalid, waiting, advice].into_iter().flatten().collect();
+        let parts: Vec<String> = [invalid_note, waiting_note, advice]
+            .into_iter()
+            .flatten()
+            .collect();
         if !parts.is_empty() {
             parts.join("\n\n")
         } else if self.traffic.dropped > 0 {
@@ -126,7 +133,8 @@ fn latency_limit_ms(suite: &Suite) -> Option<f64> {
     suite.limits.get(&Metric::Max).copied()
 }
 
-/// Returns whether a path of one or two hops would meet a suite's latency limit, if the value did not wait at nodes.
+/// Returns whether a path has at most two hops, and exceeds a suite's latency limit only because the value waits at
+/// nodes.
 fn waits_too_long(path: &ValuePath, suite: &Suite) -> bool {
     let network_ms = path.network_ms();
     path.hops.len() <= 2
@@ -134,48 +142,53 @@ fn waits_too_long(path: &ValuePath, suite: &Suite) -> bool {
             .is_some_and(|limit| network_ms < limit && limit < network_ms + path.waiting_ms())
 }
 
-fn percent(part: usize, whole: usize) -> String {
-    format!("{:.1}%", 100.0 * part as f64 / whole.max(1) as f64)
+fn format_percent(part: usize, total: usize) -> String {
+    format!("{:.1}%", 100.0 * part as f64 / total.max(1) as f64)
 }
 
-fn types(traffic: &Traffic) -> Table {
+fn message_type_table(traffic: &Traffic) -> Table {
     let header = ["type", "messages", "share", "msgs/op", "bytes", "share"];
     let mut table = Table::new(header).with_numbers_in(1..header.len());
-    let mut add = |name: &str, messages: usize, bytes: usize| {
+    let mut add_row = |name: &str, messages: usize, bytes: usize| {
         table.push([
             shortened(name, TYPE_CHARS_MAX),
             messages.to_string(),
-            percent(messages, traffic.messages),
+            format_percent(messages, traffic.messages),
             format!("{:.2}", traffic.per_op(messages)),
             bytes.to_string(),
-            percent(bytes, traffic.bytes),
+            format_percent(bytes, traffic.bytes),
         ]);
     };
-    let (frequent, rare) = traffic.types.split_at(traffic.types.len().min(TYPES_MAX));
-    for kind in frequent {
-        add(&kind.name, kind.messages, kind.bytes);
+    let (frequent_types, rare_types) = traffic.types.split_at(traffic.types.len().min(TYPES_MAX));
+    for kind in frequent_types {
+        add_row(&kind.name, kind.messages, kind.bytes);
     }
-    if !rare.is_empty() {
-        let messages = rare.iter().map(|kind| kind.messages).sum();
-        let bytes = rare.iter().map(|kind| kind.bytes).sum();
-        add(&counted(rare.len(), "other type"), messages, bytes);
+    if !rare_types.is_empty() {
+        let messages = rare_types.iter().map(|kind| kind.messages).sum();
+        let bytes = rare_types.iter().map(|kind| kind.bytes).sum();
+        add_row(&counted(rare_types.len(), "other type"), messages, bytes);
     }
-    add("total", traffic.messages, traffic.bytes);
+    add_row("total", traffic.messages, traffic.bytes);
     table
 }
 
-fn facts(traffic: &Traffic) -> Vec<Vec<String>> {
-    let share = |count: usize| format!("{} of the messages", percent(count, traffic.messages));
+fn summary_rows(traffic: &Traffic) -> Vec<Vec<String>> {
+    let share = |count: usize| {
+        format!(
+            "{} of the messages",
+            format_percent(count, traffic.messages)
+        )
+    };
     let mut retries = share(traffic.retries);
     if traffic.needless_retries > 0 {
-        let needless = percent(traffic.needless_retries, traffic.retries);
-        retries += &format!("; {needless} of these although nothing was lost");
+        let needless_percent = format_percent(traffic.needless_retries, traffic.retries);
+        retries += &format!("; {needless_percent} of these although nothing was lost");
     }
-    let mut facts = vec![("replies", share(traffic.replies)), ("retries", retries)];
+    let mut rows = vec![("replies", share(traffic.replies)), ("retries", retries)];
     if traffic.dropped > 0 {
-        facts.push(("dropped by the network", share(traffic.dropped)));
+        rows.push(("dropped by the network", share(traffic.dropped)));
     }
-    facts.extend(traffic.busiest.as_ref().map(|busiest| {
+    rows.extend(traffic.busiest.as_ref().map(|busiest| {
         let factor = busiest.messages as f64 / busiest.mean;
         let (node, share) = (&busiest.node, share(busiest.messages));
         (
@@ -183,15 +196,14 @@ fn facts(traffic: &Traffic) -> Vec<Vec<String>> {
             format!("{node} sends or receives {share}, {factor:.1} times the average"),
         )
     }));
-    facts.extend(traffic.values.iter().flat_map(value_facts));
-    facts
-        .into_iter()
+    rows.extend(traffic.values.iter().flat_map(value_rows));
+    rows.into_iter()
         .map(|(name, value)| vec![name.to_owned(), value])
         .collect()
 }
 
-fn value_facts(stats: &ValueStats) -> Vec<(&'static str, String)> {
-    let share = |count: usize| percent(count, stats.deliveries);
+fn value_rows(stats: &ValueStats) -> Vec<(&'static str, String)> {
+    let share = |count: usize| format_percent(count, stats.deliveries);
     let mut already_known = format!(
         "{} of the values that arrived",
         share(stats.duplicates + stats.resent)
@@ -204,7 +216,7 @@ fn value_facts(stats: &ValueStats) -> Vec<(&'static str, String)> {
         stats.per_message(),
         stats.carriers
     );
-    let mut facts = vec![
+    let mut rows = vec![
         ("values per message", per_message),
         ("already known", already_known),
         (
@@ -217,12 +229,12 @@ fn value_facts(stats: &ValueStats) -> Vec<(&'static str, String)> {
             "{} of {} values never reached every node",
             stats.incomplete, stats.values
         );
-        facts.push(("incomplete", count));
+        rows.push(("incomplete", count));
     }
-    facts
+    rows
 }
 
-fn path(path: &ValuePath) -> String {
+fn format_slowest_path(path: &ValuePath) -> String {
     let (network_ms, waiting_ms) = (path.network_ms(), path.waiting_ms());
     let heading = format!(
         "The slowest value, {}, took {:.0} ms: {network_ms:.0} ms in the network and {waiting_ms:.0} ms waiting at nodes.",
@@ -240,13 +252,13 @@ fn path(path: &ValuePath) -> String {
     format!("{heading}\n{}", table.to_text())
 }
 
-/// Returns notes on what could not be measured.
+/// Returns notes about anything that could not be measured.
 fn caveats(traffic: &Traffic) -> Vec<String> {
-    let truncated = (traffic.truncated > 0).then(|| {
+    let truncation_note = (traffic.truncated > 0).then(|| {
         let count = counted(traffic.truncated, "message");
         format!("Only the beginning of {count} was read, so the bytes are a lower bound.")
     });
-    let untraceable = traffic.untraceable.map(|reason| {
+    let untraceable_note = traffic.untraceable.map(|reason| {
         let reason = match reason {
             Untraceable::LongMessages => "some messages are too long",
             Untraceable::NotInMessages => {
@@ -255,7 +267,10 @@ fn caveats(traffic: &Traffic) -> Vec<String> {
         };
         format!("Values were not followed, because {reason}.")
     });
-    truncated.into_iter().chain(untraceable).collect()
+    truncation_note
+        .into_iter()
+        .chain(untraceable_note)
+        .collect()
 }
 
 #[cfg(test)]
@@ -265,7 +280,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn short_path_waits_too_long_only_for_the_limits_that_it_misses() {
+    fn waiting_is_blamed_only_for_short_paths_over_the_limit() {
         for (hops, waiting_ms, expected) in [
             (1, 300.0, [false, false]),
             (1, 800.0, [true, false]),
@@ -282,9 +297,9 @@ mod tests {
                 value: 0,
                 hops: (0..hops).map(hop).collect(),
             };
-            let found =
+            let actual =
                 ["3d", "3e"].map(|name| waits_too_long(&path, &Suite::named(name).unwrap()[0]));
-            assert_eq!(found, expected, "{hops} hops, {waiting_ms} ms");
+            assert_eq!(actual, expected, "{hops} hops, {waiting_ms} ms");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Tracks the queue length and the load of each worker in the jobs workload.
+//! Tracks the queue length and the load of each worker in the `jobs` workload.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -6,28 +6,28 @@ use std::time::Duration;
 use super::{NodeSummary, Row, Table, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
-use crate::live::metrics::drop_old;
+use crate::live::metrics::drop_old_entries;
 use crate::workload::{Capacity, Settings};
 
 /// The window over which the load is computed.
 const WINDOW: Duration = Duration::from_secs(3);
 
-pub(super) struct WorkerLoad {
+pub(super) struct JobTracker {
     workers: Vec<Worker>,
-    /// The completion time, the worker and the service time of each recent job.
-    recent: VecDeque<(Duration, usize, Duration)>,
+    /// The completion time, the worker index and the service time of each recent job.
+    recent_jobs: VecDeque<(Duration, usize, Duration)>,
 }
 
 struct Worker {
     name: String,
     capacity: Capacity,
-    /// The number of jobs that clients submitted to this node and that have not completed.
-    waiting: u64,
-    completed: u64,
+    /// The number of jobs that were submitted to this node and have not completed yet.
+    pending_count: u64,
+    completed_count: u64,
 }
 
-impl WorkerLoad {
-    pub fn new(settings: &Settings) -> WorkerLoad {
+impl JobTracker {
+    pub fn new(settings: &Settings) -> JobTracker {
         let workers = settings
             .nodes
             .iter()
@@ -35,12 +35,12 @@ impl WorkerLoad {
             .map(|(index, name)| Worker {
                 name: name.clone(),
                 capacity: Capacity::of_node(index, settings),
-                waiting: 0,
-                completed: 0,
+                pending_count: 0,
+                completed_count: 0,
             });
-        WorkerLoad {
+        JobTracker {
             workers: workers.collect(),
-            recent: VecDeque::new(),
+            recent_jobs: VecDeque::new(),
         }
     }
 
@@ -53,50 +53,53 @@ impl WorkerLoad {
 
     fn drop_old_jobs(&mut self, now: Duration) {
         let window_start = now.saturating_sub(WINDOW);
-        drop_old(&mut self.recent, |(at, ..)| *at < window_start);
+        drop_old_entries(&mut self.recent_jobs, |(at, ..)| *at < window_start);
     }
 
     /// Returns the fraction of a worker's slots that were in use during the window.
     fn load(&self, index: usize) -> f64 {
-        let busy = self.recent.iter().filter(|(_, worker, _)| *worker == index);
-        let busy: Duration = busy.map(|(.., time)| *time).sum();
+        let worker_jobs = self
+            .recent_jobs
+            .iter()
+            .filter(|(_, worker, _)| *worker == index);
+        let busy_time: Duration = worker_jobs.map(|(.., time)| *time).sum();
         let available_time = WINDOW.as_secs_f64() * self.workers[index].capacity.slots as f64;
-        busy.as_secs_f64() / available_time
+        busy_time.as_secs_f64() / available_time
     }
 }
 
-impl Tracker for WorkerLoad {
-    fn begin(&mut self, node: &str, f: &str) {
+impl Tracker for JobTracker {
+    fn record_invocation(&mut self, node: &str, f: &str) {
         if f == "job"
             && let Some(index) = self.index_of(node)
         {
-            self.workers[index].waiting += 1;
+            self.workers[index].pending_count += 1;
         }
     }
 
-    fn end(&mut self, node: &str, invocation: &Operation, completion: &Operation) {
+    fn record_completion(&mut self, node: &str, invocation: &Operation, completion: &Operation) {
         if completion.f != "job" {
             return;
         }
         if let Some(index) = self.index_of(node) {
-            self.workers[index].waiting = self.workers[index].waiting.saturating_sub(1);
+            self.workers[index].pending_count = self.workers[index].pending_count.saturating_sub(1);
         }
         let worker_name = completion.value.get("worker").and_then(Value::as_str);
         let worker_name = worker_name.filter(|_| completion.kind == Kind::Ok);
         if let Some(worker) = worker_name.and_then(|name| self.index_of(name)) {
             let units = invocation.value.get("units").and_then(Value::as_int);
             let units = u64::try_from(units.unwrap_or_default()).unwrap_or_default();
-            self.workers[worker].completed += 1;
+            self.workers[worker].completed_count += 1;
             let time = self.workers[worker].capacity.service_time(units);
-            self.recent.push_back((completion.time, worker, time));
+            self.recent_jobs.push_back((completion.time, worker, time));
         }
         self.drop_old_jobs(completion.time);
     }
 
-    fn of_node(&self, node: &str) -> Option<NodeSummary> {
+    fn node_summary(&self, node: &str) -> Option<NodeSummary> {
         let index = self.index_of(node)?;
-        let waiting = format!("{} waiting", self.workers[index].waiting);
-        Some(NodeSummary::of(self.load(index).min(1.0), waiting))
+        let label = format!("{} waiting", self.workers[index].pending_count);
+        Some(NodeSummary::new(self.load(index).min(1.0), label))
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
@@ -104,8 +107,8 @@ impl Tracker for WorkerLoad {
         let rows = self.workers.iter().enumerate().map(|(index, worker)| {
             Row::new([
                 worker.name.clone(),
-                worker.waiting.to_string(),
-                worker.completed.to_string(),
+                worker.pending_count.to_string(),
+                worker.completed_count.to_string(),
                 format!(
                     "{:.0} % of {}",
                     100.0 * self.load(index),

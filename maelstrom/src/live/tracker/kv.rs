@@ -3,50 +3,54 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Row, Table, Tracker, ago};
+use super::{Row, Table, Tracker, format_age};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The maximum number of registers that are shown. The most recently used ones are kept.
-const SHOWN_MAX: usize = 8;
+/// The maximum number of registers that are shown. The most recently used registers are preferred.
+const DISPLAYED_REGISTERS_MAX: usize = 8;
 
 #[derive(Default)]
-pub(super) struct Registers(BTreeMap<Value, Answer>);
+pub(super) struct RegisterTracker(BTreeMap<Value, LastOperation>);
 
-struct Answer {
+struct LastOperation {
     at: Duration,
     text: String,
 }
 
-impl Tracker for Registers {
-    fn end(&mut self, node: &str, _: &Operation, completion: &Operation) {
+impl Tracker for RegisterTracker {
+    fn record_completion(&mut self, node: &str, _: &Operation, completion: &Operation) {
         let (Kind::Ok, Some([key, value])) = (completion.kind, completion.value.as_seq()) else {
             return;
         };
-        let reported = match (&*completion.f, value.as_seq()) {
+        let description = match (&*completion.f, value.as_seq()) {
             ("cas", Some([from, to])) => format!("{} became {}", from.words(), to.words()),
             ("write", _) => format!("{} written", value.words()),
             _ => format!("{} read", value.words()),
         };
-        let answer = Answer {
+        let operation = LastOperation {
             at: completion.time,
-            text: format!("{reported} at {}", node),
+            text: format!("{description} at {}", node),
         };
-        self.0.insert(key.clone(), answer);
+        self.0.insert(key.clone(), operation);
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
-        let mut latest: Vec<(&Value, &Answer)> = self.0.iter().collect();
-        latest.sort_by_key(|(_, answer)| std::cmp::Reverse(answer.at));
-        latest.truncate(SHOWN_MAX);
-        latest.sort_by_key(|(key, _)| *key);
-        let row = |(key, answer): (&Value, &Answer)| {
-            Row::new([key.words(), answer.text.clone(), ago(now, answer.at)])
+        let mut registers: Vec<(&Value, &LastOperation)> = self.0.iter().collect();
+        registers.sort_by_key(|(_, operation)| std::cmp::Reverse(operation.at));
+        registers.truncate(DISPLAYED_REGISTERS_MAX);
+        registers.sort_by_key(|(key, _)| *key);
+        let row = |(key, operation): (&Value, &LastOperation)| {
+            Row::new([
+                key.words(),
+                operation.text.clone(),
+                format_age(now, operation.at),
+            ])
         };
         Some(Table {
             title: "Registers".to_owned(),
             columns: &["key", "last answer", ""],
-            rows: latest.into_iter().map(row).collect(),
+            rows: registers.into_iter().map(row).collect(),
         })
     }
 }

@@ -3,60 +3,63 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{NodeSummary, Row, Table, Tracker, ago};
+use super::{NodeSummary, Row, Table, Tracker, format_age};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
 /// Replies older than this are ignored when determining the current leader.
 const REPLY_AGE_MAX: Duration = Duration::from_secs(3);
 
-pub(super) struct Leader {
+pub(super) struct LeaderTracker {
     nodes: Vec<String>,
-    answers: BTreeMap<String, Answer>,
+    last_replies: BTreeMap<String, Reply>,
 }
 
-struct Answer {
+struct Reply {
     at: Duration,
     /// The reported leader and its term, or `None` if the node reported no leader.
     reported_leader: Option<(String, i64)>,
 }
 
-impl Leader {
-    pub fn of(nodes: Vec<String>) -> Leader {
-        let answers = BTreeMap::new();
-        Leader { nodes, answers }
+impl LeaderTracker {
+    pub fn new(nodes: Vec<String>) -> LeaderTracker {
+        let last_replies = BTreeMap::new();
+        LeaderTracker {
+            nodes,
+            last_replies,
+        }
     }
 }
 
-impl Tracker for Leader {
-    fn end(&mut self, node: &str, _: &Operation, completion: &Operation) {
+impl Tracker for LeaderTracker {
+    fn record_completion(&mut self, node: &str, _: &Operation, completion: &Operation) {
         let field = |name| completion.value.get(name);
         let leader = field("leader").and_then(Value::as_str);
         let term = field("term").and_then(Value::as_int);
         let reported_leader = leader.zip(term);
         let reported_leader = reported_leader.filter(|_| completion.kind == Kind::Ok);
-        let answer = Answer {
+        let reply = Reply {
             at: completion.time,
             reported_leader: reported_leader.map(|(leader, term)| (leader.to_owned(), term)),
         };
-        self.answers.insert(node.to_owned(), answer);
+        self.last_replies.insert(node.to_owned(), reply);
     }
 
-    fn of_node(&self, node: &str) -> Option<NodeSummary> {
-        let answer = self.answers.get(node)?;
-        let (fill_fraction, text) = match &answer.reported_leader {
+    fn node_summary(&self, node: &str) -> Option<NodeSummary> {
+        let reply = self.last_replies.get(node)?;
+        let (fill_fraction, text) = match &reply.reported_leader {
             Some((leader, term)) if leader == node => (1.0, format!("leads, {term}")),
             Some((leader, term)) => (0.0, format!("→ {leader}, {term}")),
             None => (0.0, "no leader".to_owned()),
         };
-        Some(NodeSummary::of(fill_fraction, text))
+        Some(NodeSummary::new(fill_fraction, text))
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
-        let current = self.answers.iter();
-        let current = current.filter(|(_, answer)| answer.at + REPLY_AGE_MAX >= now);
-        let claims = current.filter_map(|(node, answer)| {
-            let (leader, term) = answer.reported_leader.as_ref()?;
+        let recent_replies = self.last_replies.iter();
+        let recent_replies = recent_replies.filter(|(_, reply)| reply.at + REPLY_AGE_MAX >= now);
+        let claims = recent_replies.filter_map(|(node, reply)| {
+            let (leader, term) = reply.reported_leader.as_ref()?;
             (leader == node).then_some((node, term))
         });
         let mut claims: Vec<(&String, &i64)> = claims.collect();
@@ -72,16 +75,16 @@ impl Tracker for Leader {
             }
         };
         let rows = self.nodes.iter().map(|node| {
-            let answer = self.answers.get(node);
-            let reported = match answer.map(|answer| &answer.reported_leader) {
+            let reply = self.last_replies.get(node);
+            let leader_text = match reply.map(|reply| &reply.reported_leader) {
                 None => "nothing yet".to_owned(),
                 Some(None) => "no leader, or no answer".to_owned(),
                 Some(Some((leader, term))) => format!("{leader}, term {term}"),
             };
-            let at = answer.map_or_else(String::new, |answer| ago(now, answer.at));
+            let age = reply.map_or_else(String::new, |reply| format_age(now, reply.at));
             Row {
                 is_wrong: claims.len() > 1 && claims.iter().any(|(leader, _)| *leader == node),
-                ..Row::new([node.clone(), reported, at])
+                ..Row::new([node.clone(), leader_text, age])
             }
         });
         Some(Table {

@@ -1,4 +1,5 @@
-//! Tracks the stock of each product, both as read from the nodes and as computed from acknowledged operations.
+//! Tracks the stock of each product in two ways: as reported by the nodes, and as computed from acknowledged
+//! operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,13 +9,13 @@ use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
 /// The maximum number of products that are shown.
-const SHOWN_MAX: usize = 12;
+const DISPLAYED_PRODUCTS_MAX: usize = 12;
 
 #[derive(Default)]
-pub(super) struct Stock {
+pub(super) struct StockTracker {
     products: BTreeMap<String, Product>,
-    /// The restocks and orders that have been counted, so that retries count only once.
-    counted: BTreeSet<String>,
+    /// The IDs of the restocks and orders that were already counted, so that a retry is not counted twice.
+    counted_ids: BTreeSet<String>,
 }
 
 #[derive(Default)]
@@ -22,28 +23,28 @@ struct Product {
     restocked: i64,
     sold: i64,
     /// The last stock level that was read, and the node that returned it.
-    read: Option<(i64, String)>,
+    last_read: Option<(i64, String)>,
 }
 
-impl Tracker for Stock {
-    fn end(&mut self, node: &str, _: &Operation, completion: &Operation) {
+impl Tracker for StockTracker {
+    fn record_completion(&mut self, node: &str, _: &Operation, completion: &Operation) {
         if completion.kind != Kind::Ok {
             return;
         }
-        let text = |name| completion.value.get(name).and_then(Value::as_str);
-        let number = |name| completion.value.get(name).and_then(Value::as_int);
-        match (&*completion.f, text("product")) {
+        let string_field = |name| completion.value.get(name).and_then(Value::as_str);
+        let int_field = |name| completion.value.get(name).and_then(Value::as_int);
+        match (&*completion.f, string_field("product")) {
             ("stock", Some(product)) => {
-                let read = number("stock").unwrap_or_default();
+                let stock_level = int_field("stock").unwrap_or_default();
                 let product = self.products.entry(product.to_owned()).or_default();
-                product.read = Some((read, node.to_owned()));
+                product.last_read = Some((stock_level, node.to_owned()));
             }
-            ("restock", Some(product)) if self.is_first("restock", text("restock")) => {
+            ("restock", Some(product)) if self.mark_counted("restock", string_field("restock")) => {
                 let product = self.products.entry(product.to_owned()).or_default();
-                product.restocked += number("quantity").unwrap_or_default();
+                product.restocked += int_field("quantity").unwrap_or_default();
             }
-            ("order", _) if text("status") == Some("accepted") => {
-                if !self.is_first("order", text("order")) {
+            ("order", _) if string_field("status") == Some("accepted") => {
+                if !self.mark_counted("order", string_field("order")) {
                     return;
                 }
                 let lines = completion.value.get("lines").and_then(Value::as_seq);
@@ -61,21 +62,24 @@ impl Tracker for Stock {
     fn table(&mut self, _: Duration) -> Option<Table> {
         let mut products: Vec<(&String, &Product)> = self.products.iter().collect();
         products.sort_by_key(|(name, _)| (name.len(), *name));
-        let rows = products.into_iter().take(SHOWN_MAX).map(|(name, product)| {
-            let left = product.restocked - product.sold;
-            let read = product.read.as_ref();
-            let read = read.map(|(stock, node)| format!("{stock} at {node}"));
-            Row {
-                is_wrong: left < 0,
-                ..Row::new([
-                    name.clone(),
-                    product.restocked.to_string(),
-                    product.sold.to_string(),
-                    left.to_string(),
-                    read.unwrap_or_default(),
-                ])
-            }
-        });
+        let rows = products
+            .into_iter()
+            .take(DISPLAYED_PRODUCTS_MAX)
+            .map(|(name, product)| {
+                let remaining = product.restocked - product.sold;
+                let last_read = product.last_read.as_ref();
+                let last_read = last_read.map(|(stock, node)| format!("{stock} at {node}"));
+                Row {
+                    is_wrong: remaining < 0,
+                    ..Row::new([
+                        name.clone(),
+                        product.restocked.to_string(),
+                        product.sold.to_string(),
+                        remaining.to_string(),
+                        last_read.unwrap_or_default(),
+                    ])
+                }
+            });
         Some(Table {
             title: "Stock".to_owned(),
             columns: &["product", "restocked", "sold", "left", "last read"],
@@ -84,9 +88,10 @@ impl Tracker for Stock {
     }
 }
 
-impl Stock {
-    fn is_first(&mut self, kind: &str, id: Option<&str>) -> bool {
-        self.counted
+impl StockTracker {
+    /// Marks a restock or an order as counted. Returns `false` if it was already counted.
+    fn mark_counted(&mut self, kind: &str, id: Option<&str>) -> bool {
+        self.counted_ids
             .insert(format!("{kind} {}", id.unwrap_or_default()))
     }
 }

@@ -7,23 +7,24 @@ use super::{NodeSummary, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// A value counts as missing if a node still lacks it this long after it was acknowledged.
-const LATE_AFTER: Duration = Duration::from_secs(1);
+/// A value is overdue if a node still lacks it this long after the value was acknowledged.
+const OVERDUE_THRESHOLD: Duration = Duration::from_secs(1);
 
-/// The minimum interval between the reads of one node that are examined, because reads can be long.
+/// The minimum interval between two sampled reads of the same node. Reads are sampled because their results can be
+/// large.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The acknowledged values of a set, and how many of them each node last returned.
+/// Tracks the acknowledged values of a set, and how many of those values each node returned in its last read.
 #[derive(Default)]
-pub(super) struct Values {
+pub(super) struct SetTracker {
     /// Each acknowledged value, with the time of its acknowledgement.
     acknowledged: Vec<(Duration, Value)>,
-    /// For each node, the time and the summary of its last examined read.
-    nodes: BTreeMap<String, (Duration, NodeSummary)>,
+    /// For each node, the time and the summary of its last sampled read.
+    last_reads: BTreeMap<String, (Duration, NodeSummary)>,
 }
 
-impl Tracker for Values {
-    fn end(&mut self, node: &str, invocation: &Operation, completion: &Operation) {
+impl Tracker for SetTracker {
+    fn record_completion(&mut self, node: &str, invocation: &Operation, completion: &Operation) {
         if completion.kind != Kind::Ok {
             return;
         }
@@ -32,66 +33,66 @@ impl Tracker for Values {
             self.acknowledged.push((completion.time, value));
             return;
         }
-        let last_read = self.nodes.get(node);
+        let last_read = self.last_reads.get(node);
         if last_read.is_some_and(|(at, _)| completion.time < *at + SAMPLE_INTERVAL) {
             return;
         }
-        let read = completion.value.as_seq().unwrap_or_default();
-        let read: BTreeSet<&Value> = read.iter().collect();
+        let read_values = completion.value.as_seq().unwrap_or_default();
+        let read_values: BTreeSet<&Value> = read_values.iter().collect();
         let missing = self.acknowledged.iter();
-        let missing = missing.filter(|(_, value)| !read.contains(value));
+        let missing = missing.filter(|(_, value)| !read_values.contains(value));
         let missing: Vec<Duration> = missing.map(|(at, _)| *at).collect();
-        let is_late = |at: &&Duration| **at + LATE_AFTER < invocation.time;
-        let late = missing.iter().filter(is_late).count();
-        let total = (read.len() + missing.len()).max(1) as f64;
+        let is_overdue = |at: &&Duration| **at + OVERDUE_THRESHOLD < invocation.time;
+        let overdue_count = missing.iter().filter(is_overdue).count();
+        let total = (read_values.len() + missing.len()).max(1) as f64;
         let node_summary = NodeSummary {
-            fill_fraction: read.len() as f64 / total,
-            missing_fraction: late as f64 / total,
-            text: match late {
-                0 => format!("{} values", read.len()),
-                late => format!("lacks {late}"),
+            fill_fraction: read_values.len() as f64 / total,
+            missing_fraction: overdue_count as f64 / total,
+            text: match overdue_count {
+                0 => format!("{} values", read_values.len()),
+                overdue_count => format!("lacks {overdue_count}"),
             },
         };
         let last_read = (completion.time, node_summary);
-        self.nodes.insert(node.to_owned(), last_read);
+        self.last_reads.insert(node.to_owned(), last_read);
     }
 
-    fn of_node(&self, node: &str) -> Option<NodeSummary> {
-        self.nodes
+    fn node_summary(&self, node: &str) -> Option<NodeSummary> {
+        self.last_reads
             .get(node)
             .map(|(_, node_summary)| node_summary.clone())
     }
 }
 
-/// The sum of the acknowledged additions to a counter, and each node's last read.
+/// Tracks the sum of the acknowledged additions to a counter, and the last value read from each node.
 #[derive(Default)]
-pub(super) struct Sum {
+pub(super) struct CounterTracker {
     total: i64,
-    nodes: BTreeMap<String, i64>,
+    last_reads: BTreeMap<String, i64>,
 }
 
-impl Tracker for Sum {
-    fn end(&mut self, node: &str, invocation: &Operation, completion: &Operation) {
+impl Tracker for CounterTracker {
+    fn record_completion(&mut self, node: &str, invocation: &Operation, completion: &Operation) {
         let number = |value: &Value| value.as_int();
         match (completion.kind, &*completion.f) {
             (Kind::Ok, "add") => self.total += number(&invocation.value).unwrap_or_default(),
             (Kind::Ok, "read") => {
-                let read = number(&completion.value).unwrap_or_default();
-                self.nodes.insert(node.to_owned(), read);
+                let read_value = number(&completion.value).unwrap_or_default();
+                self.last_reads.insert(node.to_owned(), read_value);
             }
             _ => {}
         }
     }
 
-    fn of_node(&self, node: &str) -> Option<NodeSummary> {
-        let read = *self.nodes.get(node)?;
+    fn node_summary(&self, node: &str) -> Option<NodeSummary> {
+        let read_value = *self.last_reads.get(node)?;
         let fill_fraction = match self.total {
             0 => 1.0,
-            total => (read as f64 / total as f64).clamp(0.0, 1.0),
+            total => (read_value as f64 / total as f64).clamp(0.0, 1.0),
         };
-        Some(NodeSummary::of(
+        Some(NodeSummary::new(
             fill_fraction,
-            format!("{read} of {}", self.total),
+            format!("{read_value} of {}", self.total),
         ))
     }
 }

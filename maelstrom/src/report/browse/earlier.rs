@@ -1,6 +1,7 @@
-//! Regenerates the pages that earlier versions of Eddy stored, using the run's recorded data.
+//! Regenerates pages that were written by earlier versions of Eddy, using the run's recorded data.
 //!
-//! Only pages that need no checker are regenerated, because checking a long history can take minutes.
+//! Only pages that can be rendered without running a checker are regenerated, because checking a long history can take
+//! minutes.
 
 use std::path::Path;
 
@@ -10,36 +11,36 @@ use eddy_bench::trace::fault_intervals;
 
 use crate::report::links::Links;
 use crate::report::{MESSAGES_FILE, RunDirectory, contradictions, messages, timeline};
-use crate::report::{modules, node_logs, read_table};
+use crate::report::{modules, nodes_with_logs, read_table};
 
 /// Returns the regenerated HTML for a stored page, or `None` if the page is up to date or cannot be regenerated.
-pub(super) fn regenerated(page: &Path, stored: &[u8]) -> Option<Result<String>> {
+pub(super) fn regenerate_page(page: &Path, stored_bytes: &[u8]) -> Option<Result<String>> {
     let name = page.file_name()?.to_str()?;
     let run = RunDirectory::open(page.parent()?);
     let can_regenerate = matches!(name, "messages.html" | "timeline.html");
-    let is_outdated = !String::from_utf8_lossy(stored).contains(modules::MARK);
+    let is_outdated = !String::from_utf8_lossy(stored_bytes).contains(modules::IMPORT_MAP_TAG);
     let has_records = run.file(MESSAGES_FILE).is_file() && run.file("test.json").is_file();
-    (can_regenerate && is_outdated && has_records).then(|| draw(&run, name))
+    (can_regenerate && is_outdated && has_records).then(|| render_page(&run, name))
 }
 
-fn draw(run: &RunDirectory, name: &str) -> Result<String> {
+fn render_page(run: &RunDirectory, name: &str) -> Result<String> {
     let record = run.record()?.context("the run has no record")?;
     let history = run.history()?;
     let table = read_table(&run.file(MESSAGES_FILE))?;
     let links = Links::new(&history, Some(&table));
     let faults = fault_intervals(&history);
     let results = run.results_json().unwrap_or_default();
-    let stored_contradictions = contradictions::stored(&results);
+    let stored_contradictions = contradictions::from_json(&results);
     if name == "timeline.html" {
-        let cited = stored_contradictions
+        let cited_operations = stored_contradictions
             .iter()
-            .flat_map(|found| found.operations.clone());
-        let cited: Vec<usize> = cited.collect();
-        return Ok(timeline::page(
+            .flat_map(|contradiction| contradiction.operations.clone());
+        let cited_operations: Vec<usize> = cited_operations.collect();
+        return Ok(timeline::render_page(
             &record.workload,
             &history,
             &faults,
-            &cited,
+            &cited_operations,
             &links,
         ));
     }
@@ -49,7 +50,11 @@ fn draw(run: &RunDirectory, name: &str) -> Result<String> {
         table: &table,
         faults: &faults,
         contradictions: &stored_contradictions,
-        logs: &node_logs(run.path()),
+        logs: &nodes_with_logs(run.path()),
     };
-    Ok(messages::page(&sources, &run.states()?, &run.node_log()?))
+    Ok(messages::render_page(
+        &sources,
+        &run.states()?,
+        &run.node_log()?,
+    ))
 }

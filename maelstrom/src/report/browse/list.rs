@@ -9,14 +9,14 @@ use crate::report::modules::{self, Module};
 use crate::report::page::badge;
 use crate::results::{Metric, number};
 
-/// The style sheet of the list.
+/// The style sheet for the list of runs.
 pub(super) const STYLE: &str = include_str!("../assets/list/list.css");
 
-/// The script that filters and sorts the list, and opens the comparison of two runs.
+/// The script that filters and sorts the list, and that opens a comparison of two selected runs.
 const MODULES: [Module; 1] = files! { "../assets/list": "list.js"; };
 
 /// Renders a table of `runs` with its controls.
-pub(super) fn content(runs: &[ListedRun]) -> Markup {
+pub(super) fn render(runs: &[ListedRun]) -> Markup {
     if runs.is_empty() {
         return html! { p { "There are no runs yet." } };
     }
@@ -35,25 +35,25 @@ pub(super) fn content(runs: &[ListedRun]) -> Markup {
                     th.n { "operations" } th.n { "ok %" } th.n { "msgs/op" }
                     th.n title="median and maximum stable latency" { "stable ms" }
                 } }
-                tbody { @for run in runs { (row(run)) } }
+                tbody { @for run in runs { (render_row(run)) } }
             }
         }
-        (modules::run("list.js", &MODULES))
+        (modules::render_scripts("list.js", &MODULES))
     }
 }
 
-fn row(run: &ListedRun) -> Markup {
+fn render_row(run: &ListedRun) -> Markup {
     let stored = &run.stored;
     let cell = |metric: Metric| stored.metric(&metric).map(|value| number(&metric, value));
     // The list does not load histories, so only the stable latencies are available.
-    let stable = cell(Metric::Median).zip(cell(Metric::Max));
+    let stable_latency = cell(Metric::Median).zip(cell(Metric::Max));
     let ok_percent = stored.metric(&Metric::Ok).map(|ok| rounded(100.0 * ok, 2));
     let seed = stored.record.as_ref().and_then(RunRecord::known_seed);
     html! {
         tr {
             td { input type="checkbox" value=(run.path) aria-label={ "Compare " (run.path) }; }
-            td data-sort=(run.time()) {
-                a href={ "/" (run.path) "/" } { b { (stored.workload) } " " (run.readable_time()) }
+            td data-sort=(run.directory_name()) {
+                a href={ "/" (run.path) "/" } { b { (stored.workload) } " " (run.formatted_start_time()) }
                 div.quiet { (run.description()) @if let Some(seed) = seed { ", seed " (seed) } }
             }
             td {
@@ -67,7 +67,7 @@ fn row(run: &ListedRun) -> Markup {
             td.n data-name="operations" { @if let Some(count) = stored.operations { (count) } }
             td.n data-name="ok %" { (ok_percent.unwrap_or_default()) }
             td.n data-name="msgs/op" { (cell(Metric::MsgsPerOp).unwrap_or_default()) }
-            td.n data-name="stable ms" { @if let Some((median, max)) = stable { (median) " / " (max) } }
+            td.n data-name="stable ms" { @if let Some((median, max)) = stable_latency { (median) " / " (max) } }
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Reads and caches the runs of a store for the list of runs.
+//! Reads and caches the runs in a store, for the page that lists them.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,7 +17,8 @@ use crate::results::StoredRun;
 /// A stored run and its path.
 #[derive(Clone, Debug)]
 pub(super) struct ListedRun {
-    /// The run's directory in the store, `WORKLOAD/TIME`, which may be below [`MAELSTROM_STORE`].
+    /// The run's directory relative to the store, in the form `WORKLOAD/TIME`. The path may be prefixed with
+    /// [`MAELSTROM_STORE`].
     pub path: String,
     /// The run's options and outcome.
     pub stored: StoredRun,
@@ -27,8 +28,8 @@ impl ListedRun {
     /// Reads the run in a directory of the store. Returns `None` if the directory is not a run.
     pub fn read(root: &Path, directory: &Path) -> Option<ListedRun> {
         let path = directory.strip_prefix(root).ok()?;
-        let in_its_store = path.strip_prefix(MAELSTROM_STORE).unwrap_or(path);
-        if in_its_store.iter().count() != 2 || !is_run(directory) {
+        let path_without_prefix = path.strip_prefix(MAELSTROM_STORE).unwrap_or(path);
+        if path_without_prefix.iter().count() != 2 || !is_run(directory) {
             return None;
         }
         Some(ListedRun {
@@ -50,36 +51,36 @@ impl ListedRun {
     }
 
     /// Returns the directory name, which is the run's start time.
-    pub fn time(&self) -> &str {
+    pub fn directory_name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()
     }
 
     /// Returns the start time in the form `2026-11-25 12:55:24`.
-    pub fn readable_time(&self) -> String {
-        let digits = self.time().get(..15).unwrap_or_default();
+    pub fn formatted_start_time(&self) -> String {
+        let digits = self.directory_name().get(..15).unwrap_or_default();
         match DateTime::strptime("%Y%m%dT%H%M%S", digits) {
             Ok(time) => time.strftime("%Y-%m-%d %H:%M:%S").to_string(),
-            Err(_) => self.time().to_owned(),
+            Err(_) => self.directory_name().to_owned(),
         }
     }
 }
 
-fn modified(path: &Path) -> Option<SystemTime> {
+fn modification_time(path: &Path) -> Option<SystemTime> {
     fs::metadata(path).ok()?.modified().ok()
 }
 
-/// Reads the runs of a store. A finished run is read only once.
+/// A cache of the runs in a store. A finished run is read only once.
 #[derive(Default)]
-pub(super) struct Runs {
-    cache: Mutex<BTreeMap<PathBuf, (SystemTime, ListedRun)>>,
+pub(super) struct RunCache {
+    entries: Mutex<BTreeMap<PathBuf, (SystemTime, ListedRun)>>,
 }
 
-impl Runs {
-    /// Returns all runs, the newest first.
-    pub fn read(&self, root: &Path) -> Vec<ListedRun> {
-        let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
+impl RunCache {
+    /// Returns all runs, newest first.
+    pub fn read_all(&self, root: &Path) -> Vec<ListedRun> {
+        let mut cache = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
         let runs = find_runs(root).into_iter().filter_map(|directory| {
-            let modified_at = modified(&directory.join("results.edn"));
+            let modified_at = modification_time(&directory.join("results.edn"));
             let cached = cache
                 .get(&directory)
                 .filter(|(at, _)| Some(*at) == modified_at);

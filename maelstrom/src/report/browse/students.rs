@@ -1,8 +1,8 @@
 //! Reports each student's best attempt at each official test, as a page and as CSV.
 //!
 //! A student is identified by the run's label (`eddy test --label`), or by the program if there is no label. An attempt
-//! consists of all runs of one build, so a lucky run does not make up for a failed run. A run whose options match no
-//! official test solves no challenge and is listed separately.
+//! consists of all runs of one build, so a lucky run does not make up for a failed run. If a run's options do not match
+//! any official test, the run does not count toward a challenge, and is listed separately.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use eddy_bench::text::counted;
 use maud::{Markup, html};
 
 use super::run::ListedRun;
-use crate::report::page::{badge, encoded};
+use crate::report::page::{badge, percent_encode};
 use crate::results::{Bench, SuiteResult, exported_status};
 use crate::spec::{Conditions, OfficialTest};
 use crate::suite::Suite;
@@ -20,7 +20,8 @@ use crate::table::Table;
 pub(super) const STYLE: &str =
     "td { vertical-align: top; } .cause { max-width: 18rem; font-size: .9rem; }";
 
-/// The possible outcomes, best first. "inconclusive" and "not solved" are valid runs that do not solve their challenge.
+/// The possible outcomes, best first. A run that is "inconclusive" or "not solved" has a valid verdict, but does not
+/// solve its challenge.
 const OUTCOMES: [&str; 8] = [
     "valid",
     "inconclusive",
@@ -32,36 +33,36 @@ const OUTCOMES: [&str; 8] = [
     "died",
 ];
 
-/// The test that a run is an attempt at.
+/// The test that a run attempted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Test<'a> {
-    /// An official test, with its index in the course and its name.
+    /// An official test, with its index in the list of official tests and its name.
     Official(usize, &'a str),
     /// An unofficial test, with a description of its options.
-    Other(&'a str),
+    Unofficial(&'a str),
 }
 
 impl Test<'_> {
     fn name(self) -> String {
         match self {
             Test::Official(_, name) => name.to_owned(),
-            Test::Other(options) => format!("unofficial: {options}"),
+            Test::Unofficial(options) => format!("unofficial: {options}"),
         }
     }
 }
 
 /// The outcome of a student's attempt at one test.
 struct BestAttempt<'a> {
-    /// The run that demonstrates the outcome.
+    /// A run that is representative of the outcome.
     run: &'a ListedRun,
     status: &'static str,
     cause: Option<String>,
     /// How many times the student ran the test.
-    count: usize,
+    run_count: usize,
 }
 
 impl<'a> BestAttempt<'a> {
-    fn of_run(run: &'a ListedRun) -> BestAttempt<'a> {
+    fn from_run(run: &'a ListedRun) -> BestAttempt<'a> {
         let has_bug = run.stored.status() == "valid" && run.stored.cause().is_some();
         BestAttempt {
             run,
@@ -71,22 +72,22 @@ impl<'a> BestAttempt<'a> {
                 run.stored.status()
             },
             cause: run.stored.cause(),
-            count: 1,
+            run_count: 1,
         }
     }
 
     /// Assesses the runs of one build. `runs` must be sorted newest first.
-    fn of_attempt(runs: &[&'a ListedRun], suite: &Suite) -> BestAttempt<'a> {
-        let (finished, results): (Vec<&ListedRun>, Vec<_>) = runs
+    fn from_runs(runs: &[&'a ListedRun], suite: &Suite) -> BestAttempt<'a> {
+        let (finished_runs, results): (Vec<&ListedRun>, Vec<_>) = runs
             .iter()
             .filter_map(|run| Some((*run, run.stored.result.clone()?)))
             .unzip();
         let result = SuiteResult::new(suite.clone(), Bench::Eddy, results);
-        let representative = finished
+        let representative = finished_runs
             .get(result.witness().unwrap_or(0))
             .unwrap_or(&runs[0]);
-        let mut best = BestAttempt::of_run(representative);
-        best.count = runs.len();
+        let mut best = BestAttempt::from_run(representative);
+        best.run_count = runs.len();
         let assessment = result.assessment();
         if let Some(reason) = assessment
             .reason()
@@ -104,8 +105,8 @@ impl<'a> BestAttempt<'a> {
 
     fn to_markup(&self) -> Markup {
         html! {
-            a href={ "/" (encoded(&self.run.path)) "/" } { (badge(self.status)) }
-            " " span.quiet { (counted(self.count, "run")) }
+            a href={ "/" (percent_encode(&self.run.path)) "/" } { (badge(self.status)) }
+            " " span.quiet { (counted(self.run_count, "run")) }
             @if let Some(cause) = &self.cause { div.cause { (cause) } }
         }
     }
@@ -119,7 +120,7 @@ fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attemp
     let mut builds: Vec<((&str, Test<'_>), Vec<&ListedRun>)> = Vec::new();
     for run in runs {
         let student = run.label().unwrap_or(&run.stored.program);
-        for test in tests_of(run, tests) {
+        for test in attempted_tests(run, tests) {
             let same_build = builds
                 .iter_mut()
                 .find(|(key, runs)| *key == (student, test) && is_same_build(run, runs[0]));
@@ -133,38 +134,38 @@ fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Attemp
     for (key, runs) in builds {
         let attempt = match key.1 {
             Test::Official(test_index, _) => {
-                BestAttempt::of_attempt(&runs, &tests[test_index].suite)
+                BestAttempt::from_runs(&runs, &tests[test_index].suite)
             }
-            Test::Other(_) => BestAttempt::of_run(runs[0]),
+            Test::Unofficial(_) => BestAttempt::from_run(runs[0]),
         };
-        let newer = attempts.remove(&key);
-        let count = attempt.count + newer.as_ref().map_or(0, |best| best.count);
-        let best = newer
+        let newer_attempt = attempts.remove(&key);
+        let run_count = attempt.run_count + newer_attempt.as_ref().map_or(0, |best| best.run_count);
+        let best = newer_attempt
             .filter(|best| best.rank() <= attempt.rank())
             .unwrap_or(attempt);
-        attempts.insert(key, BestAttempt { count, ..best });
+        attempts.insert(key, BestAttempt { run_count, ..best });
     }
     attempts
 }
 
-/// Returns the tests that a run is an attempt at.
-fn tests_of<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Test<'a>> {
+/// Returns the tests that a run attempted.
+fn attempted_tests<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Test<'a>> {
     let conditions = run.stored.record.as_ref().and_then(Conditions::of);
-    let official: Vec<Test<'_>> = tests
+    let official_tests: Vec<Test<'_>> = tests
         .iter()
         .enumerate()
         .filter(|(_, test)| Some(&test.conditions) == conditions.as_ref())
         .map(|(test_index, test)| Test::Official(test_index, &test.suite.name))
         .collect();
-    if !official.is_empty() {
-        return official;
+    if !official_tests.is_empty() {
+        return official_tests;
     }
     let options = Some(run.description()).filter(|text| !text.is_empty());
-    vec![Test::Other(options.unwrap_or(&run.stored.workload))]
+    vec![Test::Unofficial(options.unwrap_or(&run.stored.workload))]
 }
 
 /// Returns whether two runs are known to use the same build and arguments. An interrupted run never matches, because it
-/// is not evidence about its build.
+/// provides no evidence about its build.
 fn is_same_build(a: &ListedRun, b: &ListedRun) -> bool {
     let build = |run: &ListedRun| {
         let record = run
@@ -178,17 +179,21 @@ fn is_same_build(a: &ListedRun, b: &ListedRun) -> bool {
 }
 
 /// Renders a table with a row per student and a column per official test, followed by the unofficial runs.
-pub(super) fn content(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
-    let (official, others): (Attempts<'_>, Attempts<'_>) = best_attempts(runs, tests)
-        .into_iter()
-        .partition(|((_, test), _)| matches!(test, Test::Official(..)));
-    let students: BTreeSet<&str> = official.keys().map(|(student, _)| *student).collect();
-    let columns: BTreeSet<Test<'_>> = official.keys().map(|(_, test)| *test).collect();
+pub(super) fn render(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
+    let (official_attempts, unofficial_attempts): (Attempts<'_>, Attempts<'_>) =
+        best_attempts(runs, tests)
+            .into_iter()
+            .partition(|((_, test), _)| matches!(test, Test::Official(..)));
+    let students: BTreeSet<&str> = official_attempts
+        .keys()
+        .map(|(student, _)| *student)
+        .collect();
+    let columns: BTreeSet<Test<'_>> = official_attempts.keys().map(|(_, test)| *test).collect();
     let names = columns.iter().map(|test| test.name());
     let mut official_table = Table::new(["who".to_owned()].into_iter().chain(names));
     for student in students {
         let cell = |test: &Test<'_>| {
-            official
+            official_attempts
                 .get(&(student, *test))
                 .map(BestAttempt::to_markup)
                 .unwrap_or_default()
@@ -199,9 +204,9 @@ pub(super) fn content(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
                 .chain(columns.iter().map(cell)),
         );
     }
-    let mut unofficial = Table::new(["who", "best run", "test"]);
-    for ((student, test), best) in &others {
-        unofficial.push([
+    let mut unofficial_table = Table::new(["who", "best run", "test"]);
+    for ((student, test), best) in &unofficial_attempts {
+        unofficial_table.push([
             html! { (student) },
             best.to_markup(),
             html! { (test.name()) },
@@ -212,21 +217,21 @@ pub(super) fn content(runs: &[ListedRun], tests: &[OfficialTest]) -> Markup {
             "Each student's best attempt at each official test. "
             a href="/students.csv" { "Download as CSV" }
         }
-        @if official.is_empty() {
+        @if official_attempts.is_empty() {
             p.quiet { "No run has the options of an official test yet. " code { "eddy test 3c" } " uses them." }
         } @else {
             (official_table.to_html())
         }
-        @if !others.is_empty() {
+        @if !unofficial_attempts.is_empty() {
             h2 { "Other runs" }
             p.quiet { "These runs do not have the options of an official test, so they count for no challenge." }
-            (unofficial.to_html())
+            (unofficial_table.to_html())
         }
     }
 }
 
 /// Returns the table as CSV, with one line per student and test.
-pub(super) fn csv(runs: &[ListedRun], tests: &[OfficialTest]) -> String {
+pub(super) fn to_csv(runs: &[ListedRun], tests: &[OfficialTest]) -> String {
     let mut table = Table::new([
         "student",
         "challenge",
@@ -242,8 +247,8 @@ pub(super) fn csv(runs: &[ListedRun], tests: &[OfficialTest]) -> String {
             test.name(),
             exported_status(best.status).to_owned(),
             best.cause.unwrap_or_default(),
-            best.count.to_string(),
-            best.run.readable_time(),
+            best.run_count.to_string(),
+            best.run.formatted_start_time(),
             best.run.path.clone(),
         ]);
     }
@@ -258,12 +263,12 @@ mod tests {
     use crate::results::{Metrics, RunResult, StoredRun};
     use eddy_bench::runner::{Warning, WarningKind};
 
-    fn record(label: &str, nodes: usize) -> RunRecord {
+    fn record(label: &str, node_count: usize) -> RunRecord {
         RunRecord {
             workload: "broadcast".to_owned(),
-            description: format!("seed 1: broadcast on {nodes}"),
+            description: format!("seed 1: broadcast on {node_count}"),
             label: Some(label.to_owned()),
-            nodes: (0..nodes).map(|node| format!("n{node}")).collect(),
+            nodes: (0..node_count).map(|node| format!("n{node}")).collect(),
             ..RunRecord::default()
         }
     }
@@ -287,12 +292,12 @@ mod tests {
     }
 
     #[test]
-    fn run_counts_only_for_the_official_tests_whose_options_it_has() {
+    fn run_counts_only_for_official_tests_with_matching_options() {
         let tests = ["3d", "3e"].map(|challenge| OfficialTest {
             suite: Suite::named(challenge).unwrap().remove(0),
             conditions: Conditions::of(&record("", 25)).unwrap(),
         });
-        let steered = RunRecord {
+        let scheduled_record = RunRecord {
             command: Some("eddy test --schedule heal.jsonl".to_owned()),
             ..record("Cy", 25)
         };
@@ -309,23 +314,23 @@ mod tests {
                 count: 1,
                 first: "n0 and n1 lead term 2".to_owned(),
             });
-        let one_build = RunRecord {
+        let same_build_record = RunRecord {
             program_stamp: Some("1@2".to_owned()),
             ..record("Ed", 25)
         };
         let runs = [
-            valid_run(one_build.clone(), 24.0),
-            valid_run(one_build, 31.0),
+            valid_run(same_build_record.clone(), 24.0),
+            valid_run(same_build_record, 31.0),
             valid_run(record("Ann", 1), 0.0),
             valid_run(record("Bob", 25), 50.0),
             valid_run(record("Bob", 25), 24.0),
-            valid_run(steered, 1.0),
+            valid_run(scheduled_record, 1.0),
             split_brain,
         ];
-        let csv = csv(&runs, &tests);
-        let start = |line: &str| line.split(',').take(3).collect::<Vec<_>>().join(",");
+        let csv = to_csv(&runs, &tests);
+        let first_columns = |line: &str| line.split(',').take(3).collect::<Vec<_>>().join(",");
         assert_eq!(
-            csv.lines().skip(1).map(start).collect::<Vec<_>>(),
+            csv.lines().skip(1).map(first_columns).collect::<Vec<_>>(),
             [
                 "Ann,unofficial: broadcast on 1,valid",
                 "Bob,broadcast-3d,valid",
@@ -337,12 +342,12 @@ mod tests {
                 "Ed,broadcast-3e,not solved",
             ]
         );
-        let page = content(&runs, &tests).into_string();
-        let (official, others) = page.split_once("Other runs").unwrap();
+        let page = render(&runs, &tests).into_string();
+        let (official_section, unofficial_section) = page.split_once("Other runs").unwrap();
         assert!(
-            official.contains("limit of 20") && !official.contains("Ann"),
+            official_section.contains("limit of 20") && !official_section.contains("Ann"),
             "{page}"
         );
-        assert!(others.contains("Ann"), "{page}");
+        assert!(unofficial_section.contains("Ann"), "{page}");
     }
 }

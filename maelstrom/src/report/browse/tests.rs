@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn site() -> (tempfile::TempDir, Browser) {
+fn create_browser() -> (tempfile::TempDir, Browser) {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path().join("store");
     let write = |name: &str, text: &str| {
@@ -48,7 +48,7 @@ fn get(browser: &Browser, target: &str) -> (u16, String) {
 
 #[test]
 fn runs_are_listed_newest_first_with_their_verdicts() {
-    let (_directory, browser) = site();
+    let (_directory, browser) = create_browser();
     let (status, page) = get(&browser, "/");
     assert_eq!(status, 200);
     let names = ["died", "aborted", "unknown", "valid"];
@@ -64,20 +64,20 @@ fn runs_are_listed_newest_first_with_their_verdicts() {
 
 #[test]
 fn maelstrom_run_is_shown_with_its_plots_and_verdict() {
-    let (_directory, browser) = site();
+    let (_directory, browser) = create_browser();
     let run = browser.root.join("echo/20250102T000000+0000");
     fs::write(run.join("rate.png"), [0x89, b'P']).unwrap();
     let (_, page) = get(&browser, "/echo/20250102T000000+0000/");
     assert!(page.contains(r#"<img src="./rate.png""#), "{page}");
     assert!(page.contains("unknown</span>"), "{page}");
-    let picture = respond(&browser, "/echo/20250102T000000+0000/rate.png");
-    assert_eq!(picture.header("content-type"), "image/png");
-    assert_eq!(picture.body(), &[0x89, b'P']);
+    let image = respond(&browser, "/echo/20250102T000000+0000/rate.png");
+    assert_eq!(image.header("content-type"), "image/png");
+    assert_eq!(image.body(), &[0x89, b'P']);
 }
 
 #[test]
-fn two_runs_of_the_store_are_compared() {
-    let (_directory, browser) = site();
+fn compare_page_accepts_only_stored_runs() {
+    let (_directory, browser) = create_browser();
     let query = "/compare?a=echo%2F20250101T000000%2B0000&b=echo/20250102T000000%2B0000";
     let (status, page) = get(&browser, query);
     assert_eq!(status, 200);
@@ -92,8 +92,8 @@ fn two_runs_of_the_store_are_compared() {
 }
 
 #[test]
-fn unfinished_run_is_read_again_until_it_has_results() {
-    let (directory, browser) = site();
+fn unfinished_run_is_not_cached() {
+    let (directory, browser) = create_browser();
     let run = directory.path().join("store/g-set/20250104T000000+0000");
     assert!(get(&browser, "/").1.contains("died</span>"));
     fs::write(run.join("results.edn"), "{:valid? false}").unwrap();
@@ -102,8 +102,8 @@ fn unfinished_run_is_read_again_until_it_has_results() {
 }
 
 #[test]
-fn run_shows_its_index_and_other_directories_list_their_files() {
-    let (_directory, browser) = site();
+fn directory_is_served_as_index_page_or_listing() {
+    let (_directory, browser) = create_browser();
     assert_eq!(get(&browser, "/g-set/latest/").1, "the index");
     let response = respond(&browser, "/g-set/latest");
     assert_eq!(response.status(), 301);
@@ -117,7 +117,7 @@ fn run_shows_its_index_and_other_directories_list_their_files() {
 
 #[test]
 fn paths_outside_the_store_are_refused() {
-    let (_directory, browser) = site();
+    let (_directory, browser) = create_browser();
     for target in [
         "/../secret.txt",
         "/%2e%2e/secret.txt",
@@ -137,27 +137,31 @@ fn paths_outside_the_store_are_refused() {
     }
 }
 
-/// Creates a store with a run from an earlier version and placeholders for that version's pages.
-fn earlier_store() -> (tempfile::TempDir, String) {
-    let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/broadcast");
-    let run = fs::read_dir(&stored).unwrap().next().unwrap().unwrap();
+/// Creates a store that contains a run from an earlier version of Eddy. The run's pages are placeholders.
+fn create_legacy_store() -> (tempfile::TempDir, String) {
+    let fixture_directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/broadcast");
+    let run = fs::read_dir(&fixture_directory)
+        .unwrap()
+        .next()
+        .unwrap()
+        .unwrap();
     let directory = tempfile::tempdir().unwrap();
     let name = format!("broadcast/{}", run.file_name().to_str().unwrap());
-    let copy = directory.path().join(&name);
-    fs::create_dir_all(&copy).unwrap();
+    let destination = directory.path().join(&name);
+    fs::create_dir_all(&destination).unwrap();
     for file in fs::read_dir(run.path()).unwrap() {
         let file = file.unwrap();
-        fs::copy(file.path(), copy.join(file.file_name())).unwrap();
+        fs::copy(file.path(), destination.join(file.file_name())).unwrap();
     }
     for page in ["index.html", "messages.html", "timeline.html"] {
-        fs::write(copy.join(page), "a page of that time").unwrap();
+        fs::write(destination.join(page), "a page of that time").unwrap();
     }
     (directory, name)
 }
 
 #[test]
-fn player_and_timeline_of_an_old_run_are_regenerated() {
-    let (directory, run) = earlier_store();
+fn legacy_player_and_timeline_are_regenerated() {
+    let (directory, run) = create_legacy_store();
     let browser = Browser::open(directory.path()).unwrap();
     assert!(get(&browser, "/").1.contains("invalid</span>"));
     assert_eq!(get(&browser, &format!("/{run}/")).1, "a page of that time");

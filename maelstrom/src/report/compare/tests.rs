@@ -5,7 +5,12 @@ use crate::workload::{GSet, Settings};
 use eddy_judge::notation::history;
 
 /// Creates the directory of a g-set run with the given history, with or without results.
-fn run(temp_dir: &std::path::Path, text: &str, rate: f64, has_results: bool) -> RunDirectory {
+fn create_run(
+    temp_dir: &std::path::Path,
+    text: &str,
+    rate: f64,
+    has_results: bool,
+) -> RunDirectory {
     let nodes = vec!["n0".to_owned()];
     let settings = Settings {
         rate,
@@ -18,19 +23,19 @@ fn run(temp_dir: &std::path::Path, text: &str, rate: f64, has_results: bool) -> 
     assert_eq!(directory.write_history(&history), [""; 0]);
     if has_results {
         let results = check::check(&history, &GSet, &settings, None);
-        let unwritten = directory.write_results(&results, &results.to_json());
-        assert_eq!(unwritten, [""; 0]);
+        let write_errors = directory.write_results(&results, &results.to_json());
+        assert_eq!(write_errors, [""; 0]);
     }
     directory
 }
 
 #[test]
-fn different_options_metrics_latencies_and_verdicts_are_compared() {
+fn comparison_covers_options_metrics_latencies_and_verdicts() {
     let temp_dir = tempfile::tempdir().unwrap();
-    let good = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
-    let bad = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n1 invoke add 2\n1 fail add 2\n0 ok read [1]";
-    let a = run(&temp_dir.path().join("a"), good, 5.0, true);
-    let b = run(&temp_dir.path().join("b"), bad, 10.0, true);
+    let history_a = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
+    let history_b = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n1 invoke add 2\n1 fail add 2\n0 ok read [1]";
+    let a = create_run(&temp_dir.path().join("a"), history_a, 5.0, true);
+    let b = create_run(&temp_dir.path().join("b"), history_b, 10.0, true);
     let comparison = Comparison::of(&[&a, &b]).unwrap();
     let rows: Vec<&ComparedRow> = comparison.sections.iter().flat_map(|s| &s.rows).collect();
     let find = |name: &str| *rows.iter().find(|row| row.name == name).unwrap();
@@ -57,11 +62,11 @@ fn different_options_metrics_latencies_and_verdicts_are_compared() {
 }
 
 #[test]
-fn run_without_results_is_compared_as_far_as_possible() {
+fn runs_without_results_can_be_compared() {
     let temp_dir = tempfile::tempdir().unwrap();
     let text = "0 invoke add 1\n0 ok add 1";
-    let a = run(&temp_dir.path().join("a"), text, 5.0, false);
-    let b = run(&temp_dir.path().join("b"), text, 5.0, false);
+    let a = create_run(&temp_dir.path().join("a"), text, 5.0, false);
+    let b = create_run(&temp_dir.path().join("b"), text, 5.0, false);
     b.write_failure("Node n0 exited").unwrap();
     let comparison = Comparison::of(&[&a, &b]).unwrap();
     let mut rows = comparison.sections[0].rows.iter();
@@ -72,9 +77,9 @@ fn run_without_results_is_compared_as_far_as_possible() {
 }
 
 #[test]
-fn maelstrom_run_without_a_history_is_compared_as_aborted() {
+fn maelstrom_run_without_history_is_shown_as_aborted() {
     let temp_dir = tempfile::tempdir().unwrap();
-    let a = run(
+    let a = create_run(
         &temp_dir.path().join("a"),
         "0 invoke add 1\n0 ok add 1",
         5.0,
@@ -99,7 +104,7 @@ fn each_run_is_compared_with_the_first() {
     let runs = [(1, 5.0), (1, 5.0), (3, 9.0)].into_iter().enumerate();
     let runs: Vec<RunDirectory> = runs
         .map(|(i, (adds, rate))| {
-            run(
+            create_run(
                 &temp_dir.path().join(i.to_string()),
                 &add.repeat(adds),
                 rate,
@@ -119,11 +124,11 @@ fn each_run_is_compared_with_the_first() {
 }
 
 #[test]
-fn options_of_other_workloads_in_a_maelstrom_run_are_not_differences() {
+fn options_for_other_workloads_are_ignored() {
     let temp_dir = tempfile::tempdir().unwrap();
     let text = "0 invoke add 1\n0 ok add 1";
-    let eddy = run(&temp_dir.path().join("eddy"), text, 5.0, false);
-    let maelstrom = run(&temp_dir.path().join("maelstrom"), text, 5.0, false);
+    let eddy = create_run(&temp_dir.path().join("eddy"), text, 5.0, false);
+    let maelstrom = create_run(&temp_dir.path().join("maelstrom"), text, 5.0, false);
     let mut record = maelstrom.record().unwrap().unwrap();
     record
         .options
@@ -138,7 +143,7 @@ fn options_of_other_workloads_in_a_maelstrom_run_are_not_differences() {
 }
 
 #[test]
-fn long_cells_keep_the_end_of_a_path_and_the_beginning_of_a_sentence() {
+fn truncation_keeps_path_suffix_and_sentence_prefix() {
     let path = "x".repeat(100) + "/latest";
     assert!(
         truncate_cell(&path, 60).ends_with("/latest") && truncate_cell(&path, 60).starts_with('…')

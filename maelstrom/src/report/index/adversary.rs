@@ -1,4 +1,5 @@
-//! Renders the adversary's moves on a run's index page.
+//! Renders the adversary's moves on a run's index page. The adversary is a fault injector that observes the run and
+//! attacks the node that is in charge.
 
 use eddy_bench::explanation::Explanation;
 use eddy_bench::text::counted;
@@ -7,29 +8,33 @@ use maud::{Markup, html};
 
 use crate::history::History;
 
-/// The number of moves that are visible by default. They cover about five rounds.
+/// The number of moves that are visible by default. This covers about five rounds of attacks.
 const VISIBLE_MOVES: usize = 20;
 
 /// Renders the moves that led up to the anomaly, followed by a collapsed list of all moves. Renders nothing if the run
 /// had no adversary.
-pub(super) fn moves(history: &History, explanation: Option<&Explanation>) -> Markup {
-    let all = adversary_moves(history);
-    let events = explanation.into_iter().flat_map(|it| &it.events);
-    let end = events.map(|event| event.at).max();
-    let before_anomaly = &all[..all.partition_point(|it| Some(it.at) <= end)];
-    let last = &before_anomaly[before_anomaly.len().saturating_sub(VISIBLE_MOVES)..];
+pub(super) fn render_moves(history: &History, explanation: Option<&Explanation>) -> Markup {
+    let all_moves = adversary_moves(history);
+    let events = explanation
+        .into_iter()
+        .flat_map(|explanation| &explanation.events);
+    let anomaly_end = events.map(|event| event.at).max();
+    let moves_before_anomaly = &all_moves
+        [..all_moves.partition_point(|adversary_move| Some(adversary_move.at) <= anomaly_end)];
+    let visible_moves =
+        &moves_before_anomaly[moves_before_anomaly.len().saturating_sub(VISIBLE_MOVES)..];
     html! {
-        @if !all.is_empty() { h2 { "The adversary's moves" } }
-        @if !last.is_empty() {
+        @if !all_moves.is_empty() { h2 { "The adversary's moves" } }
+        @if !visible_moves.is_empty() {
             p.quiet { "These led up to the anomaly." }
-            (lines(last))
+            (render_move_list(visible_moves))
         }
-        @if last.len() < all.len() {
-            details { summary { "All " (counted(all.len(), "move")) } (lines(&all)) }
+        @if visible_moves.len() < all_moves.len() {
+            details { summary { "All " (counted(all_moves.len(), "move")) } (render_move_list(&all_moves)) }
         }
     }
 }
 
-fn lines(moves: &[AdversaryMove<'_>]) -> Markup {
-    html! { pre.why { @for line in moves { (line) "\n" } } }
+fn render_move_list(moves: &[AdversaryMove<'_>]) -> Markup {
+    html! { pre.why { @for adversary_move in moves { (adversary_move) "\n" } } }
 }

@@ -1,7 +1,8 @@
 //! Renders the table of operations that did not succeed.
 //!
-//! A thousand failed compare-and-sets are normal, but a single timeout among them matters. Operations are therefore
-//! grouped by function, outcome and kind of error, and each group lists only its first few operations.
+//! A thousand failed compare-and-set operations are normal, but a single timeout among them matters. Operations are
+//! therefore grouped by function, outcome and kind of error, and only the first few operations of each group are
+//! listed.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,7 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
 /// The maximum number of operations listed per group.
-const MAX_LISTED_MEMBERS: usize = 5;
+const MAX_LISTED_OPERATIONS: usize = 5;
 /// The maximum number of groups.
 const MAX_GROUPS: usize = 40;
 /// The maximum length of an error, in characters.
@@ -23,11 +24,11 @@ type GroupKey = (String, Option<Kind>, String);
 
 #[derive(Default)]
 struct Group<'a> {
-    members: Vec<&'a Operation>,
-    error: Option<&'a Value>,
+    invocations: Vec<&'a Operation>,
+    first_error: Option<&'a Value>,
 }
 
-fn groups(history: &History) -> Vec<(GroupKey, Group<'_>)> {
+fn group_unsuccessful_operations(history: &History) -> Vec<(GroupKey, Group<'_>)> {
     let mut groups: BTreeMap<GroupKey, Group<'_>> = BTreeMap::new();
     for (invocation, completion) in history.pairs() {
         if completion.is_some_and(|completion| completion.kind == Kind::Ok) {
@@ -35,19 +36,19 @@ fn groups(history: &History) -> Vec<(GroupKey, Group<'_>)> {
         }
         let error = completion.and_then(|completion| completion.error.as_deref());
         let outcome = completion.map(|completion| completion.kind);
-        let key = (invocation.f.to_string(), outcome, kind_of(error));
+        let key = (invocation.f.to_string(), outcome, error_kind(error));
         let group = groups.entry(key).or_default();
-        group.members.push(invocation);
-        group.error = group.error.or(error);
+        group.invocations.push(invocation);
+        group.first_error = group.first_error.or(error);
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     // The rarest group comes first, because it is the most surprising.
-    groups.sort_by_key(|(_, group)| group.members.len());
+    groups.sort_by_key(|(_, group)| group.invocations.len());
     groups
 }
 
-/// Returns the kind of an error without its details, such as `name` for `[name text]`.
-fn kind_of(error: Option<&Value>) -> String {
+/// Returns the kind of an error without the details. For example, the kind of `[name text]` is `name`.
+fn error_kind(error: Option<&Value>) -> String {
     let name = match error {
         // An exception's message starts with its kind.
         Some(Value::Str(text)) => return text.split(':').next().unwrap_or_default().to_owned(),
@@ -58,15 +59,15 @@ fn kind_of(error: Option<&Value>) -> String {
 }
 
 /// Renders the groups as a table, or nothing if every operation succeeded.
-pub(super) fn table(history: &History) -> Markup {
-    let groups = groups(history);
+pub(super) fn render_table(history: &History) -> Markup {
+    let groups = group_unsuccessful_operations(history);
     html! {
         @if !groups.is_empty() {
             h2 { "Operations that did not succeed" }
             div.scroll { table {
                 tr { th { "operation" } th { "outcome" } th.n { "count" } th { "first at" }
                      th { "first error" } }
-                @for (key, group) in groups.iter().take(MAX_GROUPS) { (row(key, group)) }
+                @for (key, group) in groups.iter().take(MAX_GROUPS) { (render_row(key, group)) }
             } }
             @if groups.len() > MAX_GROUPS {
                 p.quiet { (groups.len() - MAX_GROUPS) " further kinds are not shown." }
@@ -75,25 +76,25 @@ pub(super) fn table(history: &History) -> Markup {
     }
 }
 
-fn row((f, outcome, _): &GroupKey, group: &Group<'_>) -> Markup {
+fn render_row((f, outcome, _): &GroupKey, group: &Group<'_>) -> Markup {
     let name = outcome.map_or("never ended", Kind::name);
     let class = outcome.unwrap_or(Kind::Info).name();
     html! {
         tr {
             td { (f) }
             td { span class={ "verdict " (class) } { (name) } }
-            td.n { (group.members.len()) }
+            td.n { (group.invocations.len()) }
             td {
-                @for (number, invocation) in group.members.iter().take(MAX_LISTED_MEMBERS).enumerate() {
-                    @if number > 0 { ", " }
+                @for (index, invocation) in group.invocations.iter().take(MAX_LISTED_OPERATIONS).enumerate() {
+                    @if index > 0 { ", " }
                     a href={ "timeline.html#i" (invocation.index) } {
                         (format!("{:.3}", invocation.time.as_secs_f64())) " s"
                     }
                 }
-                @if group.members.len() > MAX_LISTED_MEMBERS { ", …" }
+                @if group.invocations.len() > MAX_LISTED_OPERATIONS { ", …" }
             }
             td {
-                @if let Some(error) = group.error {
+                @if let Some(error) = group.first_error {
                     code { (shortened(&error.words(), MAX_ERROR_CHARS)) }
                 }
             }
@@ -118,14 +119,14 @@ mod tests {
              2 invoke read nil
              2 ok read 3",
         );
-        let found: Vec<_> = groups(&history)
+        let actual: Vec<_> = group_unsuccessful_operations(&history)
             .into_iter()
-            .map(|((f, outcome, kind), group)| (f, outcome, kind, group.members.len()))
+            .map(|((f, outcome, kind), group)| (f, outcome, kind, group.invocations.len()))
             .collect();
         let group =
             |outcome, kind: &str, count| ("cas".to_owned(), Some(outcome), kind.to_owned(), count);
         assert_eq!(
-            found,
+            actual,
             [
                 group(Kind::Info, ":net-timeout", 1),
                 group(Kind::Fail, ":precondition-failed", 2),
@@ -136,6 +137,6 @@ mod tests {
     #[test]
     fn history_without_failed_operations_has_no_table() {
         let history = history("2 invoke read nil\n2 ok read 3");
-        assert_eq!(table(&history).into_string(), "");
+        assert_eq!(render_table(&history).into_string(), "");
     }
 }

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-/// The approximate number of ticks of a linear axis.
-const TICKS: f64 = 8.0;
+/// The approximate number of ticks on a linear axis.
+const TARGET_TICK_COUNT: f64 = 8.0;
 
 /// The range of an axis.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -34,29 +34,29 @@ pub(in crate::report) struct Tick {
 }
 
 impl Scale {
-    /// Creates a scale from 0 to `end`, which is positive.
+    /// Creates a scale from 0 to `end`, which must be positive.
     pub fn linear(end: f64) -> Scale {
         Scale::Linear(0.0, end)
     }
 
-    /// Creates a scale from 0 to a round number above `greatest`.
-    pub fn linear_above(greatest: f64) -> Scale {
-        let step = round_step(greatest.max(1e-3) / TICKS);
-        Scale::linear((greatest.max(1e-3) / step).floor() * step + step)
+    /// Creates a scale from 0 to a round number above `max_value`.
+    pub fn linear_above(max_value: f64) -> Scale {
+        let step = round_step(max_value.max(1e-3) / TARGET_TICK_COUNT);
+        Scale::linear((max_value.max(1e-3) / step).floor() * step + step)
     }
 
-    /// Creates a scale that contains 0, `least` and `greatest`. `least` may be negative.
-    pub fn linear_around(least: f64, greatest: f64) -> Scale {
-        let to = Scale::linear_above(greatest.max(-least / 4.0)).value(1.0);
-        if least >= 0.0 {
+    /// Creates a scale that contains 0, `min_value` and `max_value`. `min_value` may be negative.
+    pub fn linear_around(min_value: f64, max_value: f64) -> Scale {
+        let to = Scale::linear_above(max_value.max(-min_value / 4.0)).value_at(1.0);
+        if min_value >= 0.0 {
             return Scale::linear(to);
         }
-        let step = round_step((to - least) / TICKS);
-        Scale::Linear((least / step).floor() * step, to)
+        let step = round_step((to - min_value) / TARGET_TICK_COUNT);
+        Scale::Linear((min_value / step).floor() * step, to)
     }
 
-    /// Returns the value at a position from 0 to 1.
-    pub fn value(self, position: f64) -> f64 {
+    /// Returns the value at a position on the axis. Positions range from 0 to 1.
+    pub fn value_at(self, position: f64) -> f64 {
         match self {
             Scale::Linear(from, to) => from + position * (to - from),
             Scale::Log(from, to) => 10f64.powf(f64::from(from) + position * f64::from(to - from)),
@@ -64,49 +64,55 @@ impl Scale {
     }
 
     /// Creates a logarithmic scale that covers the values and spans at least two decades. Zero and negative values are
-    /// drawn at its lower end.
+    /// drawn at the lower end of the scale.
     pub fn log(values: impl Iterator<Item = f64>) -> Scale {
-        let positive = values.filter(|value| *value > 0.0 && value.is_finite());
-        let (least, greatest) = positive.fold((f64::INFINITY, 0.0f64), |(least, greatest), v| {
-            (least.min(v), greatest.max(v))
-        });
-        if greatest == 0.0 {
+        let positive_values = values.filter(|value| *value > 0.0 && value.is_finite());
+        let (min_value, max_value) = positive_values
+            .fold((f64::INFINITY, 0.0f64), |(min_value, max_value), v| {
+                (min_value.min(v), max_value.max(v))
+            });
+        if max_value == 0.0 {
             return Scale::Log(-1, 1);
         }
-        let (from, to) = (least.log10().floor() as i32, greatest.log10().ceil() as i32);
+        let (from, to) = (
+            min_value.log10().floor() as i32,
+            max_value.log10().ceil() as i32,
+        );
         Scale::Log(from, to.max(from + 2))
     }
 
     /// Returns the position of a value, from 0 to 1.
-    pub fn place(self, value: f64) -> f64 {
-        let place = match self {
+    pub fn position_of(self, value: f64) -> f64 {
+        let position = match self {
             Scale::Linear(from, to) => (value - from) / (to - from),
             Scale::Log(from, to) if value > 0.0 => {
                 (value.log10() - f64::from(from)) / f64::from(to - from)
             }
             Scale::Log(..) => 0.0,
         };
-        place.clamp(0.0, 1.0)
+        position.clamp(0.0, 1.0)
     }
 
     /// Returns the ticks of the axis.
     pub fn ticks(self) -> Vec<Tick> {
         match self {
             Scale::Linear(from, to) => {
-                let step = round_step((to - from) / TICKS);
+                let step = round_step((to - from) / TARGET_TICK_COUNT);
                 let count = ((to - from) / step + 1e-6) as usize;
                 let first = (from / step - 1e-6).ceil() * step;
                 (0..=count)
-                    .map(|i| labelled(first + i as f64 * step, step))
+                    .map(|i| labeled_tick(first + i as f64 * step, step))
                     .filter(|tick| tick.value <= to + step * 1e-6)
                     .collect()
             }
-            Scale::Log(from, to) => (from..=to).flat_map(|power| decade(power, to)).collect(),
+            Scale::Log(from, to) => (from..=to)
+                .flat_map(|power| decade_ticks(power, to))
+                .collect(),
         }
     }
 }
 
-fn labelled(value: f64, step: f64) -> Tick {
+fn labeled_tick(value: f64, step: f64) -> Tick {
     let decimals = (-step.log10().floor()).clamp(0.0, 9.0) as usize;
     Tick {
         value,
@@ -116,14 +122,14 @@ fn labelled(value: f64, step: f64) -> Tick {
 
 /// Returns the labeled tick for a power of ten, followed by the minor ticks up to the next power. The last power has no
 /// minor ticks.
-fn decade(power: i32, last: i32) -> impl Iterator<Item = Tick> {
+fn decade_ticks(power: i32, last_power: i32) -> impl Iterator<Item = Tick> {
     let value = 10f64.powi(power);
-    let minor_ticks = if power < last { 2..10 } else { 2..2 };
+    let minor_ticks = if power < last_power { 2..10 } else { 2..2 };
     let minor_ticks = minor_ticks.map(move |digit| Tick {
         value: value * f64::from(digit),
         label: None,
     });
-    [labelled(value, value)].into_iter().chain(minor_ticks)
+    [labeled_tick(value, value)].into_iter().chain(minor_ticks)
 }
 
 /// Rounds `step` up to 1, 2 or 5 times a power of ten.
@@ -149,28 +155,28 @@ mod tests {
     }
 
     #[test]
-    fn ticks_of_a_linear_axis_are_round() {
+    fn linear_axis_has_round_ticks() {
         assert_eq!(labels(Scale::linear(20.4)), ["0", "5", "10", "15", "20"]);
         assert_eq!(labels(Scale::linear(0.3)).last().unwrap(), "0.30");
         assert_eq!(Scale::linear_above(100.0), Scale::Linear(0.0, 120.0));
-        assert_eq!(Scale::linear_above(0.0).place(0.0), 0.0);
-        let signed = Scale::linear_around(-3.0, 10.0);
-        assert_eq!(signed, Scale::Linear(-4.0, 12.0));
+        assert_eq!(Scale::linear_above(0.0).position_of(0.0), 0.0);
+        let signed_scale = Scale::linear_around(-3.0, 10.0);
+        assert_eq!(signed_scale, Scale::Linear(-4.0, 12.0));
         assert_eq!(
-            labels(signed),
+            labels(signed_scale),
             ["-4", "-2", "0", "2", "4", "6", "8", "10", "12"]
         );
-        assert_eq!(signed.value(signed.place(5.0)), 5.0);
+        assert_eq!(signed_scale.value_at(signed_scale.position_of(5.0)), 5.0);
     }
 
     #[test]
-    fn logarithmic_axis_has_whole_decades_around_its_values() {
+    fn logarithmic_axis_spans_whole_decades() {
         let scale = Scale::log([0.0, 0.3, 5012.0].into_iter());
         assert_eq!(scale, Scale::Log(-1, 4));
         assert_eq!(labels(scale), ["0.1", "1", "10", "100", "1000", "10000"]);
         assert_eq!(scale.ticks().len(), 6 + 5 * 8);
-        assert!((scale.place(1.0) - 0.2).abs() < 1e-9);
-        assert_eq!(scale.place(0.0), 0.0);
+        assert!((scale.position_of(1.0) - 0.2).abs() < 1e-9);
+        assert_eq!(scale.position_of(0.0), 0.0);
         assert_eq!(Scale::log([7.0].into_iter()), Scale::Log(0, 2));
         assert_eq!(Scale::log([].into_iter()), Scale::Log(-1, 1));
     }

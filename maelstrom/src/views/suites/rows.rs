@@ -1,9 +1,9 @@
-//! Prints the table of `eddy suite` one row at a time. A Maelstrom run takes almost a minute, so each row appears as
-//! soon as possible.
+//! Prints the table of `eddy suite` one row at a time. A Maelstrom run takes almost a minute, so each row is printed as
+//! soon as it is ready.
 
 use std::collections::BTreeMap;
 
-use super::{Columns, cell};
+use super::{Columns, metric_cell};
 use crate::results::{Metric, SuiteResult};
 
 /// The width reserved for a value such as `1.05` or `1490`. A longer value shifts the rest of its row.
@@ -12,51 +12,52 @@ const VALUE_CHARS: usize = 4;
 /// A table that is printed while its suites are still running. Each row is printed as soon as it and all earlier rows
 /// are ready.
 pub struct Rows {
-    /// Every suite, without its runs.
-    planned: Vec<SuiteResult>,
-    /// The results that arrived out of order, by position.
-    out_of_order: BTreeMap<usize, SuiteResult>,
+    /// An empty result for each suite that will run, in table order.
+    planned_suites: Vec<SuiteResult>,
+    /// The results that cannot be printed yet because an earlier row is missing, by row index.
+    pending_results: BTreeMap<usize, SuiteResult>,
     /// The number of rows printed so far.
-    printed_rows: usize,
+    printed_count: usize,
 }
 
 impl Rows {
-    pub fn new(planned: Vec<SuiteResult>) -> Rows {
+    pub fn new(planned_suites: Vec<SuiteResult>) -> Rows {
         Rows {
-            planned,
-            out_of_order: BTreeMap::new(),
-            printed_rows: 0,
+            planned_suites,
+            pending_results: BTreeMap::new(),
+            printed_count: 0,
         }
     }
 
-    /// Takes the result at a position, and returns the lines that can now be printed. A repeated result is ignored.
-    pub fn add(&mut self, position: usize, result: &SuiteResult) -> String {
-        if position >= self.printed_rows {
-            self.out_of_order.insert(position, result.clone());
+    /// Records the result for a row, and returns the lines that can now be printed. A result for a row that was already
+    /// printed is ignored.
+    pub fn add(&mut self, row_index: usize, result: &SuiteResult) -> String {
+        if row_index >= self.printed_count {
+            self.pending_results.insert(row_index, result.clone());
         }
         let mut text = String::new();
-        while let Some(result) = self.out_of_order.remove(&self.printed_rows) {
+        while let Some(result) = self.pending_results.remove(&self.printed_count) {
             text += &self.next_row(&result);
-            self.printed_rows += 1;
+            self.printed_count += 1;
         }
         text
     }
 
-    /// Returns a row with its notes. The first row of a program comes with a header.
+    /// Formats a row with its notes. The first row for each program is preceded by a header.
     fn next_row(&self, result: &SuiteResult) -> String {
         let is_same_program = |other: &&SuiteResult| other.suite.bin == result.suite.bin;
-        let group: Vec<&SuiteResult> = self.planned.iter().filter(is_same_program).collect();
-        let columns = Columns::fitting(&group, &self.planned);
+        let group: Vec<&SuiteResult> = self.planned_suites.iter().filter(is_same_program).collect();
+        let columns = Columns::fit_to_line(&group, &self.planned_suites);
         let mut table = columns
             .table(&[result])
-            .with_widths(widths(&columns, &group));
+            .with_widths(estimate_widths(&columns, &group));
         let ok = result.worst(&Metric::Ok);
         if ok.is_some_and(|ok| ok < 1.0) && !columns.metrics.contains(&Metric::Ok) {
-            let (name, value) = (Metric::Ok.name(), cell(result, &Metric::Ok));
+            let (name, value) = (Metric::Ok.name(), metric_cell(result, &Metric::Ok));
             table.note(&format!("{name} is {value}"));
         }
         let text = table.to_text();
-        match self.planned[..self.printed_rows].last() {
+        match self.planned_suites[..self.printed_count].last() {
             None => text,
             Some(previous) if !is_same_program(&previous) => format!("\n{text}"),
             Some(_) => text.split_inclusive('\n').skip(1).collect(),
@@ -65,18 +66,18 @@ impl Rows {
 }
 
 /// Estimates the width of each column before the values are known.
-fn widths(columns: &Columns, group: &[&SuiteResult]) -> Vec<usize> {
+fn estimate_widths(columns: &Columns, group: &[&SuiteResult]) -> Vec<usize> {
     let mut widths = Vec::new();
     for result in group {
         let cells = columns.cells(result);
         widths.resize(cells.len(), 0);
         for (width, cell) in widths.iter_mut().zip(cells) {
-            let reserved = if cell.starts_with('–') {
+            let padding = if cell.starts_with('–') {
                 VALUE_CHARS - 1
             } else {
                 0
             };
-            *width = (cell.chars().count() + reserved).max(*width);
+            *width = (cell.chars().count() + padding).max(*width);
         }
     }
     widths
@@ -89,16 +90,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_appear_in_order_and_line_up_without_knowing_the_later_ones() {
+    fn out_of_order_results_are_printed_in_order_and_aligned() {
         let latencies = [("msgs_per_op", 0.44), ("median", 755.0), ("max", 1490.0)];
         let results = [
             SuiteResult::example("3a", &[&[("msgs_per_op", 0.0), ("ok", 1.0)]]),
             SuiteResult::example("3e", &[&[&latencies[..], &[("ok", 1.0)]].concat()]),
             SuiteResult::example("1", &[&[("ok", 0.5)]]),
         ];
-        let plan = |it: &SuiteResult| SuiteResult::new(it.suite.clone(), it.bench, Vec::new());
-        let mut rows = Rows::new(results.iter().map(plan).collect());
-        let parts = [0, 2, 1, 0].map(|position| rows.add(position, &results[position]));
+        let empty_result =
+            |result: &SuiteResult| SuiteResult::new(result.suite.clone(), result.bench, Vec::new());
+        let mut rows = Rows::new(results.iter().map(empty_result).collect());
+        let parts = [0, 2, 1, 0].map(|row_index| rows.add(row_index, &results[row_index]));
         assert_eq!(parts[0].lines().count(), 2);
         assert_eq!((&*parts[1], &*parts[3]), ("", ""));
         expect![[r#"
