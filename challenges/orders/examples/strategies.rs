@@ -1,5 +1,5 @@
-//! Compares the strategies in simulation. Run it with `make orders`. An optional argument selects the scenarios
-//! whose names contain it.
+//! Compares the strategies in simulation. Run it with `make orders`. An optional argument selects the scenarios to
+//! run by a substring of their names.
 
 #[path = "../tests/orders/cluster.rs"]
 mod cluster;
@@ -14,7 +14,7 @@ use eddy_bench::simulation::{Run, ms, secs};
 use eddy_bench::workload::OrdersAnalysis;
 use orders::Options;
 
-use cluster::{Strategy, cluster_of, load};
+use cluster::{Strategy, cluster_with_size, load};
 
 /// Number of runs per table row.
 const SEEDS: u64 = 20;
@@ -28,7 +28,7 @@ const STRATEGIES: [(&str, Strategy); 6] = [
     ("sharded", Strategy::Sharded),
 ];
 
-/// Duration of the main phase.
+/// How long clients generate load in each run.
 const DURATION: Duration = secs(20);
 
 /// A cluster and the faults to inject into it.
@@ -54,8 +54,8 @@ const SCENARIOS: [Scenario; 5] = [
         spares: 2,
         faults: || {
             // The dead nodes restart for the final phase, which queries every node.
-            let dead = |node, at| Kill::of(Target::Node(node)).between(at, DURATION);
-            vec![dead(0, secs(3)), dead(1, secs(10))]
+            let kill = |node, at| Kill::of(Target::Node(node)).between(at, DURATION);
+            vec![kill(0, secs(3)), kill(1, secs(10))]
         },
     },
 ];
@@ -76,7 +76,7 @@ impl Scenario {
             replace_after: (self.spares > 0).then_some(secs(2)),
             ..Options::default()
         };
-        let mut simulation = cluster_of(self.nodes, seed, strategy, options);
+        let mut simulation = cluster_with_size(self.nodes, seed, strategy, options);
         for fault in (self.faults)() {
             simulation = simulation.nemesis(fault);
         }
@@ -99,15 +99,16 @@ struct Metrics {
 }
 
 impl Metrics {
-    fn add(&mut self, run: &Run) {
+    fn record_run(&mut self, run: &Run) {
         assert!(run.failure().is_none(), "{:?}", run.failure());
         self.ok_fraction += run.ok_fraction() / SEEDS as f64;
         for (invocation, completion) in run.history().pairs() {
             if invocation.f == "order"
-                && let Some(done) = completion.filter(|it| it.kind == eddy_bench::history::Kind::Ok)
+                && let Some(completion) =
+                    completion.filter(|op| op.kind == eddy_bench::history::Kind::Ok)
             {
                 self.orders += 1;
-                self.latencies.push(done.time - invocation.time);
+                self.latencies.push(completion.time - invocation.time);
             }
         }
         let analysis: Option<&OrdersAnalysis> = run.results().workload_as();
@@ -127,11 +128,12 @@ impl Metrics {
             .as_millis()
     }
 
-    fn anomalies(&self) -> String {
-        let kind = |(kind, runs): (&String, &u64)| format!("{kind} {runs}");
-        match self.anomalies.is_empty() {
-            true => "–".to_owned(),
-            false => Vec::from_iter(self.anomalies.iter().map(kind)).join(", "),
+    fn anomaly_summary(&self) -> String {
+        let describe = |(kind, runs): (&String, &u64)| format!("{kind} {runs}");
+        if self.anomalies.is_empty() {
+            "–".to_owned()
+        } else {
+            Vec::from_iter(self.anomalies.iter().map(describe)).join(", ")
         }
     }
 }
@@ -143,12 +145,15 @@ fn main() -> io::Result<()> {
         "| | strategy | orders a second | median ms | 99 % ms | ok | anomalies, and in how many of {SEEDS} runs |\n\
          |---|---|---|---|---|---|---|"
     )?;
-    let selected = std::env::args().nth(1).unwrap_or_default();
-    for scenario in SCENARIOS.iter().filter(|it| it.name.contains(&selected)) {
+    let name_filter = std::env::args().nth(1).unwrap_or_default();
+    for scenario in SCENARIOS
+        .iter()
+        .filter(|scenario| scenario.name.contains(&name_filter))
+    {
         for (name, strategy) in STRATEGIES {
             let mut metrics = Metrics::default();
             for seed in 0..SEEDS {
-                metrics.add(&scenario.run(seed, strategy));
+                metrics.record_run(&scenario.run(seed, strategy));
             }
             let [median, p99] = [0.5, 0.99].map(|quantile| metrics.latency_ms(quantile));
             let rate = metrics.orders as f64 / SEEDS as f64 / DURATION.as_secs_f64();
@@ -157,7 +162,7 @@ fn main() -> io::Result<()> {
                 "| {} | `{name}` | {rate:.0} | {median} | {p99} | {:.3} | {} |",
                 scenario.name,
                 metrics.ok_fraction,
-                metrics.anomalies(),
+                metrics.anomaly_summary(),
             )?;
         }
     }

@@ -1,14 +1,15 @@
 //! A shop on sharded Raft groups. Orders take products from stock, and a payment may arrive before or after its
 //! order. Any node can serve any request.
 //!
-//! A consistent-hash [`Ring`] assigns each product and each order to a shard, and each shard to three nodes
-//! (`placement`). [`shop`] is the state machine of a shard. `consensus` replicates it with Raft groups that share
-//! one log file per node. It also moves shards away from dead nodes, and to nodes that join through `registration`.
-//! Idle orders move from memory to the [`archive`]. `node` routes requests to shard leaders, and `orders`
-//! coordinates the phases of an order: reserve, settle and decide.
+//! A consistent-hash [`Ring`] assigns each product and each order to a shard, and each shard to three nodes (module
+//! `placement`). Module [`shop`] defines the state machine of a shard. Module `consensus` replicates that state
+//! machine with Raft groups, which share one log file per node. The groups also move shards off dead nodes and onto
+//! newly joined nodes (module `registration`). Idle orders move from memory to the [`archive`]. Module `node` routes
+//! requests to shard leaders, and module `orders` coordinates the phases of an order: reserve, settle and decide.
 //!
-//! The README builds up to this solution in steps, which share as much code with it as possible. [`Strategy`] lists
-//! the steps, and `steps` implements them. `primary` replaces the Raft groups with primary-backup replication.
+//! The README builds up to this solution in steps, which reuse as much of the solution's code as possible.
+//! [`Strategy`] lists the steps, and module `steps` implements them. Module `primary` replaces the Raft groups with
+//! primary-backup replication.
 
 mod hardened;
 mod steps;
@@ -39,27 +40,28 @@ use crate::steps::one_node::OneNode;
 use crate::steps::primary::{self, PrimaryBackup};
 use crate::steps::ring::FirstLive;
 
-/// Default time after which a request fails. The clients of the workload wait for five seconds.
+/// The default request timeout. It is shorter than the five-second timeout of the workload's clients.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Settings of a node.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Number of shards; the same on all nodes and across restarts.
+    /// Number of shards. Must be the same on all nodes and across restarts.
     pub shards: u32,
     /// Time after which a client's request fails. Should be less than the client's own timeout.
     pub request_timeout: Duration,
-    /// Number of nodes, at the end of the node list, that start without shards. Must be the same on all nodes.
-    /// Spares join by registering, and then get a share of the shards.
+    /// Number of nodes, at the end of the node list, that start without shards. Must be the same on all nodes. These
+    /// spare nodes register with the cluster later, and are then assigned shards.
     pub spares: usize,
     /// Time before the first spare registers, and between later registrations. With zero, all spares register as
     /// soon as they start.
     pub join_interval: Duration,
-    /// Time after which the replicas of an unresponsive node move to other nodes. With `None`, they stay.
+    /// Time after which the replicas of an unresponsive node move to other nodes. With `None`, replicas are never
+    /// moved off unresponsive nodes.
     pub replace_after: Option<Duration>,
     /// Time without requests after which an order may be evicted from memory.
     pub idle: Duration,
-    /// Size of the log file below which no snapshots are taken, in bytes.
+    /// Minimum size of the log file, in bytes, before its growth triggers a snapshot.
     pub log_bytes_min: u64,
 }
 
@@ -95,15 +97,15 @@ pub enum Request {
     },
     /// Pays for an order.
     Pay { order: String, payment: String },
-    /// Asks for the state of an order.
+    /// Reads the status of an order.
     Status { order: String },
-    /// Asks for the stock of a product.
+    /// Reads the stock of a product.
     Stock { product: String },
-    /// Asks for the sales of a product.
+    /// Reads the sales statistics of a product.
     Statistics { product: String },
-    /// A batch of requests to shard leaders, and of their replies.
+    /// A batch of requests to shard leaders and replies from shard leaders.
     Shards(asks::ShardsMessage),
-    /// The sales of products that have no replica on the receiver.
+    /// Sales statistics for products that the receiver does not replicate.
     Sales(statistics::SalesMessage),
     /// The nodes that have joined.
     Joined(registration::JoinedMessage),
@@ -122,7 +124,7 @@ pub enum Request {
 pub enum Reply {
     /// The stock was added.
     RestockOk {},
-    /// The decision.
+    /// The decision on the order.
     OrderOk { status: OrderStatus },
     /// The state of the payment.
     PayOk { status: PaymentStatus },
@@ -146,9 +148,10 @@ pub enum Reply {
 impl Reply {
     /// Returns the reply to an order.
     fn order(accepted: bool) -> Self {
-        let status = match accepted {
-            true => OrderStatus::Accepted,
-            false => OrderStatus::Rejected,
+        let status = if accepted {
+            OrderStatus::Accepted
+        } else {
+            OrderStatus::Rejected
         };
         Self::OrderOk { status }
     }
@@ -158,7 +161,7 @@ impl Reply {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OrderStatus {
-    /// Not ordered, or not decided yet.
+    /// The order has not been placed, or has not been decided yet.
     Unknown,
     /// All lines were taken from stock.
     Accepted,
@@ -176,7 +179,7 @@ enum Shop {
     PrimaryBackup(ShopNode<PrimaryBackup>),
     Consensus(ShopNode<Groups>, Registration),
     /// Like `Consensus`, but each shard sells its part of an order independently.
-    InParts(ShopNode<Groups>, Registration),
+    IndependentParts(ShopNode<Groups>, Registration),
 }
 
 impl Orders {
@@ -192,11 +195,11 @@ impl Orders {
         files: impl Files,
         options: &Options,
     ) -> Result<Self> {
-        let (node, registration) = with_groups(cx, disk, files, options)?;
+        let (node, registration) = create_raft_node(cx, disk, files, options)?;
         Ok(Self(Shop::Consensus(node, registration)))
     }
 
-    /// Creates a node whose shards are Raft groups that sell their parts of an order independently. If one shard
+    /// Creates a node whose shards are Raft groups. Each shard sells its part of an order independently. If one shard
     /// lacks stock, the order is partially sold.
     ///
     /// # Errors
@@ -208,26 +211,28 @@ impl Orders {
         files: impl Files,
         options: &Options,
     ) -> Result<Self> {
-        let (node, registration) = with_groups(cx, disk, files, options)?;
-        Ok(Self(Shop::InParts(node, registration)))
+        let (node, registration) = create_raft_node(cx, disk, files, options)?;
+        Ok(Self(Shop::IndependentParts(node, registration)))
     }
 
     /// Creates a node that forwards requests to the first node, which keeps the stock in memory.
     pub fn one_node(cx: &Context, options: &Options) -> Self {
-        let stock = OneNode::new(cx);
-        let contacts = stock.contacts();
-        Self(Shop::OneNode(ShopNode::new(cx, stock, contacts, options)))
+        let replicas = OneNode::new(cx);
+        let contacts = replicas.contacts();
+        Self(Shop::OneNode(ShopNode::new(
+            cx, replicas, contacts, options,
+        )))
     }
 
-    /// Creates a node whose primary is elected by the Bully algorithm and replicates to all live nodes. Oversells
-    /// during a partition.
+    /// Creates a node that elects a primary with the Bully algorithm. The primary replicates to all live nodes. This
+    /// strategy oversells during a partition.
     pub fn bully(cx: &Context, options: &Options) -> Self {
         let members: BTreeMap<ShardId, _> = [(0, cx.nodes().to_vec())].into();
         Self::with_primary_backup(cx, HighestId::new(cx), members, options)
     }
 
-    /// Creates a node that treats the first live replica of each shard as its primary. Oversells during a
-    /// partition, and loses unreplicated commands in a crash.
+    /// Creates a node that treats the first live replica of each shard as that shard's primary. This strategy
+    /// oversells during a partition, and loses unreplicated commands in a crash.
     pub fn ring(cx: &Context, options: &Options) -> Self {
         let members = Placement::new(options.shards, cx.nodes(), 0).initial_replicas();
         Self::with_primary_backup(cx, FirstLive, members, options)
@@ -245,7 +250,7 @@ impl Orders {
     }
 }
 
-fn with_groups(
+fn create_raft_node(
     cx: &Context,
     disk: impl Disk,
     files: impl Files,
@@ -253,9 +258,10 @@ fn with_groups(
 ) -> Result<(ShopNode<Groups>, Registration)> {
     let placement = Placement::new(options.shards, cx.nodes(), options.spares);
     let registration = Registration::new(cx, &placement, options);
-    let contacts = match options.replace_after.is_some() || placement.has_spares() {
-        true => placement.contacts(),
-        false => placement.initial_replicas(),
+    let contacts = if options.replace_after.is_some() || placement.has_spares() {
+        placement.contacts()
+    } else {
+        placement.initial_replicas()
     };
     let groups = Groups::new(cx, disk, files, placement, options)?;
     let node = ShopNode::new(cx, groups, contacts, options);
@@ -268,7 +274,7 @@ impl Node for Orders {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         match &self.0 {
-            Shop::OneNode(node) => handle(node, request, cx).await,
+            Shop::OneNode(node) => handle_common_request(node, request, cx).await,
             Shop::PrimaryBackup(node) => match request {
                 Request::Bully(message) => {
                     node.replicas().receive_bully(cx, message);
@@ -278,9 +284,9 @@ impl Node for Orders {
                     let answer = node.replicas().receive(cx, message).await;
                     Ok(answer.map(|answer| Reply::PrimaryOk { answer }))
                 }
-                request => handle(node, request, cx).await,
+                request => handle_common_request(node, request, cx).await,
             },
-            Shop::Consensus(node, _) | Shop::InParts(node, _) => match request {
+            Shop::Consensus(node, _) | Shop::IndependentParts(node, _) => match request {
                 Request::Raft(message) => {
                     node.replicas().receive(cx, message);
                     Ok(None)
@@ -289,48 +295,50 @@ impl Node for Orders {
                     node.receive_joined(message);
                     Ok(Some(Reply::JoinedOk {}))
                 }
-                Request::Order { order, lines } if matches!(self.0, Shop::InParts(..)) => {
+                Request::Order { order, lines } if matches!(self.0, Shop::IndependentParts(..)) => {
                     let form = node.split_order(order, lines)?;
                     let accepted = node.sell_parts(cx, &form).await?;
                     Ok(Some(Reply::order(accepted)))
                 }
-                request => handle(node, request, cx).await,
+                request => handle_common_request(node, request, cx).await,
             },
         }
     }
 
     async fn background(&self, cx: &Context) {
         match &self.0 {
-            Shop::OneNode(node) => run(node, cx).await,
-            Shop::PrimaryBackup(node) => run(node, cx).await,
-            Shop::Consensus(node, registration) | Shop::InParts(node, registration) => {
-                let (joining, registration) = (node.clone(), *registration);
-                cx.spawn_with(async move |cx| joining.run_registration(&cx, registration).await);
-                run(node, cx).await;
+            Shop::OneNode(node) => run_background_tasks(node, cx).await,
+            Shop::PrimaryBackup(node) => run_background_tasks(node, cx).await,
+            Shop::Consensus(node, registration) | Shop::IndependentParts(node, registration) => {
+                let (registration_node, registration) = (node.clone(), *registration);
+                cx.spawn_with(async move |cx| {
+                    registration_node.run_registration(&cx, registration).await
+                });
+                run_background_tasks(node, cx).await;
             }
         }
     }
 }
 
 /// Handles a client request, or a message between nodes that is common to all strategies.
-async fn handle<R: Replicas>(
+async fn handle_common_request<R: Replicas>(
     node: &ShopNode<R>,
     request: Request,
     cx: &Context,
 ) -> Result<Option<Reply>> {
     match request {
         Request::Shards(message) => {
-            node.receive_shards(cx, message);
+            node.receive_batch(cx, message);
             Ok(None)
         }
         request => node.serve(request, cx).await.map(Some),
     }
 }
 
-async fn run<R: Replicas>(node: &ShopNode<R>, cx: &Context) {
-    let (batching, recovering, reporting) = (node.clone(), node.clone(), node.clone());
-    cx.spawn_with(async move |cx| batching.send_batches(&cx).await);
-    cx.spawn_with(async move |cx| recovering.run_recovery(&cx).await);
-    cx.spawn_with(async move |cx| reporting.run_statistics(&cx).await);
+async fn run_background_tasks<R: Replicas>(node: &ShopNode<R>, cx: &Context) {
+    let (batch_node, recovery_node, statistics_node) = (node.clone(), node.clone(), node.clone());
+    cx.spawn_with(async move |cx| batch_node.send_batches(&cx).await);
+    cx.spawn_with(async move |cx| recovery_node.run_recovery(&cx).await);
+    cx.spawn_with(async move |cx| statistics_node.run_statistics(&cx).await);
     node.replicas().run(cx).await;
 }

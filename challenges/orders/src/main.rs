@@ -32,7 +32,7 @@ struct Arguments {
     spares: usize,
 
     /// Seconds before the first spare joins, and between later joins. With 0, all spares join as soon as they start.
-    #[arg(long, value_name = "SECONDS", default_value = "0", value_parser = seconds)]
+    #[arg(long, value_name = "SECONDS", default_value = "0", value_parser = parse_seconds)]
     join_interval: Duration,
 
     /// Seconds after which the replicas of an unresponsive node move to other nodes. By default they never move. Used by
@@ -41,7 +41,7 @@ struct Arguments {
     replace_after: Option<u64>,
 
     /// Seconds without a request after which an order can move from memory to the archive. Used by --strategy sharded.
-    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
+    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = parse_seconds)]
     idle: Duration,
 
     /// Milliseconds after which a request times out.
@@ -50,7 +50,7 @@ struct Arguments {
 }
 
 /// Parses a number of seconds, which may be fractional.
-fn seconds(text: &str) -> Result<Duration, String> {
+fn parse_seconds(text: &str) -> Result<Duration, String> {
     let seconds: f64 = text.parse().map_err(|e| format!("not a number: {e}"))?;
     Duration::try_from_secs_f64(seconds).map_err(|e| e.to_string())
 }
@@ -67,11 +67,11 @@ fn main() -> ExitCode {
         ..Options::default()
     };
     glomers::run(move |cx| {
-        let storage = || {
+        let open_storage = || {
             let disk = FileDisk::for_node(cx, arguments.data_dir)?;
             let files = Directory::new(disk.dir());
             Ok((disk, files))
         };
-        arguments.strategy.node(cx, storage, &options)
+        arguments.strategy.node(cx, open_storage, &options)
     })
 }

@@ -25,7 +25,8 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the Raft-based strategies call `storage`.
+    /// Creates a node that follows this strategy. Only the Raft-based strategies call `storage`, which opens the disk
+    /// and the archive files.
     ///
     /// # Errors
     ///

@@ -20,7 +20,7 @@ use crate::hardened::shop::ShardId;
 /// Identifies a request among all requests of a node, including those of its earlier incarnations.
 type RequestId = u64;
 
-/// Maximum number of bits in the first ID. Many JSON parsers represent only 53 bits exactly.
+/// Maximum number of bits in the first ID. Many JSON parsers represent integers exactly only up to 53 bits.
 const FIRST_ID_BITS: u32 = 48;
 
 /// A batch of requests and replies from one node to another. The wire format is
@@ -39,21 +39,21 @@ pub struct ShardsMessage {
 /// A node's pending requests and unsent batches.
 pub(crate) struct PendingRequests {
     last_id: Cell<RequestId>,
-    waiting: RefCell<BTreeMap<RequestId, oneshot::Sender<ShardReply>>>,
-    outgoing: RefCell<BTreeMap<NodeId, ShardsMessage>>,
-    has_outgoing: Notify,
+    reply_senders: RefCell<BTreeMap<RequestId, oneshot::Sender<ShardReply>>>,
+    outbox: RefCell<BTreeMap<NodeId, ShardsMessage>>,
+    outbox_changed: Notify,
 }
 
 impl PendingRequests {
-    /// Creates an empty table. IDs start at a random number, so that a restarted node does not accept a late reply
-    /// that was meant for its earlier incarnation.
+    /// Creates an empty table. IDs start at a random number, so that a restarted node ignores late replies meant for
+    /// its earlier incarnation.
     pub(crate) fn new(cx: &Context) -> Self {
         let first_id = cx.rng().random::<u64>() >> (u64::BITS - FIRST_ID_BITS);
         Self {
             last_id: Cell::new(first_id),
-            waiting: RefCell::default(),
-            outgoing: RefCell::default(),
-            has_outgoing: Notify::new(),
+            reply_senders: RefCell::default(),
+            outbox: RefCell::default(),
+            outbox_changed: Notify::new(),
         }
     }
 
@@ -61,7 +61,8 @@ impl PendingRequests {
     ///
     /// # Errors
     ///
-    /// Returns a timeout, which is indefinite, if no reply arrives or `node` could not determine the outcome.
+    /// Returns a timeout error if no reply arrives or `node` could not determine the outcome. In either case, the
+    /// request may have taken effect.
     pub(crate) async fn call(
         &self,
         node: &NodeId,
@@ -72,12 +73,12 @@ impl PendingRequests {
         let id = self.last_id.get() + 1;
         self.last_id.set(id);
         let (sender, reply) = oneshot::channel();
-        self.waiting.borrow_mut().insert(id, sender);
-        let _waiting = PendingGuard {
+        self.reply_senders.borrow_mut().insert(id, sender);
+        let _guard = PendingGuard {
             pending_requests: self,
             id,
         };
-        self.push(node, |message| message.requests.push((id, shard, request)));
+        self.add_to_batch(node, |message| message.requests.push((id, shard, request)));
         match timeout_at(deadline, reply).await {
             Ok(Ok(ShardReply::Failed)) => {
                 Err(Error::timeout(format!("{node} does not know the outcome")))
@@ -87,13 +88,14 @@ impl PendingRequests {
         }
     }
 
-    fn push(&self, node: &NodeId, push: impl FnOnce(&mut ShardsMessage)) {
-        let mut outgoing = self.outgoing.borrow_mut();
-        if let Some(message) = outgoing.get_mut(node) {
-            return push(message);
+    /// Calls `append` with the unsent batch for `node`, creating the batch if necessary.
+    fn add_to_batch(&self, node: &NodeId, append: impl FnOnce(&mut ShardsMessage)) {
+        let mut outbox = self.outbox.borrow_mut();
+        if let Some(message) = outbox.get_mut(node) {
+            return append(message);
         }
-        push(outgoing.entry(node.clone()).or_default());
-        self.has_outgoing.notify_one();
+        append(outbox.entry(node.clone()).or_default());
+        self.outbox_changed.notify_one();
     }
 }
 
@@ -105,18 +107,25 @@ struct PendingGuard<'a> {
 
 impl Drop for PendingGuard<'_> {
     fn drop(&mut self) {
-        self.pending_requests.waiting.borrow_mut().remove(&self.id);
+        self.pending_requests
+            .reply_senders
+            .borrow_mut()
+            .remove(&self.id);
     }
 }
 
 impl<R: Replicas> ShopNode<R> {
     /// Handles a batch of requests and replies from another node.
-    pub(crate) fn receive_shards(&self, cx: &Context, message: ShardsMessage) {
+    pub(crate) fn receive_batch(&self, cx: &Context, message: ShardsMessage) {
         for (id, reply) in message.replies {
-            let waiting = self.pending_requests().waiting.borrow_mut().remove(&id);
-            if let Some(waiting) = waiting {
+            let sender = self
+                .pending_requests()
+                .reply_senders
+                .borrow_mut()
+                .remove(&id);
+            if let Some(sender) = sender {
                 // The requester may have timed out.
-                let _ = waiting.send(reply);
+                let _ = sender.send(reply);
             }
         }
         for (id, shard, request) in message.requests {
@@ -128,7 +137,7 @@ impl<R: Replicas> ShopNode<R> {
                 let reply = reply.unwrap_or(ShardReply::Failed);
                 let requester = NodeId::from(cx.sender());
                 node.pending_requests()
-                    .push(&requester, |message| message.replies.push((id, reply)));
+                    .add_to_batch(&requester, |message| message.replies.push((id, reply)));
             });
         }
     }
@@ -136,9 +145,9 @@ impl<R: Replicas> ShopNode<R> {
     /// Sends the outgoing batches. Yields before each send, so that other ready tasks can add to the batches.
     pub(crate) async fn send_batches(&self, cx: &Context) {
         loop {
-            self.pending_requests().has_outgoing.notified().await;
+            self.pending_requests().outbox_changed.notified().await;
             yield_now().await;
-            for (node, message) in self.pending_requests().outgoing.take() {
+            for (node, message) in self.pending_requests().outbox.take() {
                 cx.send(&node, &message);
             }
         }

@@ -1,4 +1,4 @@
-//! Routes requests to the leader of a shard, and handles them there.
+//! Routes requests to the leader of a shard, and handles requests on that leader.
 
 use std::time::Duration;
 
@@ -7,8 +7,8 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::OrderStatus;
-use crate::hardened::node::{ShopNode, unexpected};
-use crate::hardened::replicas::{Replicas, no_replica};
+use crate::hardened::node::{ShopNode, unexpected_reply_error};
+use crate::hardened::replicas::{Replicas, no_replica_error};
 use crate::hardened::shop::{Command, Order, Output, Product, Shard, ShardId};
 
 /// How long a node waits for a reply before it retries. This should exceed most response times, but a longer
@@ -28,7 +28,7 @@ pub enum ShardRequest {
     Status(String),
     /// Reads a product.
     Product(String),
-    /// Reads which nodes have joined.
+    /// Reads the list of joined nodes.
     Joined,
 }
 
@@ -36,13 +36,13 @@ pub enum ShardRequest {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ShardReply {
-    /// The receiver does not lead the shard. Includes the leader, if the receiver knows it.
+    /// The receiver does not lead the shard. Contains the leader's ID, if known.
     NotLeader(Option<String>),
     /// The outcome of a command.
     Output(Output),
-    /// The status of an order, and the ID of the payment that paid for it.
+    /// The status of an order, and the ID of the successful payment, if any.
     Order(OrderStatus, Option<String>),
-    /// A product.
+    /// The stock and sales of a product.
     Product(Product),
     /// The nodes that have joined, in join order.
     Joined(Vec<String>),
@@ -68,7 +68,7 @@ impl<R: Replicas> ShopNode<R> {
             .await?
         {
             ShardReply::Output(output) => Ok(output),
-            reply => Err(unexpected(reply)),
+            reply => Err(unexpected_reply_error(reply)),
         }
     }
 
@@ -77,7 +77,7 @@ impl<R: Replicas> ShopNode<R> {
     /// # Errors
     ///
     /// Returns "temporarily unavailable" if none of the contacted nodes leads the shard, in which case the request
-    /// had no effect. Otherwise returns a timeout, which is indefinite.
+    /// had no effect. Any other failure is a timeout, and the request may have taken effect.
     pub(crate) async fn call_leader(
         &self,
         cx: &Context,
@@ -85,13 +85,13 @@ impl<R: Replicas> ShopNode<R> {
         request: ShardRequest,
         deadline: Instant,
     ) -> Result<ShardReply> {
-        let (mut is_definite, mut was_redirected) = (true, false);
+        let (mut is_definite, mut should_retry_immediately) = (true, false);
         for attempt in 0.. {
             let node = self.presumed_leader(cx, shard, attempt);
-            let leader = match self.attempt(cx, &node, shard, &request, deadline).await {
+            let leader = match self.call_once(cx, &node, shard, &request, deadline).await {
                 Ok(ShardReply::NotLeader(leader)) => leader.map(NodeId::from),
                 Ok(reply) => {
-                    self.remember_leader(shard, Some(node));
+                    self.set_cached_leader(shard, Some(node));
                     return Ok(reply);
                 }
                 Err(e) => {
@@ -100,31 +100,33 @@ impl<R: Replicas> ShopNode<R> {
                     None
                 }
             };
-            // Two nodes may redirect to each other, so pause before following every second redirect.
-            was_redirected = leader.is_some() && !was_redirected;
-            self.remember_leader(shard, leader);
-            if !was_redirected {
+            // Two nodes may redirect to each other, so follow only every other redirect without a delay.
+            should_retry_immediately = leader.is_some() && !should_retry_immediately;
+            self.set_cached_leader(shard, leader);
+            if !should_retry_immediately {
                 sleep_until(deadline.min(Instant::now() + RETRY_INTERVAL)).await;
             }
             if Instant::now() >= deadline {
                 break;
             }
         }
-        Err(match is_definite {
-            true => Error::temporarily_unavailable("the shard has no leader; nothing was done"),
-            false => Error::timeout("the shard has not answered in time"),
+        Err(if is_definite {
+            Error::temporarily_unavailable("the shard has no leader; nothing was done")
+        } else {
+            Error::timeout("the shard has not answered in time")
         })
     }
 
     /// Returns the node to try next: the leader if one is known, or else each contact in turn.
     fn presumed_leader(&self, cx: &Context, shard: ShardId, attempt: usize) -> NodeId {
         let known_leader = self.replicas().leader(cx, shard);
-        let known_leader = known_leader.or_else(|| self.remembered_leader(shard));
+        let known_leader = known_leader.or_else(|| self.cached_leader(shard));
         let contacts = &self.contacts()[&shard];
         known_leader.unwrap_or_else(|| contacts[attempt % contacts.len()].clone())
     }
 
-    async fn attempt(
+    /// Sends a request to `node` without retrying. If `node` is this node, handles the request locally.
+    async fn call_once(
         &self,
         cx: &Context,
         node: &NodeId,
@@ -132,12 +134,13 @@ impl<R: Replicas> ShopNode<R> {
         request: &ShardRequest,
         deadline: Instant,
     ) -> Result<ShardReply> {
-        let limit = deadline.min(Instant::now() + ATTEMPT_TIMEOUT);
+        let attempt_deadline = deadline.min(Instant::now() + ATTEMPT_TIMEOUT);
         if **node == *cx.id() {
-            return Box::pin(self.handle_as_leader(cx, shard, request.clone(), limit)).await;
+            return Box::pin(self.handle_as_leader(cx, shard, request.clone(), attempt_deadline))
+                .await;
         }
         self.pending_requests()
-            .call(node, shard, request.clone(), limit)
+            .call(node, shard, request.clone(), attempt_deadline)
             .await
     }
 
@@ -145,7 +148,7 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// Returns a timeout, which is indefinite, if the outcome is not known by `deadline`.
+    /// Returns a timeout error if the outcome is not known by `deadline`. The request may still take effect.
     pub(crate) async fn handle_as_leader(
         &self,
         cx: &Context,
@@ -156,11 +159,11 @@ impl<R: Replicas> ShopNode<R> {
         match request {
             ShardRequest::Execute(command) => {
                 let Some(outcome) = self.replicas().propose(cx, shard, command.clone()) else {
-                    return Ok(self.not_leader(cx, shard));
+                    return Ok(self.not_leader_reply(cx, shard));
                 };
                 let mut output = wait_for_outcome(outcome, deadline).await?;
                 if let (Output::Undecided, Command::Pay { order, .. }) = (output, &command) {
-                    self.finish(cx, shard, order, deadline).await?;
+                    self.complete_open_order(cx, shard, order, deadline).await?;
                     let Some(outcome) = self.replicas().propose(cx, shard, command) else {
                         return Err(Error::timeout(
                             "the payment is stored, but its status is unknown",
@@ -171,64 +174,70 @@ impl<R: Replicas> ShopNode<R> {
                 Ok(ShardReply::Output(output))
             }
             ShardRequest::Status(order) => {
-                let Some(confirmed) = self.replicas().read(cx, shard) else {
-                    return Ok(self.not_leader(cx, shard));
+                let Some(read_confirmation) = self.replicas().read(cx, shard) else {
+                    return Ok(self.not_leader_reply(cx, shard));
                 };
-                wait_for_outcome(confirmed, deadline).await?;
-                self.finish(cx, shard, &order, deadline).await?;
+                wait_for_outcome(read_confirmation, deadline).await?;
+                self.complete_open_order(cx, shard, &order, deadline)
+                    .await?;
                 let order = self.replicas().order(shard, &order)?;
-                let (status, payment) = state_of(order.as_ref());
+                let (status, payment) = status_and_payment(order.as_ref());
                 Ok(ShardReply::Order(status, payment))
             }
             ShardRequest::Product(product) => {
-                let Some(confirmed) = self.replicas().read(cx, shard) else {
-                    return Ok(self.not_leader(cx, shard));
+                let Some(read_confirmation) = self.replicas().read(cx, shard) else {
+                    return Ok(self.not_leader_reply(cx, shard));
                 };
-                wait_for_outcome(confirmed, deadline).await?;
+                wait_for_outcome(read_confirmation, deadline).await?;
                 let product = self.replicas().view(shard, |shard| shard.product(&product));
-                Ok(ShardReply::Product(product.ok_or_else(no_replica)?))
+                Ok(ShardReply::Product(product.ok_or_else(no_replica_error)?))
             }
             ShardRequest::Joined => {
-                let Some(confirmed) = self.replicas().read(cx, shard) else {
-                    return Ok(self.not_leader(cx, shard));
+                let Some(read_confirmation) = self.replicas().read(cx, shard) else {
+                    return Ok(self.not_leader_reply(cx, shard));
                 };
-                wait_for_outcome(confirmed, deadline).await?;
+                wait_for_outcome(read_confirmation, deadline).await?;
                 let joined = self.replicas().view(shard, |shard| shard.joined().to_vec());
-                Ok(ShardReply::Joined(joined.ok_or_else(no_replica)?))
+                Ok(ShardReply::Joined(joined.ok_or_else(no_replica_error)?))
             }
         }
     }
 
-    fn not_leader(&self, cx: &Context, shard: ShardId) -> ShardReply {
+    fn not_leader_reply(&self, cx: &Context, shard: ShardId) -> ShardReply {
         let leader = match self.replicas().view(shard, |_| ()) {
             Some(()) => self.replicas().leader(cx, shard),
-            None => self.remembered_leader(shard),
+            None => self.cached_leader(shard),
         };
-        let other = leader.filter(|leader| **leader != *cx.id());
-        ShardReply::NotLeader(other.map(|leader| leader.to_string()))
+        let remote_leader = leader.filter(|leader| **leader != *cx.id());
+        ShardReply::NotLeader(remote_leader.map(|leader| leader.to_string()))
     }
 
-    /// Completes an order that its home shard has registered but not decided. The client may already have received
-    /// the decision, so no reply may report on the order until it is complete.
+    /// Completes an order if it is registered but undecided at its home shard. The client that placed the order may
+    /// already have received the decision, so the order must be completed before its status is reported.
     ///
     /// # Errors
     ///
     /// Returns a timeout if the order is not complete by `deadline`, or if this node has lost its leadership and
     /// does not know the decision yet.
-    async fn finish(
+    async fn complete_open_order(
         &self,
         cx: &Context,
         home: ShardId,
         order: &str,
         deadline: Instant,
     ) -> Result<()> {
-        let open = |shard: &Shard| {
+        let find_open_order = |shard: &Shard| {
             let form = shard.open_order(order);
             form.filter(|form| form.home == home).cloned()
         };
-        if let Some(form) = self.replicas().view(home, open).flatten() {
+        if let Some(form) = self.replicas().view(home, find_open_order).flatten() {
             self.run_all_phases(cx, &form, deadline).await?;
-            if self.replicas().view(home, open).flatten().is_some() {
+            if self
+                .replicas()
+                .view(home, find_open_order)
+                .flatten()
+                .is_some()
+            {
                 return Err(Error::timeout("this node does not know the decision"));
             }
         }
@@ -236,8 +245,8 @@ impl<R: Replicas> ShopNode<R> {
     }
 }
 
-/// Returns the status of an order, and the ID of the payment that paid for it.
-fn state_of(order: Option<&Order>) -> (OrderStatus, Option<String>) {
+/// Returns the status of an order, and the ID of the successful payment, if any.
+fn status_and_payment(order: Option<&Order>) -> (OrderStatus, Option<String>) {
     match order.and_then(|order| Some((order, order.accepted?))) {
         None => (OrderStatus::Unknown, None),
         Some((_, false)) => (OrderStatus::Rejected, None),

@@ -29,8 +29,9 @@ impl<R> Clone for ShopNode<R> {
 struct Inner<R> {
     replicas: R,
     sharding: Sharding,
+    /// The nodes that may have a replica of each shard, initial replicas first.
     contacts: BTreeMap<ShardId, Vec<NodeId>>,
-    /// The node that last answered for each shard.
+    /// The cached leader of each shard, learned from the latest reply or redirect.
     leaders: RefCell<BTreeMap<ShardId, NodeId>>,
     pending_requests: PendingRequests,
     recovery: Recovery,
@@ -79,12 +80,12 @@ impl<R: Replicas> ShopNode<R> {
         &self.0.contacts
     }
 
-    /// Returns the node that last answered for a shard.
-    pub(crate) fn remembered_leader(&self, shard: ShardId) -> Option<NodeId> {
+    /// Returns the cached leader of a shard.
+    pub(crate) fn cached_leader(&self, shard: ShardId) -> Option<NodeId> {
         self.0.leaders.borrow().get(&shard).cloned()
     }
 
-    pub(crate) fn remember_leader(&self, shard: ShardId, leader: Option<NodeId>) {
+    pub(crate) fn set_cached_leader(&self, shard: ShardId, leader: Option<NodeId>) {
         let mut leaders = self.0.leaders.borrow_mut();
         match leader {
             Some(leader) => leaders.insert(shard, leader),
@@ -115,19 +116,19 @@ impl<R: Replicas> ShopNode<R> {
                 match self.execute(cx, shard, command, deadline).await? {
                     Output::Done => Reply::RestockOk {},
                     Output::Decided(false) => return Err(overflow_error("restocks", &product)),
-                    output => return Err(unexpected(output)),
+                    output => return Err(unexpected_reply_error(output)),
                 }
             }
             Request::Order { order, lines } => {
                 let form = self.split_order(order, lines)?;
-                Reply::order(self.place(cx, &form, deadline).await?)
+                Reply::order(self.place_order(cx, &form, deadline).await?)
             }
             Request::Pay { order, payment } => {
                 let shard = self.0.sharding.shard_of_order(&order);
                 let command = Command::Pay { order, payment };
                 match self.execute(cx, shard, command, deadline).await? {
                     Output::Payment(status) => Reply::PayOk { status },
-                    output => return Err(unexpected(output)),
+                    output => return Err(unexpected_reply_error(output)),
                 }
             }
             Request::Status { order } => {
@@ -137,17 +138,17 @@ impl<R: Replicas> ShopNode<R> {
                     .await?
                 {
                     ShardReply::Order(status, payment) => Reply::StatusOk { status, payment },
-                    reply => return Err(unexpected(reply)),
+                    reply => return Err(unexpected_reply_error(reply)),
                 }
             }
             Request::Stock { product } => {
-                let product = self.product(cx, product, deadline).await?;
+                let product = self.read_product(cx, product, deadline).await?;
                 Reply::StockOk {
                     stock: product.stock,
                 }
             }
             Request::Statistics { product } => {
-                let Sales { orders, sold } = self.sales(cx, product, deadline).await?;
+                let Sales { orders, sold } = self.read_sales(cx, product, deadline).await?;
                 Reply::StatisticsOk { orders, sold }
             }
             Request::Sales(message) => {
@@ -161,35 +162,40 @@ impl<R: Replicas> ShopNode<R> {
         })
     }
 
-    async fn product(&self, cx: &Context, product: String, deadline: Instant) -> Result<Product> {
+    async fn read_product(
+        &self,
+        cx: &Context,
+        product: String,
+        deadline: Instant,
+    ) -> Result<Product> {
         let shard = self.0.sharding.shard_of_product(&product);
         match self
             .call_leader(cx, shard, ShardRequest::Product(product), deadline)
             .await?
         {
             ShardReply::Product(product) => Ok(product),
-            reply => Err(unexpected(reply)),
+            reply => Err(unexpected_reply_error(reply)),
         }
     }
 
     /// Returns the sales of a product, which may be stale.
-    async fn sales(&self, cx: &Context, product: String, deadline: Instant) -> Result<Sales> {
+    async fn read_sales(&self, cx: &Context, product: String, deadline: Instant) -> Result<Sales> {
         let shard = self.0.sharding.shard_of_product(&product);
-        let replica = |shard: &Shard| Sales::from(&shard.product(&product));
-        let local_sales = self.replicas().view(shard, replica);
+        let product_sales = |shard: &Shard| Sales::from(&shard.product(&product));
+        let local_sales = self.replicas().view(shard, product_sales);
         if let Some(sales) = local_sales.or_else(|| self.statistics().sales(&product)) {
             return Ok(sales);
         }
-        let sales = Sales::from(&self.product(cx, product.clone(), deadline).await?);
+        let sales = Sales::from(&self.read_product(cx, product.clone(), deadline).await?);
         self.statistics().merge_sales(&product, sales);
         Ok(sales)
     }
 
-    /// Groups the lines of an order by shard. Lines of the same product are added up.
+    /// Groups the lines of an order by shard. Quantities of the same product are added together.
     ///
     /// # Errors
     ///
-    /// Returns an error if the lines of one product add up to more than `u64::MAX`.
+    /// Returns an error if the quantities of one product add up to more than `u64::MAX`.
     pub(crate) fn split_order(
         &self,
         order: String,
@@ -221,6 +227,6 @@ fn overflow_error(subject: &str, product: &str) -> Error {
     ))
 }
 
-pub(crate) fn unexpected(reply: impl std::fmt::Debug) -> Error {
+pub(crate) fn unexpected_reply_error(reply: impl std::fmt::Debug) -> Error {
     Error::crash(format!("unexpected reply from a shard: {reply:?}"))
 }

@@ -2,15 +2,16 @@
 //!
 //! The node that receives an order coordinates it:
 //!
-//! 1. It sends *begin* to the home shard and *reserve* to every product shard, in parallel. If all products are in one
-//!    shard, the reservation is a sale, and the client gets its reply now.
-//! 2. It sends *settle* to every product shard. The shards sell the items, or release their reservations if any
-//!    shard voted no. Then the client gets its reply.
+//! 1. It sends *begin* to the order's home shard, which stores the decision, and *reserve* to the shard of every
+//!    product, in parallel. If all products are in one shard, that shard sells them immediately, and the client gets
+//!    its reply after this phase.
+//! 2. It sends *settle* to the shard of every product. The shards sell the items, or release their reservations if
+//!    any shard voted no. Then the client gets its reply.
 //! 3. It sends *decide* to the home shard, which closes the order.
 //!
-//! The decision is fixed after phase 1, because every vote is final. All commands are idempotent, and a shard
-//! keeps the order open until it has executed its last command for that order. If the coordinator crashes, the
-//! leader of any such shard runs all phases again.
+//! The decision is fixed after phase 1, because every vote is final. All commands are idempotent, and a shard keeps
+//! the order open until it has executed its last command for that order. If the coordinator crashes, the leader of
+//! any shard with the order still open runs all phases again.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -32,41 +33,44 @@ const RECOVERY_INTERVAL: Duration = Duration::from_millis(500);
 /// Maximum number of orders that a node recovers at the same time.
 const MAX_RECOVERIES: usize = 100;
 
-/// The orders that a node recovers.
+/// The state of a node's recovery of unfinished orders.
 #[derive(Debug, Default)]
 pub(crate) struct Recovery {
     /// Orders that were open in the last scan.
-    seen: RefCell<BTreeSet<String>>,
-    running: RefCell<BTreeSet<String>>,
+    previously_open: RefCell<BTreeSet<String>>,
+    /// Orders that are being recovered.
+    in_progress: RefCell<BTreeSet<String>>,
 }
 
-/// An order that all product shards have settled.
-struct Settled {
+/// The outcome of an order after the shards of all its products have settled it.
+struct Settlement {
     accepted: bool,
     /// True if the home shard has recorded the decision.
     is_decided: bool,
 }
 
 impl<R: Replicas> ShopNode<R> {
-    /// Reserves and settles an order, and closes it in the background. Returns whether it is accepted.
+    /// Reserves and settles an order, and closes it in the background. Returns whether the order was accepted.
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if no shard has received or will receive the order. Otherwise returns a
-    /// timeout, and the shards that received the order finish it.
-    pub(crate) async fn place(
+    /// Returns "temporarily unavailable" if no shard has received or will receive the order. Any other failure is a
+    /// timeout, in which case the shards that received the order complete it later.
+    pub(crate) async fn place_order(
         &self,
         cx: &Context,
         form: &Rc<OrderForm>,
         deadline: Instant,
     ) -> Result<bool> {
-        let settled = self.reserve_and_settle(cx, form, deadline).await?;
-        let accepted = settled.accepted;
-        if !settled.is_decided {
+        let settlement = self.reserve_and_settle(cx, form, deadline).await?;
+        let accepted = settlement.accepted;
+        if !settlement.is_decided {
             let (node, form) = (self.clone(), Rc::clone(form));
             cx.spawn_with(async move |cx| {
                 // If this fails, the home shard recovers the order.
-                let _ = node.close(&cx, &form, &settled, node.deadline()).await;
+                let _ = node
+                    .close_order(&cx, &form, &settlement, node.deadline())
+                    .await;
             });
         }
         Ok(accepted)
@@ -83,8 +87,8 @@ impl<R: Replicas> ShopNode<R> {
         form: &Rc<OrderForm>,
         deadline: Instant,
     ) -> Result<()> {
-        let settled = self.reserve_and_settle(cx, form, deadline).await?;
-        self.close(cx, form, &settled, deadline).await
+        let settlement = self.reserve_and_settle(cx, form, deadline).await?;
+        self.close_order(cx, form, &settlement, deadline).await
     }
 
     /// Collects the votes of all shards, and settles their reservations accordingly.
@@ -93,7 +97,7 @@ impl<R: Replicas> ShopNode<R> {
         cx: &Context,
         form: &Rc<OrderForm>,
         deadline: Instant,
-    ) -> Result<Settled> {
+    ) -> Result<Settlement> {
         let mut commands = vec![(form.home, Command::Begin(Rc::clone(form)))];
         for shard in form.shards().filter(|shard| *shard != form.home) {
             commands.push((shard, Command::Reserve(Rc::clone(form))));
@@ -105,38 +109,38 @@ impl<R: Replicas> ShopNode<R> {
             _ => None,
         };
         if let Some(accepted) = outputs.iter().find_map(decision) {
-            return Ok(Settled {
+            return Ok(Settlement {
                 accepted,
                 is_decided: true,
             });
         }
         let accepted = outputs.iter().all(|vote| *vote == Output::Reserved(true));
         if form.spans_shards() {
-            let settle = settle_all(form, accepted);
-            let settled = self.execute_all(cx, settle, deadline).await;
-            settled.map_err(|_| Error::timeout("a shard has not settled the order in time"))?;
+            let commands = settle_commands(form, accepted);
+            let result = self.execute_all(cx, commands, deadline).await;
+            result.map_err(|_| Error::timeout("a shard has not settled the order in time"))?;
         }
-        Ok(Settled {
+        Ok(Settlement {
             accepted,
             is_decided: false,
         })
     }
 
-    /// Records the decision at the home shard. If a single shard sold all products, also closes the order there.
-    async fn close(
+    /// Records the decision at the home shard. If all products are in one shard, also closes the order at that shard.
+    async fn close_order(
         &self,
         cx: &Context,
         form: &Rc<OrderForm>,
-        settled: &Settled,
+        settlement: &Settlement,
         deadline: Instant,
     ) -> Result<()> {
-        let accepted = settled.accepted;
+        let accepted = settlement.accepted;
         let mut commands = if form.spans_shards() {
             Vec::new()
         } else {
-            settle_all(form, accepted)
+            settle_commands(form, accepted)
         };
-        if !settled.is_decided {
+        if !settlement.is_decided {
             let order = form.order.clone();
             commands.push((form.home, Command::Decide { order, accepted }));
         }
@@ -147,7 +151,7 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if no command was or will be executed, and otherwise a timeout.
+    /// Returns "temporarily unavailable" if no command was or will be executed. Any other failure is a timeout.
     pub(crate) async fn execute_all(
         &self,
         cx: &Context,
@@ -160,7 +164,7 @@ impl<R: Replicas> ShopNode<R> {
             let node = self.clone();
             cx.spawn_with(async move |cx| {
                 let output = node.execute(&cx, shard, command, deadline).await;
-                // The receiver is gone if the request was cancelled.
+                // The receiver is gone if the request was canceled.
                 let _ = sender.send(output);
             });
             outcomes.push(outcome);
@@ -185,16 +189,19 @@ impl<R: Replicas> ShopNode<R> {
         }
     }
 
-    /// Recovers open orders of the shards that this node leads.
+    /// Periodically recovers the open orders in the shards that this node leads.
     pub(crate) async fn run_recovery(&self, cx: &Context) {
         loop {
             sleep(RECOVERY_INTERVAL).await;
-            for form in self.recovery().due(self.replicas().open_orders(cx)) {
+            for form in self
+                .recovery()
+                .claim_due_orders(self.replicas().open_orders(cx))
+            {
                 let node = self.clone();
                 cx.spawn_with(async move |cx| {
                     // If this fails, the order stays open, and the next scan retries it.
                     let _ = node.run_all_phases(&cx, &form, node.deadline()).await;
-                    node.recovery().running.borrow_mut().remove(&form.order);
+                    node.recovery().in_progress.borrow_mut().remove(&form.order);
                 });
             }
         }
@@ -202,29 +209,29 @@ impl<R: Replicas> ShopNode<R> {
 }
 
 impl Recovery {
-    /// Returns the orders to recover now.
-    fn due(&self, open: Vec<Rc<OrderForm>>) -> Vec<Rc<OrderForm>> {
-        let ids = open.iter().map(|form| form.order.clone()).collect();
-        let seen = self.seen.replace(ids);
-        let mut running = self.running.borrow_mut();
-        let mut due = Vec::new();
-        for form in open {
-            if running.len() < MAX_RECOVERIES
-                && seen.contains(&form.order)
-                && running.insert(form.order.clone())
+    /// Returns the orders that are due for recovery, and marks them as in progress.
+    fn claim_due_orders(&self, open_orders: Vec<Rc<OrderForm>>) -> Vec<Rc<OrderForm>> {
+        let ids = open_orders.iter().map(|form| form.order.clone()).collect();
+        let previously_open = self.previously_open.replace(ids);
+        let mut in_progress = self.in_progress.borrow_mut();
+        let mut due_orders = Vec::new();
+        for form in open_orders {
+            if in_progress.len() < MAX_RECOVERIES
+                && previously_open.contains(&form.order)
+                && in_progress.insert(form.order.clone())
             {
-                due.push(form);
+                due_orders.push(form);
             }
         }
-        due
+        due_orders
     }
 }
 
-fn settle_all(form: &OrderForm, accepted: bool) -> Vec<(ShardId, Command)> {
+fn settle_commands(form: &OrderForm, accepted: bool) -> Vec<(ShardId, Command)> {
     let order = &form.order;
-    let settle = |shard: ShardId| {
+    let settle_command = |shard: ShardId| {
         let order = order.clone();
         (shard, Command::Settle { order, accepted })
     };
-    form.shards().map(settle).collect()
+    form.shards().map(settle_command).collect()
 }

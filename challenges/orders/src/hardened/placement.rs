@@ -10,7 +10,7 @@ use crate::hardened::shop::ShardId;
 /// Number of replicas of a shard.
 pub(crate) const REPLICAS: usize = 3;
 
-/// The shard whose group keeps the list of the nodes that have joined.
+/// The shard that stores the list of joined nodes.
 pub(crate) const CONFIGURATION_SHARD: ShardId = 0;
 
 /// The nodes that may hold a shard, in order of preference.
@@ -23,7 +23,7 @@ pub(crate) struct Placement {
     nodes: Vec<NodeId>,
     /// Number of nodes, at the start of `nodes`, that initially hold shards. The others are spares, which join
     /// later.
-    first_count: usize,
+    initial_node_count: usize,
 }
 
 impl Placement {
@@ -32,7 +32,7 @@ impl Placement {
         Self {
             shards,
             nodes: nodes.to_vec(),
-            first_count: nodes.len().saturating_sub(spares).max(1),
+            initial_node_count: nodes.len().saturating_sub(spares).max(1),
         }
     }
 
@@ -41,18 +41,18 @@ impl Placement {
     }
 
     /// Returns the nodes that are not spares.
-    pub(crate) fn first_nodes(&self) -> &[NodeId] {
-        &self.nodes[..self.first_count.min(self.nodes.len())]
+    pub(crate) fn initial_nodes(&self) -> &[NodeId] {
+        &self.nodes[..self.initial_node_count.min(self.nodes.len())]
     }
 
-    /// Returns whether any node starts without shards.
+    /// Returns whether there are spares, which are nodes that start without shards.
     pub(crate) fn has_spares(&self) -> bool {
-        self.first_count < self.nodes.len()
+        self.initial_node_count < self.nodes.len()
     }
 
     /// Returns the index of a node among the spares, or `None` if it is not a spare.
-    pub(crate) fn spare_number(&self, node: &str) -> Option<usize> {
-        let spares = &self.nodes[self.first_nodes().len()..];
+    pub(crate) fn spare_index(&self, node: &str) -> Option<usize> {
+        let spares = &self.nodes[self.initial_nodes().len()..];
         spares.iter().position(|spare| **spare == *node)
     }
 
@@ -76,11 +76,14 @@ impl Placement {
         rankings
     }
 
-    /// Ranks the nodes for each shard, given the spares that have `joined`. The first three live nodes should hold
-    /// the shard. Adding a node moves few shards, because it displaces only the nodes that follow it on the ring.
+    /// Ranks the nodes for each shard. `joined` lists the spares that have joined. The first three live nodes should
+    /// hold the shard. Adding a node moves few shards, because the new node displaces only its successors on the
+    /// ring.
     pub(crate) fn rankings(&self, joined: &[NodeId]) -> BTreeMap<ShardId, Ranking> {
-        let joined = joined.iter().filter(|it| !self.first_nodes().contains(it));
-        let members: Ranking = self.first_nodes().iter().chain(joined).cloned().collect();
+        let joined = joined
+            .iter()
+            .filter(|node| !self.initial_nodes().contains(node));
+        let members: Ranking = self.initial_nodes().iter().chain(joined).cloned().collect();
         let ring = Ring::new(&members);
         let ranking = |shard| {
             let owners = ring.owners(&format!("shard{shard}"), members.len());
@@ -101,25 +104,27 @@ mod tests {
         (0..count).map(|node| format!("n{node}").into()).collect()
     }
 
-    fn holders(placement: &Placement, joined: &[NodeId]) -> BTreeMap<ShardId, Ranking> {
+    fn replica_sets(placement: &Placement, joined: &[NodeId]) -> BTreeMap<ShardId, Ranking> {
         let mut rankings = placement.rankings(joined);
-        rankings.values_mut().for_each(|it| it.truncate(REPLICAS));
+        rankings
+            .values_mut()
+            .for_each(|ranking| ranking.truncate(REPLICAS));
         rankings
     }
 
     #[test]
-    fn spares_hold_nothing_until_they_join() {
+    fn spares_have_no_replicas_before_joining() {
         let nodes = nodes(7);
         let placement = Placement::new(SHARDS, &nodes, 2);
-        for (shard, holders) in placement.initial_replicas() {
-            assert_eq!(holders.len(), REPLICAS);
-            assert!(holders.iter().all(|node| nodes[..5].contains(node)));
+        for (shard, replicas) in placement.initial_replicas() {
+            assert_eq!(replicas.len(), REPLICAS);
+            assert!(replicas.iter().all(|node| nodes[..5].contains(node)));
             let contacts = &placement.contacts()[&shard];
-            assert_eq!((&contacts[..REPLICAS], contacts.len()), (&holders[..], 7));
+            assert_eq!((&contacts[..REPLICAS], contacts.len()), (&replicas[..], 7));
         }
-        assert_eq!(holders(&placement, &[]), placement.initial_replicas());
+        assert_eq!(replica_sets(&placement, &[]), placement.initial_replicas());
         assert_eq!(
-            [0, 5, 6].map(|it| placement.spare_number(&nodes[it])),
+            [0, 5, 6].map(|index| placement.spare_index(&nodes[index])),
             [None, Some(0), Some(1)]
         );
     }
@@ -128,30 +133,33 @@ mod tests {
     fn replicas_move_only_to_the_joining_node() {
         let nodes = nodes(8);
         let placement = Placement::new(SHARDS, &nodes, 3);
-        for joined in 1..=3 {
-            let joined = &nodes[5..5 + joined];
-            let (new, before) = joined.split_last().expect("a node joins");
-            let (before, after) = (holders(&placement, before), holders(&placement, joined));
-            let mut moved = 0;
-            for (shard, holders) in &after {
-                let newcomers = holders.iter().filter(|it| !before[shard].contains(it));
+        for joined_count in 1..=3 {
+            let joined = &nodes[5..5 + joined_count];
+            let (new_node, before) = joined.split_last().expect("a node joins");
+            let (before, after) = (
+                replica_sets(&placement, before),
+                replica_sets(&placement, joined),
+            );
+            let mut moved_count = 0;
+            for (shard, replicas) in &after {
+                let newcomers = replicas.iter().filter(|node| !before[shard].contains(node));
                 for newcomer in newcomers {
-                    assert_eq!(newcomer, new, "a replica moved between old nodes");
-                    moved += 1;
+                    assert_eq!(newcomer, new_node, "a replica moved between old nodes");
+                    moved_count += 1;
                 }
             }
-            assert!(moved > 0, "{new} received no replica");
+            assert!(moved_count > 0, "{new_node} received no replica");
         }
     }
 
     #[test]
-    fn one_node_holds_everything_if_all_are_spares() {
+    fn first_node_is_never_a_spare() {
         let placement = Placement::new(4, &["n0".into()], 1);
         assert!(
             placement
                 .initial_replicas()
                 .values()
-                .all(|it| *it == ["n0".into()])
+                .all(|replicas| *replicas == ["n0".into()])
         );
     }
 }

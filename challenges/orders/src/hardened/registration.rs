@@ -1,7 +1,7 @@
 //! The protocol by which spare nodes join the cluster.
 //!
-//! A new node sends a join request to the leader of the [configuration shard](CONFIGURATION_SHARD), which stores
-//! the list of joined nodes. That leader resends the list to each node until that node acknowledges it. A restarted
+//! A new node sends a join request to the leader of the [configuration shard](CONFIGURATION_SHARD), which stores the
+//! list of joined nodes. The leader resends the list to each node until it receives an acknowledgement. A restarted
 //! node requests the list.
 //!
 //! The list only grows, so a longer list is newer. The list determines only the desired placement of shards. The
@@ -24,15 +24,15 @@ use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::{Command, Shard};
 use crate::hardened::statistics::ACK_TIMEOUT;
 
-/// Period at which the list is sent to nodes that have not acknowledged it.
-const ROUND_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval between retries, both for sending the list and for requests to the configuration shard.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A node's registration settings.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Registration {
     /// True if nodes may join.
     has_spares: bool,
-    /// The delay between this node's start and its registration; `None` if it need not register.
+    /// The delay between this node's start and its registration; `None` if this node is not a spare.
     delay: Option<Duration>,
 }
 
@@ -44,19 +44,19 @@ pub struct JoinedMessage {
     joined: Vec<String>,
 }
 
-/// The acknowledgement.
+/// The reply that acknowledges a `JoinedMessage`.
 #[derive(Deserialize)]
 struct JoinedOk {}
 
-/// The length of the last list that each node has acknowledged.
-type Acknowledged = Rc<RefCell<BTreeMap<NodeId, usize>>>;
+/// For each node, the length of the latest list that the node has acknowledged.
+type AckedLengths = Rc<RefCell<BTreeMap<NodeId, usize>>>;
 
 impl Registration {
     pub(crate) fn new(cx: &Context, placement: &Placement, options: &Options) -> Self {
         let delay = |spare: usize| options.join_interval * (spare as u32 + 1);
         Self {
             has_spares: placement.has_spares(),
-            delay: placement.spare_number(cx.id()).map(delay),
+            delay: placement.spare_index(cx.id()).map(delay),
         }
     }
 }
@@ -74,13 +74,13 @@ impl ShopNode<Groups> {
         if let Some(delay) = registration.delay {
             sleep(delay).await;
             let node = cx.id().to_owned();
-            let join = || ShardRequest::Execute(Command::Join { node: node.clone() });
-            self.retry_until_ok(cx, join).await;
+            let join_request = || ShardRequest::Execute(Command::Join { node: node.clone() });
+            self.retry_until_ok(cx, join_request).await;
         }
-        let acknowledged = Acknowledged::default();
+        let acked_lengths = AckedLengths::default();
         loop {
-            self.announce(cx, &acknowledged);
-            sleep(ROUND_INTERVAL).await;
+            self.broadcast_joined(cx, &acked_lengths);
+            sleep(RETRY_INTERVAL).await;
         }
     }
 
@@ -95,7 +95,7 @@ impl ShopNode<Groups> {
             // The request may fail immediately, so pause before retrying.
             match reply.await {
                 Ok(reply) => return reply,
-                Err(_) => sleep(ROUND_INTERVAL).await,
+                Err(_) => sleep(RETRY_INTERVAL).await,
             }
         }
     }
@@ -106,12 +106,13 @@ impl ShopNode<Groups> {
         self.replicas().update_joined(joined.collect());
     }
 
-    /// Sends the list to all nodes that have not acknowledged it, if this node leads the configuration shard.
-    fn announce(&self, cx: &Context, acknowledged: &Acknowledged) {
+    /// If this node leads the configuration shard, sends the list of joined nodes to every peer that has not
+    /// acknowledged the list.
+    fn broadcast_joined(&self, cx: &Context, acked_lengths: &AckedLengths) {
         let leader = self.replicas().leader(cx, CONFIGURATION_SHARD);
         if leader.is_none_or(|leader| *leader != *cx.id()) {
             // Discard the acknowledgements, which may become stale: a node forgets the list when it restarts.
-            acknowledged.borrow_mut().clear();
+            acked_lengths.borrow_mut().clear();
             return;
         }
         let joined = |shard: &Shard| shard.joined().to_vec();
@@ -123,19 +124,19 @@ impl ShopNode<Groups> {
         }
         let message = JoinedMessage { joined };
         for peer in cx.peers() {
-            if acknowledged
+            if acked_lengths
                 .borrow()
                 .get(peer)
-                .is_some_and(|acknowledged_count| *acknowledged_count >= count)
+                .is_some_and(|acked_length| *acked_length >= count)
             {
                 continue;
             }
             let call = cx.call_within::<JoinedOk>(ACK_TIMEOUT, peer, &message);
-            let (acknowledged, peer) = (Rc::clone(acknowledged), peer.clone());
+            let (acked_lengths, peer) = (Rc::clone(acked_lengths), peer.clone());
             cx.spawn(async move {
                 // Without an acknowledgement, the next round sends the list again.
                 if call.await.is_ok() {
-                    acknowledged.borrow_mut().insert(peer, count);
+                    acked_lengths.borrow_mut().insert(peer, count);
                 }
             });
         }

@@ -1,4 +1,4 @@
-//! A common interface to a node's shard replicas, which every replication strategy implements.
+//! The interface to a node's shard replicas. Every replication strategy implements it.
 
 use std::rc::Rc;
 
@@ -25,7 +25,7 @@ pub(crate) trait Replicas: 'static {
     /// Calls `view` with the local state of a shard. Returns `None` if this node does not hold a replica.
     fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T>;
 
-    /// Returns an order from the local replica of its home shard, whether it is in memory or on disk.
+    /// Returns an order from the local replica of its home shard. Looks both in memory and on disk.
     ///
     /// # Errors
     ///
@@ -33,7 +33,7 @@ pub(crate) trait Replicas: 'static {
     /// read.
     fn order(&self, shard: ShardId, order: &str) -> Result<Option<Order>> {
         let order = self.view(shard, |shard| shard.order(order).cloned());
-        order.ok_or_else(no_replica)
+        order.ok_or_else(no_replica_error)
     }
 
     /// Returns the nodes with a replica of a shard, as far as this node knows.
@@ -52,7 +52,7 @@ pub(crate) trait Replicas: 'static {
     async fn run(&self, _cx: &Context) {}
 }
 
-/// Returns a receiver that already holds `outcome`.
+/// Returns a receiver that resolves to `outcome` immediately.
 pub(crate) fn ready_receiver<T>(outcome: T) -> oneshot::Receiver<T> {
     let (sender, receiver) = oneshot::channel();
     let _ = sender.send(outcome);
@@ -60,6 +60,6 @@ pub(crate) fn ready_receiver<T>(outcome: T) -> oneshot::Receiver<T> {
 }
 
 /// Returns the error for a request whose shard moved off this node while the request was in progress.
-pub(crate) fn no_replica() -> Error {
+pub(crate) fn no_replica_error() -> Error {
     Error::timeout("the shard has left this node")
 }

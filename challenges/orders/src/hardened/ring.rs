@@ -13,7 +13,7 @@ pub const POINTS: u32 = 128;
 /// A ring of members, which are numbered from 0.
 #[derive(Clone, Debug)]
 pub struct Ring {
-    /// Points in ascending order, each with its member.
+    /// Pairs of a point and the member that owns it, sorted by point.
     points: Vec<(u64, u32)>,
 }
 
@@ -56,8 +56,9 @@ impl Ring {
     }
 }
 
-/// Hashes a key with FNV-1a and the MurmurHash3 finalizer, which is needed because the FNV-1a hashes of similar
-/// names differ only in their low bits. Unlike the standard library's hash, the result is the same in every build.
+/// Hashes a key with FNV-1a and the MurmurHash3 finalizer. The finalizer is needed because the FNV-1a hashes of
+/// similar names differ only in their low bits. Unlike the standard library's hash, the result is the same in every
+/// build.
 fn hash(key: &str) -> u64 {
     let mut hash = stable_hash(key.as_bytes());
     for factor in [0xff51_afd7_ed55_8ccd, 0xc4ce_b9fe_1a85_ec53] {
@@ -77,18 +78,18 @@ mod tests {
     }
 
     #[test]
-    fn new_member_takes_its_share_and_nothing_else_moves() {
+    fn keys_move_only_to_the_new_member() {
         for members in [3, 5, 8] {
             let (before, after) = (ring(members), ring(members + 1));
-            let mut moved = 0;
+            let mut moved_count = 0;
             for key in (0..KEYS).map(|key| format!("key{key}")) {
                 let owner = after.owner(&key);
                 if owner != before.owner(&key) {
                     assert_eq!(owner, members, "a key moved between old members");
-                    moved += 1;
+                    moved_count += 1;
                 }
             }
-            assert!(f64::from(moved) <= 1.5 / f64::from(members + 1) * f64::from(KEYS));
+            assert!(f64::from(moved_count) <= 1.5 / f64::from(members + 1) * f64::from(KEYS));
         }
     }
 
@@ -105,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn shares_of_five_members_are_within_15_percent_of_the_mean() {
+    fn five_members_are_balanced_within_15_percent() {
         let ring = ring(5);
         let mut shares = [0_u32; 5];
         for key in 0..KEYS {

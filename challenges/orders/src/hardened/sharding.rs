@@ -7,7 +7,7 @@ use crate::hardened::shop::ShardId;
 pub(crate) struct Sharding(Ring);
 
 impl Sharding {
-    /// Creates a mapping to `shards`, which are numbered from 0.
+    /// Creates a mapping onto the given shards, whose IDs must be consecutive from 0.
     pub(crate) fn new(shards: impl Iterator<Item = ShardId>) -> Self {
         Self(Ring::new(shards.map(|shard| format!("shard{shard}"))))
     }

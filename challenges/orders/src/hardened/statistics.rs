@@ -1,8 +1,8 @@
 //! Distributes sales statistics to the nodes that have no replica of a product.
 //!
-//! Once per round, the leader of a shard sends every other node the sales that the node has not acknowledged. Both
-//! counters only grow, so the receiver keeps the larger values, and messages may be lost, duplicated or reordered.
-//! A node that has no statistics for a product requests them from the product's leader once.
+//! Once per round, the leader of a shard sends each peer the statistics that the peer has not acknowledged yet. The
+//! order count and the item count only grow, so the receiver keeps the larger values, and messages may be lost,
+//! duplicated or reordered. A node that has no statistics for a product requests them from the product's leader once.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -27,7 +27,7 @@ pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(20);
 pub struct Sales {
     /// Number of accepted orders.
     pub orders: u64,
-    /// Number of items.
+    /// Number of items sold.
     pub sold: u64,
 }
 
@@ -41,27 +41,28 @@ pub struct SalesMessage {
     sales: SalesByProduct,
 }
 
-/// The acknowledgement.
+/// The reply that acknowledges a `SalesMessage`.
 #[derive(Deserialize)]
 struct SalesOk {}
 
-/// The sales that this node has received from other nodes, and the sales that they have acknowledged.
+/// The sales statistics that this node has exchanged with its peers.
 #[derive(Debug, Default)]
 pub(crate) struct Statistics {
-    received: RefCell<SalesByProduct>,
-    /// The sales that each other node has acknowledged, for each shard that this node leads.
-    acknowledged: RefCell<BTreeMap<(ShardId, NodeId), SalesByProduct>>,
+    /// The latest statistics received from other nodes.
+    received_sales: RefCell<SalesByProduct>,
+    /// The statistics that peers have acknowledged, keyed by shard and peer. Covers only shards that this node leads.
+    acknowledged_sales: RefCell<BTreeMap<(ShardId, NodeId), SalesByProduct>>,
 }
 
 impl Statistics {
     /// Returns the latest sales received for a product that has no replica on this node.
     pub(crate) fn sales(&self, product: &str) -> Option<Sales> {
-        self.received.borrow().get(product).copied()
+        self.received_sales.borrow().get(product).copied()
     }
 
     pub(crate) fn merge_sales(&self, product: &str, sales: Sales) {
-        let mut received = self.received.borrow_mut();
-        let latest = received.entry(product.to_owned()).or_default();
+        let mut received_sales = self.received_sales.borrow_mut();
+        let latest = received_sales.entry(product.to_owned()).or_default();
         *latest = sales.max(*latest);
     }
 
@@ -79,23 +80,23 @@ impl Statistics {
         sales: SalesByProduct,
     ) -> SalesByProduct {
         let mut sales = sales;
-        if let Some(peer_sales) = self.acknowledged.borrow().get(&(shard, node.clone())) {
-            sales.retain(|product, it| peer_sales.get(product) != Some(it));
+        if let Some(peer_sales) = self.acknowledged_sales.borrow().get(&(shard, node.clone())) {
+            sales.retain(|product, current| peer_sales.get(product) != Some(current));
         }
         sales
     }
 
-    fn acknowledge(&self, node: &NodeId, shard: ShardId, sales: SalesByProduct) {
-        let mut acknowledged = self.acknowledged.borrow_mut();
-        let peer_sales = acknowledged.entry((shard, node.clone())).or_default();
+    fn record_acknowledgement(&self, node: &NodeId, shard: ShardId, sales: SalesByProduct) {
+        let mut acknowledged_sales = self.acknowledged_sales.borrow_mut();
+        let peer_sales = acknowledged_sales.entry((shard, node.clone())).or_default();
         peer_sales.extend(sales);
     }
 
     /// Clears the acknowledgements for a shard that this node does not lead. If this node becomes the leader again,
     /// it resends all sales.
-    fn forget(&self, shard: ShardId) {
-        let mut acknowledged = self.acknowledged.borrow_mut();
-        acknowledged.retain(|(shard_id, _), _| *shard_id != shard);
+    fn clear_acknowledgements(&self, shard: ShardId) {
+        let mut acknowledged_sales = self.acknowledged_sales.borrow_mut();
+        acknowledged_sales.retain(|(shard_id, _), _| *shard_id != shard);
     }
 }
 
@@ -120,49 +121,52 @@ impl<R: Replicas> ShopNode<R> {
         }
     }
 
+    /// Returns the shards that this node leads, and clears the acknowledgements for all other shards.
     fn led_shards(&self, cx: &Context) -> Vec<ShardId> {
         let mut led_shards = Vec::new();
         for shard in self.contacts().keys() {
             let leader = self.replicas().leader(cx, *shard);
-            match leader.is_some_and(|leader| *leader == *cx.id()) {
-                true => led_shards.push(*shard),
-                false => self.statistics().forget(*shard),
+            if leader.is_some_and(|leader| *leader == *cx.id()) {
+                led_shards.push(*shard);
+            } else {
+                self.statistics().clear_acknowledgements(*shard);
             }
         }
         led_shards
     }
 
-    /// Sends `peer` any sales that it has not acknowledged, from the shards that this node leads.
+    /// Sends `peer` its unacknowledged statistics for `led_shards`, the shards that this node leads.
     fn send_sales(&self, cx: &Context, peer: &NodeId, led_shards: &[ShardId]) {
-        let mut by_shard = Vec::new();
+        let mut sales_by_shard = Vec::new();
         let has_replica = |shard: ShardId| self.replicas().members(shard).contains(peer);
         for shard in led_shards.iter().filter(|shard| !has_replica(**shard)) {
             let sales = |shard: &Shard| {
                 let products = shard.products();
                 products
-                    .map(|(name, it)| (name.clone(), it.into()))
+                    .map(|(name, product)| (name.clone(), product.into()))
                     .collect()
             };
             let sales: SalesByProduct = self.replicas().view(*shard, sales).unwrap_or_default();
             let unacknowledged = self.statistics().unacknowledged_by(peer, *shard, sales);
             if !unacknowledged.is_empty() {
-                by_shard.push((*shard, unacknowledged));
+                sales_by_shard.push((*shard, unacknowledged));
             }
         }
-        if by_shard.is_empty() {
+        if sales_by_shard.is_empty() {
             return;
         }
-        let all = by_shard.iter().flat_map(|(_, sales)| sales.clone());
+        let all_sales = sales_by_shard.iter().flat_map(|(_, sales)| sales.clone());
         let message = SalesMessage {
-            sales: all.collect(),
+            sales: all_sales.collect(),
         };
         let call = cx.call_within::<SalesOk>(ACK_TIMEOUT, peer, &message);
         let (node, peer) = (self.clone(), peer.clone());
         cx.spawn(async move {
             // If no acknowledgement arrives, the next round resends these sales.
             if call.await.is_ok() {
-                for (shard, sales) in by_shard {
-                    node.statistics().acknowledge(&peer, shard, sales);
+                for (shard, sales) in sales_by_shard {
+                    node.statistics()
+                        .record_acknowledgement(&peer, shard, sales);
                 }
             }
         });

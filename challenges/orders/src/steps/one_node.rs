@@ -15,20 +15,21 @@ use crate::hardened::shop::{Command, OrderForm, Output, Shard, ShardId};
 /// The only shard, which has all products and orders.
 const SHARD: ShardId = 0;
 
-/// The stock, on one node.
+/// Unreplicated storage: a single node holds all the stock.
 pub(crate) struct OneNode {
-    seller: NodeId,
-    /// The stock and the orders; `None` on all nodes but the seller.
+    /// The node that holds the stock.
+    owner: NodeId,
+    /// The stock and the orders. This is `None` on every node except `owner`.
     shard: Option<RefCell<Shard>>,
 }
 
 impl OneNode {
     pub(crate) fn new(cx: &Context) -> Self {
-        let seller = cx.nodes()[0].clone();
-        let is_seller = *seller == *cx.id();
+        let owner = cx.nodes()[0].clone();
+        let is_owner = *owner == *cx.id();
         Self {
-            shard: is_seller.then(|| RefCell::new(Shard::new(SHARD))),
-            seller,
+            shard: is_owner.then(|| RefCell::new(Shard::new(SHARD))),
+            owner,
         }
     }
 
@@ -60,11 +61,11 @@ impl Replicas for OneNode {
     }
 
     fn members(&self, _: ShardId) -> Vec<NodeId> {
-        vec![self.seller.clone()]
+        vec![self.owner.clone()]
     }
 
     fn leader(&self, _: &Context, _: ShardId) -> Option<NodeId> {
-        Some(self.seller.clone())
+        Some(self.owner.clone())
     }
 
     fn open_orders(&self, _: &Context) -> Vec<Rc<OrderForm>> {

@@ -11,14 +11,15 @@ use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::{Command, OrderForm, Output, Quantities, ShardId};
 
 impl<R: Replicas> ShopNode<R> {
-    /// Sells the parts of an order at their shards. Returns whether all of them were sold.
+    /// Sells the parts of an order at their shards. Returns whether every part was sold.
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if no shard has received or will receive its part, and otherwise a timeout.
+    /// Returns "temporarily unavailable" if no shard has received or will receive its part. Any other failure is a
+    /// timeout.
     pub(crate) async fn sell_parts(&self, cx: &Context, form: &OrderForm) -> Result<bool> {
         let deadline = self.deadline();
-        let sell = |(shard, quantities): &(ShardId, Quantities)| {
+        let sell_command = |(shard, quantities): &(ShardId, Quantities)| {
             let part = OrderForm {
                 order: format!("{}, part {shard}", form.order),
                 home: *shard,
@@ -26,13 +27,15 @@ impl<R: Replicas> ShopNode<R> {
             };
             (*shard, Command::Begin(Rc::new(part)))
         };
-        let parts = form.parts.iter().map(sell).collect();
-        let sold = self.execute_all(cx, parts, deadline).await?;
-        let accepted = sold.iter().all(|it| *it == Output::Decided(true));
+        let commands = form.parts.iter().map(sell_command).collect();
+        let outputs = self.execute_all(cx, commands, deadline).await?;
+        let accepted = outputs
+            .iter()
+            .all(|output| *output == Output::Decided(true));
         let order = form.order.clone();
-        let decide = Command::Decide { order, accepted };
-        let decided = self.execute(cx, form.home, decide, deadline).await;
-        decided.map_err(|_| Error::timeout("the decision is not stored"))?;
+        let decide_command = Command::Decide { order, accepted };
+        let result = self.execute(cx, form.home, decide_command, deadline).await;
+        result.map_err(|_| Error::timeout("the decision is not stored"))?;
         Ok(accepted)
     }
 }

@@ -5,7 +5,7 @@
 
 use glomers::prelude::*;
 
-use crate::steps::primary::{Executed, PrimaryBackup, Step};
+use crate::steps::primary::{ExecutedCommand, PrimaryBackup, Step};
 
 /// Chooses the first live member of each shard as its primary.
 pub(crate) struct FirstLive;
@@ -21,13 +21,18 @@ impl Step for FirstLive {
         members.iter().find(is_live).cloned()
     }
 
-    fn finish(&self, replicas: &PrimaryBackup, executed: Executed, cx: &Context) {
-        replicas.send(cx, &executed);
+    fn replicate_and_reply(
+        &self,
+        replicas: &PrimaryBackup,
+        executed: ExecutedCommand,
+        cx: &Context,
+    ) {
+        replicas.send_to_backups(cx, &executed);
         // The client may have timed out.
-        let _ = executed.client.send(executed.output);
+        let _ = executed.reply_sender.send(executed.output);
     }
 
-    fn join(&self, replicas: &PrimaryBackup, _: &Context) {
+    fn join_cluster(&self, replicas: &PrimaryBackup, _: &Context) {
         replicas.set_ready();
     }
 }

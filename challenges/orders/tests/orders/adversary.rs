@@ -1,4 +1,5 @@
-//! Runs the solution and the steps of the lesson against the adversary.
+//! Runs the solution and the steps of the lesson against the adversary, a fault injector that watches the run and
+//! targets the leader.
 
 use eddy_bench::simulation::{FaultKind, Swarm};
 
@@ -6,8 +7,8 @@ use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_a
 use crate::cluster::Strategy;
 use crate::swarm::{has_sold_nothing, run, swarm};
 
-/// A harsh attack may prevent every order from being accepted. The verdict is then unknown, unless there is an
-/// anomaly.
+/// Asserts that the adversary causes no anomaly. A severe attack can block all orders, which makes the verdict
+/// unknown. Such a run is accepted.
 fn assert_step_survives(swarm: Swarm, step: Strategy) {
     assert_survives_unless_vacuous(swarm, Traffic::BetweenNodes, has_sold_nothing, |config| {
         run(config, step)
@@ -15,22 +16,22 @@ fn assert_step_survives(swarm: Swarm, step: Strategy) {
 }
 
 #[test]
-fn sharded_keeps_stock_and_orders_despite_kills() {
+fn sharded_strategy_survives_adversary_with_kills() {
     assert_step_survives(swarm(), Strategy::Sharded);
 }
 
 #[test]
-fn one_log_keeps_stock_and_orders_despite_kills() {
+fn one_log_strategy_survives_adversary_with_kills() {
     assert_step_survives(swarm(), Strategy::OneLog);
 }
 
 #[test]
-fn one_node_keeps_stock_and_orders() {
+fn one_node_strategy_survives_adversary_without_kills() {
     assert_step_survives(swarm().without(&[FaultKind::Kill]), Strategy::OneNode);
 }
 
 #[test]
-fn split_brain_of_bully_is_found() {
+fn adversary_finds_split_brain_in_bully_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);
     assert_finds(swarm, |config| has_anomaly(&run(config, Strategy::Bully)));
 }

@@ -17,19 +17,19 @@ use raft::Disks;
 pub const LATENCY: Duration = ms(10);
 
 /// The duration of a disk sync.
-pub const SYNC: Duration = ms(1);
+pub const SYNC_TIME: Duration = ms(1);
 
 /// Returns a node factory whose archives are on new simulated disks.
-pub fn nodes(
+pub fn node_factory(
     strategy: Strategy,
     options: Options,
     disks: Disks,
 ) -> impl Fn(&Context) -> Result<Orders> + Clone + use<> {
-    nodes_with_files(strategy, options, disks, MemoryFiles::new(SYNC))
+    node_factory_with_files(strategy, options, disks, MemoryFiles::new(SYNC_TIME))
 }
 
 /// Returns a node factory whose archives are in `files`.
-pub fn nodes_with_files(
+pub fn node_factory_with_files(
     strategy: Strategy,
     options: Options,
     disks: Disks,
@@ -47,18 +47,21 @@ pub fn cluster(
     strategy: Strategy,
     options: Options,
 ) -> Simulation {
-    cluster_of(5, seed, strategy, options)
+    cluster_with_size(5, seed, strategy, options)
 }
 
 /// Creates a cluster of `count` nodes, with [`LATENCY`] between them.
-pub fn cluster_of(
+pub fn cluster_with_size(
     count: usize,
     seed: impl Into<eddy_bench::seed::Seed>,
     strategy: Strategy,
     options: Options,
 ) -> Simulation {
     Simulation::new(seed)
-        .nodes(count, nodes(strategy, options, Disks::new(SYNC)))
+        .nodes(
+            count,
+            node_factory(strategy, options, Disks::new(SYNC_TIME)),
+        )
         .latency(Latency::constant(LATENCY))
 }
 

@@ -11,10 +11,10 @@ use eddy_bench::workload;
 use orders::{Options, Ring};
 use raft::Disks;
 
-use crate::cluster::{LATENCY, SYNC, Strategy, cluster, nodes};
+use crate::cluster::{LATENCY, SYNC_TIME, Strategy, cluster, node_factory};
 
 /// The extra latency allowed under load. Requests that a node serves locally take 1 to 4 ms.
-const DELAY: Duration = ms(4);
+const LOAD_ALLOWANCE: Duration = ms(4);
 
 fn load() -> Load {
     Load::of(workload::Orders)
@@ -23,12 +23,12 @@ fn load() -> Load {
         .time_limit(secs(12))
 }
 
-/// Returns whether the products of an order are in one shard.
-fn is_within_a_shard(order: &Operation) -> bool {
+/// Returns whether all products of an order are in the same shard.
+fn is_single_shard(order: &Operation) -> bool {
     let shards = 0..Options::default().shards;
     let ring = Ring::new(shards.map(|shard| format!("shard{shard}")));
     let shard_of = |product: &str| ring.owner(&format!("product/{product}"));
-    let lines = order.value.get("lines").and_then(|it| it.as_seq());
+    let lines = order.value.get("lines").and_then(|lines| lines.as_seq());
     let products = lines.expect("orders have lines").iter();
     let products = products.map(|line| line.as_seq().and_then(|line| line[0].as_str()));
     let mut shards = products.map(|product| shard_of(product.expect("lines have products")));
@@ -39,86 +39,90 @@ fn is_within_a_shard(order: &Operation) -> bool {
 /// Latencies of orders, in ascending order.
 #[derive(Default)]
 struct Latencies {
-    within_a_shard: Vec<Duration>,
-    across_shards: Vec<Duration>,
+    single_shard: Vec<Duration>,
+    cross_shard: Vec<Duration>,
 }
 
 impl Latencies {
-    fn of(run: &Run) -> Self {
+    fn from_run(run: &Run) -> Self {
         let mut latencies = Self::default();
-        for (order, completion) in run.history().pairs().filter(|(it, _)| it.f == "order") {
-            let done = completion.filter(|it| it.kind == Kind::Ok);
-            let latency = done.expect("all orders are answered").time - order.time;
-            match is_within_a_shard(order) {
-                true => latencies.within_a_shard.push(latency),
-                false => latencies.across_shards.push(latency),
+        for (order, completion) in run.history().pairs().filter(|(op, _)| op.f == "order") {
+            let completion = completion.filter(|op| op.kind == Kind::Ok);
+            let latency = completion.expect("all orders are answered").time - order.time;
+            if is_single_shard(order) {
+                latencies.single_shard.push(latency);
+            } else {
+                latencies.cross_shard.push(latency);
             }
         }
-        latencies.within_a_shard.sort_unstable();
-        latencies.across_shards.sort_unstable();
+        latencies.single_shard.sort_unstable();
+        latencies.cross_shard.sort_unstable();
         latencies
     }
 
     /// Returns the median latencies of single-shard and cross-shard orders.
     fn medians(&self) -> [Duration; 2] {
-        [&self.within_a_shard, &self.across_shards].map(|it| it[it.len() / 2])
+        [&self.single_shard, &self.cross_shard].map(|latencies| latencies[latencies.len() / 2])
     }
 }
 
 impl fmt::Display for Latencies {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [within, across] = self.medians();
-        let counts = [&self.within_a_shard, &self.across_shards].map(Vec::len);
-        let [within_count, across_count] = counts;
+        let [single_shard_median, cross_shard_median] = self.medians();
+        let counts = [&self.single_shard, &self.cross_shard].map(Vec::len);
+        let [single_shard_count, cross_shard_count] = counts;
         write!(
             f,
-            "{within_count} orders within a shard, median {within:?}; "
+            "{single_shard_count} orders within a shard, median {single_shard_median:?}; "
         )?;
-        write!(f, "{across_count} across shards, median {across:?}")
+        write!(
+            f,
+            "{cross_shard_count} across shards, median {cross_shard_median:?}"
+        )
     }
 }
 
-/// Runs a load on five nodes whose syncs take `sync`, and returns the latencies of orders.
-fn latencies(seed: Seed, sync: Duration, load: Load) -> Latencies {
-    let nodes = nodes(Strategy::Sharded, Options::default(), Disks::new(sync));
+/// Runs a load on five nodes whose syncs take `sync_time`, and returns the latencies of orders.
+fn measure_latencies(seed: Seed, sync_time: Duration, load: Load) -> Latencies {
+    let nodes = node_factory(Strategy::Sharded, Options::default(), Disks::new(sync_time));
     let run = Simulation::new(seed)
         .nodes(5, nodes)
         .latency(Latency::constant(LATENCY))
         .run(load);
     run.assert_valid();
-    Latencies::of(&run)
+    Latencies::from_run(&run)
 }
 
 /// A single-shard order takes two nested round trips: from the coordinator to the leaders, and from each leader to
 /// its followers. A cross-shard order does this twice, to reserve and to settle.
 #[test]
-fn order_takes_four_message_delays_within_a_shard_and_eight_across_shards() {
+fn order_latency_is_four_hops_within_a_shard_and_eight_across_shards() {
     for_seeds(2, |seed| {
-        let light = load().rate(5.0).time_limit(secs(20));
-        let latencies = latencies(seed, Duration::ZERO, light);
-        let [within, across] = latencies.medians();
+        let light_load = load().rate(5.0).time_limit(secs(20));
+        let latencies = measure_latencies(seed, Duration::ZERO, light_load);
+        let [single_shard_median, cross_shard_median] = latencies.medians();
         eprintln!("{latencies}");
-        assert!(within <= 4 * LATENCY && across <= 8 * LATENCY);
+        assert!(single_shard_median <= 4 * LATENCY && cross_shard_median <= 8 * LATENCY);
     });
 }
 
-/// Each phase of four messages needs one sync at the leader and one at a follower, and each sync may have to wait
-/// for the previous one. A client request may also queue behind a message in flight to the same node, because the
+/// Each phase of four messages needs one sync at the leader and one at a follower, and each sync may have to wait for
+/// the previous one. A client request may also queue behind a message in flight to the same node, because the test
 /// harness delivers one message at a time.
 #[test]
-fn load_and_syncs_add_less_than_one_message_delay_to_orders() {
+fn load_and_disk_syncs_add_little_latency() {
     for_seeds(2, |seed| {
-        let latencies = latencies(seed, SYNC, load());
-        let [within, across] = latencies.medians();
+        let latencies = measure_latencies(seed, SYNC_TIME, load());
+        let [single_shard_median, cross_shard_median] = latencies.medians();
         eprintln!("{latencies}");
-        assert!(within <= 4 * (LATENCY + SYNC) + DELAY);
-        assert!(across <= 8 * (LATENCY + SYNC) + DELAY);
+        assert!(single_shard_median <= 4 * (LATENCY + SYNC_TIME) + LOAD_ALLOWANCE);
+        assert!(cross_shard_median <= 8 * (LATENCY + SYNC_TIME) + LOAD_ALLOWANCE);
     });
 }
 
-/// Counts the messages between nodes from 4 s to 9 s after the last request of the main phase. The final phase
-/// begins 10 s after that request.
-fn messages_at_rest(shards: u32) -> usize {
+/// Counts the messages between nodes while the cluster is idle, from 4 s to 9 s after the load ends. The workload's
+/// final reads begin 10 s after the load ends.
+fn idle_message_count(shards: u32) -> usize {
     let options = Options {
         shards,
         ..Options::default()
@@ -128,14 +132,14 @@ fn messages_at_rest(shards: u32) -> usize {
         .run(load().time_limit(secs(5)));
     run.assert_valid();
     let origin = run.journal().origin();
-    let sent = run.journal().events().iter().filter(|event| {
+    let send_events = run.journal().events().iter().filter(|event| {
         let at = event.time.saturating_sub(origin);
         event.kind == EventKind::Send && secs(9) < at && at < secs(14)
     });
-    sent.count()
+    send_events.count()
 }
 
 #[test]
 fn idle_cluster_sends_nothing_regardless_of_shard_count() {
-    assert_eq!((messages_at_rest(1), messages_at_rest(32)), (0, 0));
+    assert_eq!((idle_message_count(1), idle_message_count(32)), (0, 0));
 }

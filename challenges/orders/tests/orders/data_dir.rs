@@ -1,7 +1,7 @@
 //! Tests the data directory and its archive: corruption, files from earlier releases, and the lock.
 //!
-//! The fixture directory has an archive, and a log that consists of one snapshot. It records a restock of 10 items
-//! of `p`, and the order `o1` for one item. That order is in the archive.
+//! The fixture directory contains an archive, and a log that consists of one snapshot. Together they record a restock
+//! of 10 items of `p`, and the order `o1` for one item. That order is in the archive.
 
 use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::support::data_dir::{DataDir, assert_second_process_exits};
 
-fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+fn single_shard_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let options = Options {
         shards: 1,
         ..Options::default()
@@ -20,7 +20,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     Ok(AnyNode::new(Orders::sharded(cx, disk, files, &options)?))
 }
 
-fn reads() -> [Value; 2] {
+fn read_requests() -> [Value; 2] {
     [
         json!({"type": "status", "order": "o1"}),
         json!({"type": "stock", "product": "p"}),
@@ -28,48 +28,54 @@ fn reads() -> [Value; 2] {
 }
 
 #[test]
-fn damage_to_a_directory_of_an_earlier_release_loses_no_order() {
-    let replies = DataDir::from_earlier_release(node).assert_damage_loses_nothing(&reads());
+fn corrupt_legacy_directory_loses_no_orders() {
+    let replies = DataDir::from_earlier_release(single_shard_node)
+        .assert_damage_loses_nothing(&read_requests());
     assert_eq!(replies[0]["status"], "accepted");
     assert_eq!(replies[1]["stock"], 9);
 }
 
 #[test]
-fn damage_loses_nothing_that_was_written_after_the_snapshot() {
-    let dir = DataDir::from_earlier_release(node);
+fn corruption_loses_no_post_snapshot_writes() {
+    let dir = DataDir::from_earlier_release(single_shard_node);
     let restock = json!({"type": "restock", "restock": "r2", "product": "p", "quantity": 5});
     dir.run_requests(&[restock]).expect("the node starts");
-    let replies = dir.assert_damage_loses_nothing(&reads());
+    let replies = dir.assert_damage_loses_nothing(&read_requests());
     assert_eq!(replies[0]["status"], "accepted");
     assert_eq!(replies[1]["stock"], 14);
 }
 
 #[test]
 fn crash_leftovers_are_removed_only_if_the_node_starts() {
-    let dir = DataDir::from_earlier_release(node);
-    let mut crashed = dir.files();
-    crashed.insert("archive-99".to_owned(), b"half".to_vec());
-    crashed.get_mut("raft.log").expect("a log").extend(b"RAF");
+    let dir = DataDir::from_earlier_release(single_shard_node);
+    let mut files_after_crash = dir.files();
+    files_after_crash.insert("archive-99".to_owned(), b"half".to_vec());
+    files_after_crash
+        .get_mut("raft.log")
+        .expect("a log")
+        .extend(b"RAF");
 
-    let mut damaged = crashed.clone();
-    damaged.get_mut("archive-1").expect("an archive")[0] ^= 1;
-    dir.set_files(&damaged);
+    let mut damaged_files = files_after_crash.clone();
+    damaged_files.get_mut("archive-1").expect("an archive")[0] ^= 1;
+    dir.set_files(&damaged_files);
     let error = dir.run_requests(&[]).expect_err("the archive is damaged");
     assert!(error.contains("archive file 1"), "{error}");
-    assert_eq!(dir.files(), damaged);
+    assert_eq!(dir.files(), damaged_files);
 
-    dir.set_files(&crashed);
-    let replies = dir.run_requests(&reads()).expect("a crash is not damage");
+    dir.set_files(&files_after_crash);
+    let replies = dir
+        .run_requests(&read_requests())
+        .expect("a crash is not damage");
     assert_eq!(replies[0]["status"], "accepted");
     assert!(!dir.files().contains_key("archive-99"));
 }
 
 #[test]
-fn second_process_on_one_directory_exits() {
+fn second_process_exits_if_directory_is_locked() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_orders"));
 }
 
-fn with_eight_shards(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+fn eight_shard_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let files = Directory::new(disk.dir());
     Ok(AnyNode::new(Orders::sharded(
         cx,
@@ -84,21 +90,21 @@ fn restock(id: &str, quantity: u64) -> Value {
 }
 
 #[test]
-fn changed_number_of_shards_is_refused() {
-    let written = DataDir::empty(node);
-    written.run_requests(&[]).expect("the node starts");
-    let changed = DataDir::empty(with_eight_shards);
-    changed.set_files(&written.files());
-    let error = changed
+fn shard_count_change_is_rejected() {
+    let original_dir = DataDir::empty(single_shard_node);
+    original_dir.run_requests(&[]).expect("the node starts");
+    let copied_dir = DataDir::empty(eight_shard_node);
+    copied_dir.set_files(&original_dir.files());
+    let error = copied_dir
         .run_requests(&[])
         .expect_err("the log has one shard");
     assert!(error.contains("written with --shards 1, not 8"), "{error}");
-    assert_eq!(changed.files(), written.files());
+    assert_eq!(copied_dir.files(), original_dir.files());
 }
 
 #[test]
-fn changed_number_of_shards_is_refused_for_a_directory_of_an_earlier_release() {
-    let dir = DataDir::from_earlier_release(with_eight_shards);
+fn shard_count_change_is_rejected_for_legacy_directory() {
+    let dir = DataDir::from_earlier_release(eight_shard_node);
     let files = dir.files();
     let error = dir.run_requests(&[]).expect_err("the log has one shard");
     assert!(error.contains("it has product p in shard 0"), "{error}");
@@ -106,7 +112,7 @@ fn changed_number_of_shards_is_refused_for_a_directory_of_an_earlier_release() {
 }
 
 #[test]
-fn counts_beyond_64_bits_are_refused_and_change_nothing() {
+fn overflowing_quantities_are_rejected_without_effect() {
     let order = |id: &str, lines: Value| json!({"type": "order", "order": id, "lines": lines});
     let requests = [
         restock("r1", u64::MAX),
@@ -118,7 +124,7 @@ fn counts_beyond_64_bits_are_refused_and_change_nothing() {
         restock("r1", u64::MAX),
         json!({"type": "stock", "product": "p"}),
     ];
-    let replies = DataDir::empty(node)
+    let replies = DataDir::empty(single_shard_node)
         .run_requests(&requests)
         .expect("the node starts");
     let codes: Vec<_> = replies.iter().map(|reply| reply["code"].as_u64()).collect();

@@ -10,17 +10,18 @@ use eddy_bench::net::EventKind;
 use eddy_bench::simulation::{Run, for_seeds, ms, secs};
 use orders::Options;
 
-use crate::cluster::{Strategy, cluster, cluster_of, load};
+use crate::cluster::{Strategy, cluster, cluster_with_size, load};
 
 /// Five nodes hold the shards initially, and two join later.
 const NODES: usize = 7;
 
-/// The end of the main phase. Dead nodes restart then, and the final phase queries them too.
-const END: Duration = secs(24);
+/// The time at which the load ends. Killed nodes restart at this time, because the workload's final reads query every
+/// node.
+const LOAD_END: Duration = secs(24);
 
-/// The two nodes that die, and when. Without replacement, a shard with replicas on both loses its quorum. At least
-/// one of the eight shards has replicas on both.
-const DEAD: [(usize, Duration); 2] = [(0, secs(3)), (1, secs(12))];
+/// The index and kill time of each of the two nodes that are killed. Without replacement, a shard with replicas on
+/// both loses its quorum. At least one of the eight shards has replicas on both.
+const KILLS: [(usize, Duration); 2] = [(0, secs(3)), (1, secs(12))];
 
 fn run(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
     let options = Options {
@@ -31,81 +32,83 @@ fn run(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
         log_bytes_min: 20_000,
         ..Options::default()
     };
-    let mut simulation = cluster_of(NODES, seed, Strategy::Sharded, options);
-    for (node, at) in DEAD {
-        let kill = Kill::of(Target::Node(node)).between(at, END);
+    let mut simulation = cluster_with_size(NODES, seed, Strategy::Sharded, options);
+    for (node, at) in KILLS {
+        let kill = Kill::of(Target::Node(node)).between(at, LOAD_END);
         simulation = simulation.nemesis(kill);
     }
-    simulation.run(load().time_limit(END).fault_free_tail(secs(0)))
+    simulation.run(load().time_limit(LOAD_END).fault_free_tail(secs(0)))
 }
 
-/// Statistics about the operations of the main phase.
+/// Statistics about the operations of a run, excluding the final reads.
 #[derive(Debug, Default)]
-struct Operations {
-    all: usize,
-    ok: usize,
-    longest: Duration,
+struct OperationStats {
+    total: usize,
+    succeeded: usize,
+    max_latency: Duration,
 }
 
-impl Operations {
-    /// Counts the operations invoked at or after `from` on nodes that never die.
-    fn at_live_nodes(run: &Run, dead: &[(usize, Duration)], from: Duration) -> Self {
-        let dead = dead.iter().map(|(node, _)| Value::from(format!("n{node}")));
-        let dead: Vec<Value> = dead.collect();
-        let mut operations = Self::default();
+impl OperationStats {
+    /// Counts the operations that were invoked at or after `from`, on nodes that are not in `killed_nodes`.
+    fn at_live_nodes(run: &Run, killed_nodes: &[(usize, Duration)], from: Duration) -> Self {
+        let killed_nodes = killed_nodes
+            .iter()
+            .map(|(node, _)| Value::from(format!("n{node}")));
+        let killed_nodes: Vec<Value> = killed_nodes.collect();
+        let mut stats = Self::default();
         for (invocation, completion) in run.history().pairs() {
             let is_live = invocation
                 .value
                 .get("node")
-                .is_some_and(|it| !dead.contains(it));
-            let is_late = invocation.time >= from;
-            if invocation.is_final() || !is_live || !is_late {
+                .is_some_and(|node| !killed_nodes.contains(node));
+            let is_in_window = invocation.time >= from;
+            if invocation.is_final() || !is_live || !is_in_window {
                 continue;
             }
-            operations.all += 1;
-            if let Some(done) = completion.filter(|done| done.kind == Kind::Ok) {
-                operations.ok += 1;
-                operations.longest = operations.longest.max(done.time - invocation.time);
+            stats.total += 1;
+            if let Some(completion) = completion.filter(|completion| completion.kind == Kind::Ok) {
+                stats.succeeded += 1;
+                stats.max_latency = stats.max_latency.max(completion.time - invocation.time);
             }
         }
-        operations
+        stats
     }
 }
 
 #[test]
-fn nodes_that_die_one_after_the_other_are_replaced() {
+fn successively_killed_nodes_are_replaced() {
     for_seeds(2, |seed| {
         let run = run(seed, Some(secs(2)));
         run.assert_valid();
-        assert_eq!(run.kills(), DEAD.len());
-        let operations = Operations::at_live_nodes(&run, &DEAD, Duration::ZERO);
-        eprintln!("{operations:?}");
-        assert!(operations.all > 500, "{operations:?}");
+        assert_eq!(run.kills(), KILLS.len());
+        let stats = OperationStats::at_live_nodes(&run, &KILLS, Duration::ZERO);
+        eprintln!("{stats:?}");
+        assert!(stats.total > 500, "{stats:?}");
         assert!(
-            operations.ok as f64 >= 0.99 * operations.all as f64,
-            "{operations:?}"
+            stats.succeeded as f64 >= 0.99 * stats.total as f64,
+            "{stats:?}"
         );
-        assert!(operations.longest < secs(3), "{operations:?}");
+        assert!(stats.max_latency < secs(3), "{stats:?}");
     });
 }
 
 /// This is the control for the previous test. It shows that the shards stay available only because dead nodes are
 /// replaced.
 #[test]
-fn without_replacement_shards_are_lost_when_a_second_replica_dies() {
+fn second_failure_makes_shards_unavailable_without_replacement() {
     let run = run(eddy_bench::seed::Seed(1), None);
     run.assert_safe();
-    let operations = Operations::at_live_nodes(&run, &DEAD, DEAD[1].1 + secs(3));
-    eprintln!("{operations:?}");
+    let stats = OperationStats::at_live_nodes(&run, &KILLS, KILLS[1].1 + secs(3));
+    eprintln!("{stats:?}");
     assert!(
-        (operations.ok as f64) < 0.95 * operations.all as f64,
-        "{operations:?}"
+        (stats.succeeded as f64) < 0.95 * stats.total as f64,
+        "{stats:?}"
     );
 }
 
-/// A partitioned node is replaced too. When it returns, it must not disrupt the cluster or give wrong replies.
+/// A partitioned node is replaced too. When it reconnects, it must not disrupt the cluster or give wrong replies.
 #[test]
-fn node_that_returns_after_its_replacement_answers_correctly() {
+fn replaced_node_replies_correctly_after_reconnecting() {
     for_seeds(2, |seed| {
         let options = Options {
             spares: 1,
@@ -121,20 +124,22 @@ fn node_that_returns_after_its_replacement_answers_correctly() {
 }
 
 /// Returns the number of nodes that send `append_entries` messages or replies between `from` and `to`.
-fn holders(run: &Run, from: Duration, to: Duration) -> usize {
+fn replica_node_count(run: &Run, from: Duration, to: Duration) -> usize {
     let origin = run.journal().origin();
-    let replication = run.journal().events().iter().filter(|event| {
+    let replication_events = run.journal().events().iter().filter(|event| {
         let at = event.time.saturating_sub(origin);
         let is_sent = event.kind == EventKind::Send && from <= at && at < to;
         is_sent && event.message.body.contains("\"append_entries")
     });
-    let holders: BTreeSet<usize> = replication.map(|it| it.message.src.index()).collect();
-    holders.len()
+    let senders: BTreeSet<usize> = replication_events
+        .map(|event| event.message.src.index())
+        .collect();
+    senders.len()
 }
 
-/// Operations that reach a leader while it removes itself from its group must wait for an election.
+/// When a leader removes itself from its group, operations on that shard must wait for an election.
 #[test]
-fn nodes_that_join_take_shards_while_every_operation_succeeds() {
+fn shards_move_to_new_nodes_without_failed_operations() {
     for_seeds(2, |seed| {
         let options = Options {
             spares: 3,
@@ -143,16 +148,16 @@ fn nodes_that_join_take_shards_while_every_operation_succeeds() {
             log_bytes_min: 20_000,
             ..Options::default()
         };
-        let run = cluster_of(8, seed, Strategy::Sharded, options)
+        let run = cluster_with_size(8, seed, Strategy::Sharded, options)
             .record_all_messages()
             .run(load().time_limit(secs(18)));
         run.assert_valid();
-        let operations = Operations::at_live_nodes(&run, &[], Duration::ZERO);
-        eprintln!("{operations:?}");
-        assert_eq!(operations.ok, operations.all);
-        assert!(operations.longest < ms(1500), "{operations:?}");
-        assert_eq!(holders(&run, secs(0), secs(4)), 5);
-        assert_eq!(holders(&run, secs(15), secs(18)), 8);
+        let stats = OperationStats::at_live_nodes(&run, &[], Duration::ZERO);
+        eprintln!("{stats:?}");
+        assert_eq!(stats.succeeded, stats.total);
+        assert!(stats.max_latency < ms(1500), "{stats:?}");
+        assert_eq!(replica_node_count(&run, secs(0), secs(4)), 5);
+        assert_eq!(replica_node_count(&run, secs(15), secs(18)), 8);
     });
 }
 
@@ -165,12 +170,12 @@ fn nodes_join_while_others_are_killed() {
             join_interval: secs(3),
             ..Options::default()
         };
-        let run = cluster_of(8, seed, Strategy::Sharded, options)
+        let run = cluster_with_size(8, seed, Strategy::Sharded, options)
             .record_all_messages()
             .nemesis(Kill::one().every(secs(2)))
             .run(load().time_limit(secs(20)).fault_free_tail(secs(5)));
         run.assert_valid();
         assert!(run.kills() > 0, "no node was killed");
-        assert_eq!(holders(&run, secs(16), secs(20)), 8);
+        assert_eq!(replica_node_count(&run, secs(16), secs(20)), 8);
     });
 }

@@ -6,36 +6,40 @@ use eddy_bench::workload;
 use orders::Options;
 use raft::Disks;
 
-use crate::cluster::{Strategy, nodes};
+use crate::cluster::{Strategy, node_factory};
 
 /// The time that two nodes need to elect a leader for each shard.
 const ELECTION_TIME: std::time::Duration = ms(1500);
 
-const RESTOCK: [&str; 2] = [
+const RESTOCKS: [&str; 2] = [
     r#"restock {:restock "r0" :product "p0" :quantity 1}"#,
     r#"restock {:restock "r1" :product "p1" :quantity 1}"#,
 ];
 
-fn run(order: &Order, shards: u32, load: Load) {
+fn run(schedule: &Order, shards: u32, load: Load) {
     let options = Options {
         shards,
         ..Options::default()
     };
-    let nodes = nodes(Strategy::Sharded, options, Disks::default());
-    order.simulation().nodes(2, nodes).run(load).assert_safe();
+    let nodes = node_factory(Strategy::Sharded, options, Disks::default());
+    schedule
+        .simulation()
+        .nodes(2, nodes)
+        .run(load)
+        .assert_safe();
 }
 
 #[test]
 fn last_item_is_sold_once_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME);
     let scope = scope.or_in_sim(|scope| scope.crashes(1));
-    let explored = explore(&scope, |order| {
+    let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::Orders)
-            .client(0, [RESTOCK[0], r#"order {:order "o0" :lines [["p0" 1]]}"#])
+            .client(0, [RESTOCKS[0], r#"order {:order "o0" :lines [["p0" 1]]}"#])
             .client(1, [r#"order {:order "o1" :lines [["p0" 1]]}"#]);
-        run(order, 1, load);
+        run(schedule, 1, load);
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }
 
 /// The products are in two shards, so the order needs two phases. The search kills a node at every point in both
@@ -44,10 +48,11 @@ fn last_item_is_sold_once_in_every_schedule() {
 fn order_is_atomic_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(1));
-    let explored = explore(&scope, |order| {
-        let both = r#"order {:order "o0" :lines [["p0" 1] ["p1" 1]]}"#;
-        let load = Load::of(workload::Orders).client(0, [RESTOCK[0], RESTOCK[1], both]);
-        run(order, 2, load);
+    let exploration = explore(&scope, |schedule| {
+        let cross_shard_order = r#"order {:order "o0" :lines [["p0" 1] ["p1" 1]]}"#;
+        let load =
+            Load::of(workload::Orders).client(0, [RESTOCKS[0], RESTOCKS[1], cross_shard_order]);
+        run(schedule, 2, load);
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }

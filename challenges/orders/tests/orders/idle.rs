@@ -7,10 +7,10 @@ use orders::Options;
 use orders::archive::MemoryFiles;
 use raft::Disks;
 
-use crate::cluster::{LATENCY, SYNC, Strategy, load, nodes_with_files};
-use crate::on_disk::{ShardSummary, read};
+use crate::cluster::{LATENCY, SYNC_TIME, Strategy, load, node_factory_with_files};
+use crate::on_disk::{ShardSummary, read_log};
 
-/// The disks of a cluster with short logs, whose orders go idle after half a second.
+/// The disks of a test cluster. The cluster compacts its logs early, and treats an order as idle after half a second.
 struct Storage {
     disks: Disks,
     files: MemoryFiles,
@@ -19,8 +19,8 @@ struct Storage {
 impl Storage {
     fn new() -> Self {
         Self {
-            disks: Disks::new(SYNC),
-            files: MemoryFiles::new(SYNC),
+            disks: Disks::new(SYNC_TIME),
+            files: MemoryFiles::new(SYNC_TIME),
         }
     }
 
@@ -31,27 +31,30 @@ impl Storage {
             ..Options::default()
         };
         let (disks, files) = (self.disks.clone(), self.files.clone());
-        let make_node = nodes_with_files(Strategy::Sharded, options, disks, files);
+        let make_node = node_factory_with_files(Strategy::Sharded, options, disks, files);
         let simulation = Simulation::new(seed).nodes(nodes, make_node);
         simulation.latency(Latency::constant(LATENCY))
     }
 
     /// Returns the number of records in the snapshots of a node.
     fn records_in_snapshots(&self, node: &str) -> usize {
-        let shards = read(&self.disks, node);
-        shards.values().map(|it: &ShardSummary| it.records).sum()
+        let shards = read_log(&self.disks, node);
+        shards
+            .values()
+            .map(|summary: &ShardSummary| summary.records)
+            .sum()
     }
 }
 
-fn orders(run: &Run) -> usize {
+fn count_orders(run: &Run) -> usize {
     let pairs = run.history().pairs();
     pairs
         .filter(|(invocation, _)| invocation.f == "order")
         .count()
 }
 
-/// A snapshot contains the records that were in memory when it was taken. The final phase requests every order from
-/// every node, and most orders are then only in the archive.
+/// A snapshot contains the records that were in memory when it was taken. The workload's final reads request every
+/// order from every node. By then, most orders are only in the archive.
 #[test]
 fn idle_orders_are_archived_and_restored_on_request() {
     let storage = Storage::new();
@@ -59,20 +62,25 @@ fn idle_orders_are_archived_and_restored_on_request() {
         .simulation(1, 3)
         .run(load().rate(200.0).concurrency(50).time_limit(secs(20)));
     run.assert_valid();
-    let orders = orders(&run);
+    let order_count = count_orders(&run);
     for node in ["n0", "n1", "n2"] {
         let (records, bytes) = (
             storage.records_in_snapshots(node),
             storage.files.bytes(node),
         );
-        eprintln!("{node}: {orders} orders, {records} records in snapshots, {bytes} bytes outside");
-        assert!(records < orders / 5, "{records} records in memory");
-        assert!(bytes > 50 * orders, "{bytes} bytes of {orders} orders");
+        eprintln!(
+            "{node}: {order_count} orders, {records} records in snapshots, {bytes} bytes outside"
+        );
+        assert!(records < order_count / 5, "{records} records in memory");
+        assert!(
+            bytes > 50 * order_count,
+            "{bytes} bytes of {order_count} orders"
+        );
     }
     assert!(storage.files.reads() > 0, "nothing was read");
 }
 
-/// Nodes are killed while they write segments and rewrite logs. After a restart, they need entries that the other
+/// Nodes are killed while they write segments and rewrite logs. After a restart, a node needs entries that the other
 /// nodes have already compacted into snapshots and archives.
 #[test]
 fn archived_orders_survive_kills() {

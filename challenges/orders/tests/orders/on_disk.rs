@@ -10,8 +10,8 @@ use serde::Deserialize;
 /// A summary of one shard's records in the log.
 #[derive(Debug, Default)]
 pub struct ShardSummary {
-    /// Index of the last entry of the snapshot.
-    pub snapshot: u64,
+    /// Index of the last entry that the snapshot covers.
+    pub snapshot_index: u64,
     /// Number of entries after the snapshot.
     pub entries_after_snapshot: u64,
     /// Number of entries that remain in the log although the snapshot covers them.
@@ -28,8 +28,8 @@ enum NodeRecord {
     Group(ShardId, Record<Command>),
 }
 
-/// Reads the log of a node, by shard.
-pub fn read(disks: &Disks, node: &str) -> BTreeMap<ShardId, ShardSummary> {
+/// Reads a node's log, and returns a summary for each shard.
+pub fn read_log(disks: &Disks, node: &str) -> BTreeMap<ShardId, ShardSummary> {
     let mut shards: BTreeMap<ShardId, ShardSummary> = BTreeMap::new();
     let disk = disks.open(node, &mut Seed(0).stream("disk"));
     let replay = |record: NodeRecord| {
@@ -40,10 +40,10 @@ pub fn read(disks: &Disks, node: &str) -> BTreeMap<ShardId, ShardSummary> {
         match record {
             Record::Snapshot(snapshot) => {
                 let state: Shard = serde_json::from_str(&snapshot.data).expect("a shard");
-                shard.snapshot = snapshot.last_included_index;
+                shard.snapshot_index = snapshot.last_included_index;
                 shard.records = state.record_count();
             }
-            Record::Entry(entry) if entry.index <= shard.snapshot => {
+            Record::Entry(entry) if entry.index <= shard.snapshot_index => {
                 shard.entries_before_snapshot += 1
             }
             Record::Entry(_) => shard.entries_after_snapshot += 1,

@@ -1,4 +1,4 @@
-//! Recovery from outages and from lost disks. `DESIGN.md` states the bounds.
+//! Tests recovery from outages and from disk loss. `DESIGN.md` states the bounds on recovery time.
 
 use eddy_bench::simulation::{Load, secs};
 use eddy_bench::workload;
@@ -7,7 +7,7 @@ use orders::archive::MemoryFiles;
 use orders::{Options, Orders, Strategy};
 use raft::MemoryDisk;
 
-use crate::cluster::cluster_of;
+use crate::cluster::cluster_with_size;
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
     assert_survives_loss_in_the_only_quorum, assert_survives_loss_of_each_disk,
@@ -29,16 +29,16 @@ fn cluster_recovers_from_every_outage_within_the_bounds() {
         recovery: secs(3),
         failover: secs(5),
     };
-    let cluster = |seed| cluster_of(3, seed, Strategy::Sharded, Options::default());
+    let cluster = |seed| cluster_with_size(3, seed, Strategy::Sharded, Options::default());
     assert_recovers(&bounds, cluster, load);
 }
 
 #[test]
-fn each_node_can_lose_its_disk_in_turn() {
+fn cluster_survives_successive_disk_losses() {
     assert_survives_loss_of_each_disk(node, load);
 }
 
 #[test]
-fn cluster_stays_safe_when_a_member_of_the_only_quorum_loses_its_disk() {
+fn disk_loss_in_the_only_quorum_is_safe() {
     assert_survives_loss_in_the_only_quorum(node, load);
 }

@@ -17,7 +17,7 @@ fn run(seed: eddy_bench::seed::Seed, faults: impl Fault + 'static) -> Run {
 }
 
 #[test]
-fn quiet_cluster_serves_every_request() {
+fn fault_free_cluster_serves_every_request() {
     for_seeds(2, |seed| {
         let run = cluster(seed, Strategy::Sharded, Options::default()).run(load());
         run.assert_valid();
@@ -61,7 +61,8 @@ fn lost_and_duplicated_messages_preserve_stock_and_orders() {
     });
 }
 
-/// Most of the 32 shards are asleep most of the time, even while their leader is dead.
+/// Under this light load, most of the 32 shards are asleep (their heartbeats and timers are paused) most of the time,
+/// even while their leader is dead.
 #[test]
 fn sleeping_shards_survive_kills() {
     for_seeds(2, |seed| {
@@ -79,25 +80,29 @@ fn sleeping_shards_survive_kills() {
 
 /// New leaders take over the dead node's shards. Requests to the live nodes wait for the failover and then succeed.
 #[test]
-fn one_dead_node_of_five_delays_orders_for_less_than_three_seconds() {
+fn single_node_failure_delays_orders_by_under_three_seconds() {
     for_seeds(2, |seed| {
-        let dead = seed.0 as usize % 5;
+        let killed_node = seed.0 as usize % 5;
         let run = cluster(seed, Strategy::Sharded, Options::default())
-            .nemesis(Kill::of(Target::Node(dead)).between(secs(3), ms(8900)))
+            .nemesis(Kill::of(Target::Node(killed_node)).between(secs(3), ms(8900)))
             .run(load());
         run.assert_valid();
-        let name = Value::from(format!("n{dead}"));
-        let at_live_nodes = run.history().pairs();
-        let at_live_nodes = at_live_nodes.filter(|(op, _)| op.value.get("node") != Some(&name));
-        let (mut all, mut ok, mut longest) = (0, 0, ms(0));
-        for (invocation, completion) in at_live_nodes.filter(|(op, _)| !op.is_final()) {
-            all += 1;
-            if let Some(done) = completion.filter(|done| done.kind == Kind::Ok) {
-                ok += 1;
-                longest = longest.max(done.time - invocation.time);
+        let killed_node_id = Value::from(format!("n{killed_node}"));
+        let live_node_ops = run.history().pairs();
+        let live_node_ops =
+            live_node_ops.filter(|(op, _)| op.value.get("node") != Some(&killed_node_id));
+        let (mut total, mut succeeded, mut max_latency) = (0, 0, ms(0));
+        for (invocation, completion) in live_node_ops.filter(|(op, _)| !op.is_final()) {
+            total += 1;
+            if let Some(completion) = completion.filter(|completion| completion.kind == Kind::Ok) {
+                succeeded += 1;
+                max_latency = max_latency.max(completion.time - invocation.time);
             }
         }
-        assert!(ok as f64 >= 0.99 * all as f64, "{ok} of {all} are ok");
-        assert!(longest < secs(3), "{longest:?}");
+        assert!(
+            succeeded as f64 >= 0.99 * total as f64,
+            "{succeeded} of {total} are ok"
+        );
+        assert!(max_latency < secs(3), "{max_latency:?}");
     });
 }

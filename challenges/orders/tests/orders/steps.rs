@@ -12,7 +12,7 @@ use orders::Options;
 
 use crate::cluster::{Strategy, cluster, load};
 
-/// Returns the kinds of anomalies of a run.
+/// Returns the kinds of anomalies found in a run.
 fn anomalies(run: &Run) -> BTreeSet<String> {
     assert!(run.failure().is_none(), "{:?}", run.failure());
     let analysis: Option<&OrdersAnalysis> = run.results().workload_as();
@@ -24,17 +24,17 @@ fn anomalies(run: &Run) -> BTreeSet<String> {
 }
 
 /// Returns the kinds of anomalies that a fault causes over a few seeds. Prints the checker's explanations.
-fn anomalies_under(strategy: Strategy, fault: fn() -> Schedule) -> BTreeSet<String> {
-    let mut all = BTreeSet::new();
+fn anomalies_with_fault(strategy: Strategy, fault: fn() -> Schedule) -> BTreeSet<String> {
+    let mut all_anomalies = BTreeSet::new();
     for seed in 0..3 {
         let run = cluster(seed, strategy, Options::default())
             .nemesis(fault())
             .run(load());
         let explanation = run.results().explanation().unwrap_or_default();
         eprintln!("{strategy:?}, seed {seed}:\n{explanation}\n");
-        all.extend(anomalies(&run));
+        all_anomalies.extend(anomalies(&run));
     }
-    all
+    all_anomalies
 }
 
 fn assert_contains(anomalies: &BTreeSet<String>, kinds: &[&str]) {
@@ -44,7 +44,7 @@ fn assert_contains(anomalies: &BTreeSet<String>, kinds: &[&str]) {
 }
 
 #[test]
-fn quiet_cluster_serves_every_request() {
+fn fault_free_cluster_serves_every_request() {
     for strategy in [
         Strategy::OneNode,
         Strategy::Bully,
@@ -58,14 +58,16 @@ fn quiet_cluster_serves_every_request() {
 }
 
 #[test]
-fn one_node_is_unavailable_while_down_and_loses_orders_on_restart() {
+fn one_node_strategy_loses_availability_and_orders_in_a_crash() {
     let run = cluster(1, Strategy::OneNode, Options::default())
         .nemesis(Kill::of(Target::Node(0)).between(secs(3), secs(7)))
         .run(load());
-    let orders = run.history().pairs().filter(|(it, _)| it.f == "order");
-    let during_outage = orders.filter(|(it, _)| secs(3) < it.time && it.time < secs(6));
-    let answered = |done: &Operation| done.kind == Kind::Ok && done.time < secs(7);
-    let mut answers = during_outage.map(|(_, done)| done.is_some_and(answered));
+    let orders = run.history().pairs().filter(|(op, _)| op.f == "order");
+    let outage_orders = orders.filter(|(op, _)| secs(3) < op.time && op.time < secs(6));
+    let succeeded_during_outage =
+        |completion: &Operation| completion.kind == Kind::Ok && completion.time < secs(7);
+    let mut answers =
+        outage_orders.map(|(_, completion)| completion.is_some_and(succeeded_during_outage));
     assert_eq!(answers.next(), Some(false));
     assert!(answers.all(|is_answered| !is_answered));
     assert_contains(&anomalies(&run), &["lost-order"]);
@@ -74,7 +76,7 @@ fn one_node_is_unavailable_while_down_and_loses_orders_on_restart() {
 #[test]
 fn bully_oversells_and_loses_payments_in_partitions() {
     let partition = || Partition::halves().every(secs(3));
-    let anomalies = anomalies_under(Strategy::Bully, partition);
+    let anomalies = anomalies_with_fault(Strategy::Bully, partition);
     assert_contains(
         &anomalies,
         &["oversold", "decision-changed", "lost-payment"],
@@ -84,18 +86,18 @@ fn bully_oversells_and_loses_payments_in_partitions() {
 #[test]
 fn ring_oversells_and_loses_payments_in_partitions() {
     let partition = || Partition::halves().every(secs(3));
-    let anomalies = anomalies_under(Strategy::Ring, partition);
+    let anomalies = anomalies_with_fault(Strategy::Ring, partition);
     assert_contains(&anomalies, &["oversold", "lost-payment"]);
 }
 
 #[test]
 fn ring_loses_orders_when_replicas_restart() {
-    let anomalies = anomalies_under(Strategy::Ring, || Kill::one().every(secs(2)));
+    let anomalies = anomalies_with_fault(Strategy::Ring, || Kill::one().every(secs(2)));
     assert_contains(&anomalies, &["lost-order"]);
 }
 
 #[test]
-fn one_log_preserves_stock_and_orders() {
+fn one_log_strategy_preserves_stock_and_orders() {
     for fault in [Partition::any().every(secs(2)), Kill::one().every(secs(2))] {
         let run = cluster(1, Strategy::OneLog, Options::default())
             .nemesis(fault)
@@ -104,36 +106,36 @@ fn one_log_preserves_stock_and_orders() {
     }
 }
 
-/// Returns the fraction of the messages between nodes that the busiest node sends or receives.
-fn share_of_busiest_node(strategy: Strategy) -> f64 {
+/// Returns the fraction of all inter-node messages that are sent or received by the busiest node.
+fn busiest_node_share(strategy: Strategy) -> f64 {
     let run = cluster(1, strategy, Options::default())
         .record_all_messages()
         .run(load().time_limit(secs(5)));
     let table = run.message_table();
-    let is_node = |end: usize| table.endpoints[end].starts_with('n');
+    let is_node = |endpoint: usize| table.endpoints[endpoint].starts_with('n');
     let messages = table.rows.iter();
-    let messages = messages.filter(|it| is_node(it.src) && is_node(it.dest));
-    let (mut all, mut by_node) = (0, BTreeMap::<usize, u32>::new());
+    let messages = messages.filter(|message| is_node(message.src) && is_node(message.dest));
+    let (mut total, mut count_by_node) = (0, BTreeMap::<usize, u32>::new());
     for message in messages {
-        all += 1;
-        for end in [message.src, message.dest] {
-            *by_node.entry(end).or_default() += 1;
+        total += 1;
+        for endpoint in [message.src, message.dest] {
+            *count_by_node.entry(endpoint).or_default() += 1;
         }
     }
-    let busiest = by_node.into_values().max().unwrap_or(0);
-    f64::from(busiest) / f64::from(all)
+    let max_count = count_by_node.into_values().max().unwrap_or(0);
+    f64::from(max_count) / f64::from(total)
 }
 
 #[test]
-fn leader_of_one_log_handles_nearly_all_messages() {
-    let shares = [Strategy::OneLog, Strategy::Sharded].map(share_of_busiest_node);
+fn single_log_leader_handles_nearly_all_messages() {
+    let shares = [Strategy::OneLog, Strategy::Sharded].map(busiest_node_share);
     eprintln!("{shares:?}");
     assert!(shares[0] > 0.95 && shares[1] < 0.6, "{shares:?}");
 }
 
-/// This needs no fault, only a shard that runs out of stock.
+/// No fault is needed. The anomaly occurs as soon as a shard runs out of stock.
 #[test]
-fn parts_sell_half_of_an_order() {
+fn parts_strategy_sells_partial_orders() {
     let run = cluster(1, Strategy::Parts, Options::default()).run(load());
     assert_contains(&anomalies(&run), &["leak"]);
     eprintln!("{}", run.results().explanation().unwrap_or_default());
@@ -141,18 +143,18 @@ fn parts_sell_half_of_an_order() {
 
 /// Each order reserves the item that the other order needs.
 #[test]
-fn two_orders_for_the_last_tea_and_cup_can_both_be_rejected() {
-    let both = r#""lines": [["tea", 1], ["cup", 1]]"#;
+fn competing_orders_can_both_be_rejected() {
+    let order_lines = r#""lines": [["tea", 1], ["cup", 1]]"#;
     let commands = format!(
         r#"
         {{"at": 2, "do": "request", "node": "n0", "body": {{"type": "restock", "restock": "r1", "product": "tea", "quantity": 1}}}}
         {{"at": 2, "do": "request", "node": "n0", "body": {{"type": "restock", "restock": "r2", "product": "cup", "quantity": 1}}}}
-        {{"at": 3, "do": "request", "node": "n0", "body": {{"type": "order", "order": "o1", {both}}}}}
-        {{"at": 3, "do": "request", "node": "n2", "body": {{"type": "order", "order": "o2", {both}}}}}
+        {{"at": 3, "do": "request", "node": "n0", "body": {{"type": "order", "order": "o1", {order_lines}}}}}
+        {{"at": 3, "do": "request", "node": "n2", "body": {{"type": "order", "order": "o2", {order_lines}}}}}
         "#
     );
     let names: Vec<String> = (0..5).map(|node| format!("n{node}")).collect();
-    let rejected = |seed: u64| {
+    let count_rejections = |seed: u64| {
         let schedule = steering::Schedule::parse(&commands, &names).expect("the schedule is valid");
         let run = cluster(seed, Strategy::Sharded, Options::default())
             .commands(schedule)
@@ -163,5 +165,5 @@ fn two_orders_for_the_last_tea_and_cup_can_both_be_rejected() {
         let answers = bodies.filter(|body| body.contains("order_ok"));
         answers.filter(|body| body.contains("rejected")).count()
     };
-    assert!((0..10).any(|seed| rejected(seed) == 2));
+    assert!((0..10).any(|seed| count_rejections(seed) == 2));
 }

@@ -7,7 +7,7 @@ use orders::Options;
 use raft::Disks;
 use rand::RngExt;
 
-use crate::cluster::{Strategy, nodes};
+use crate::cluster::{Strategy, node_factory};
 
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Orders)
@@ -21,7 +21,7 @@ pub fn swarm() -> Swarm {
 /// nodes are replaced, even if they are merely slow.
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     let mut rng = config.rng();
-    let sync = ms(rng.random_range(0..10));
+    let sync_time = ms(rng.random_range(0..10));
     let options = Options {
         shards: rng.random_range(1..=16),
         log_bytes_min: rng.random_range(1_000..50_000),
@@ -34,7 +34,7 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         ..Options::default()
     };
     let note = format!(
-        "syncs of {sync:?}, {} shards, logs from {} bytes, {} spares every {:?}, replacement \
+        "syncs of {sync_time:?}, {} shards, logs from {} bytes, {} spares every {:?}, replacement \
          after {:?}, idle after {:?}",
         options.shards,
         options.log_bytes_min,
@@ -43,7 +43,7 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         options.replace_after,
         options.idle
     );
-    let nodes = nodes(strategy, options, Disks::new(sync));
+    let nodes = node_factory(strategy, options, Disks::new(sync_time));
     let simulation = config.simulation().nodes(config.nodes, nodes).note(note);
     simulation.run(config.load())
 }
@@ -52,7 +52,7 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
 fn random_faults_preserve_stock_and_orders() {
     swarm().for_each(10, |config| {
         let run = run(config, Strategy::Sharded);
-        // Two nodes that are killed twice per second may sell nothing, which leaves nothing to check.
+        // A two-node cluster with two kills per second may never complete a sale, which leaves nothing to check.
         let is_checkable = config.nodes > 2 || run.failure().is_some() || !has_sold_nothing(&run);
         if is_checkable {
             run.assert_safe();
@@ -62,10 +62,10 @@ fn random_faults_preserve_stock_and_orders() {
 
 pub fn has_sold_nothing(run: &Run) -> bool {
     let analysis: Option<&OrdersAnalysis> = run.results().workload_as();
-    analysis.is_some_and(|shop| shop.verdict() == Verdict::Unknown)
+    analysis.is_some_and(|analysis| analysis.verdict() == Verdict::Unknown)
 }
 
 #[test]
-fn same_seed_gives_the_same_run_message_for_message() {
+fn same_seed_produces_identical_messages() {
     swarm().assert_repeatable(1, |config| run(config, Strategy::Sharded));
 }

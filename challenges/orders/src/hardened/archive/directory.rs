@@ -18,7 +18,7 @@ const PREFIX: &str = "archive-";
 pub struct Directory(PathBuf);
 
 impl Directory {
-    /// Keeps the files of an archive in a directory, which must exist.
+    /// Creates a file store in the directory at `path`, which must exist.
     pub fn new(path: &Path) -> Self {
         Self(path.to_owned())
     }
@@ -40,7 +40,7 @@ impl Files for Directory {
         };
         Box::pin(async move {
             match tokio::task::spawn_blocking(write).await {
-                Ok(written) => written,
+                Ok(result) => result,
                 Err(e) => Err(io::Error::other(e)),
             }
         })

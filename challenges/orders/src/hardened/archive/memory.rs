@@ -1,4 +1,4 @@
-//! Stores archive files on simulated disks, which survive a crash of the node and count reads.
+//! Stores archive files on simulated disks. The disks survive node crashes and keep a count of reads.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,12 +12,12 @@ use raft::Written;
 
 use super::{Contents, FileNumber, Files, Fill, ReadAt};
 
-type FilesOfNode = BTreeMap<FileNumber, Arc<[u8]>>;
+type FileMap = BTreeMap<FileNumber, Arc<[u8]>>;
 
 /// The files of a cluster, by node. Clones share the same files.
 #[derive(Clone, Default)]
 pub struct MemoryFiles {
-    nodes: Rc<RefCell<BTreeMap<String, FilesOfNode>>>,
+    nodes: Rc<RefCell<BTreeMap<String, FileMap>>>,
     sync_time: Duration,
     reads: Arc<AtomicU64>,
 }
@@ -32,14 +32,14 @@ impl MemoryFiles {
     }
 
     /// Returns the files of a node, including any that a crash left incomplete.
-    pub fn of(&self, node: &str) -> FilesOf {
-        FilesOf {
+    pub fn of(&self, node: &str) -> NodeFiles {
+        NodeFiles {
             node: node.to_owned(),
-            all: self.clone(),
+            cluster_files: self.clone(),
         }
     }
 
-    /// Returns the number of reads of any file so far.
+    /// Returns the total number of reads so far, across all files.
     pub fn reads(&self) -> u64 {
         self.reads.load(Ordering::Relaxed)
     }
@@ -63,49 +63,49 @@ impl MemoryFiles {
 }
 
 /// The files of one node.
-pub struct FilesOf {
+pub struct NodeFiles {
     node: String,
-    all: MemoryFiles,
+    cluster_files: MemoryFiles,
 }
 
-impl FilesOf {
-    fn with<T>(&self, change: impl FnOnce(&mut FilesOfNode) -> T) -> T {
-        let mut nodes = self.all.nodes.borrow_mut();
-        change(nodes.entry(self.node.clone()).or_default())
+impl NodeFiles {
+    fn with_files<T>(&self, update: impl FnOnce(&mut FileMap) -> T) -> T {
+        let mut nodes = self.cluster_files.nodes.borrow_mut();
+        update(nodes.entry(self.node.clone()).or_default())
     }
 }
 
-impl Files for FilesOf {
+impl Files for NodeFiles {
     fn create(&self, number: FileNumber, fill: Fill) -> Written<'_> {
         Box::pin(async move {
             let mut bytes = Vec::new();
             fill(&mut bytes)?;
             // A crash during the sync leaves only the first half of the file.
-            let half = bytes[..bytes.len() / 2].into();
-            self.with(|files| files.insert(number, half));
-            if !self.all.sync_time.is_zero() {
-                tokio::time::sleep(self.all.sync_time).await;
+            let first_half = bytes[..bytes.len() / 2].into();
+            self.with_files(|files| files.insert(number, first_half));
+            if !self.cluster_files.sync_time.is_zero() {
+                tokio::time::sleep(self.cluster_files.sync_time).await;
             }
-            self.with(|files| files.insert(number, bytes.into()));
+            self.with_files(|files| files.insert(number, bytes.into()));
             Ok(())
         })
     }
 
     fn open(&self, number: FileNumber) -> io::Result<Contents> {
-        let bytes = self.with(|files| files.get(&number).cloned());
+        let bytes = self.with_files(|files| files.get(&number).cloned());
         let bytes = bytes.ok_or_else(|| io::Error::from(ErrorKind::NotFound))?;
         Ok(Arc::new(MemoryFile {
             bytes,
-            reads: Arc::clone(&self.all.reads),
+            reads: Arc::clone(&self.cluster_files.reads),
         }))
     }
 
     fn numbers(&self) -> io::Result<Vec<FileNumber>> {
-        Ok(self.with(|files| files.keys().copied().collect()))
+        Ok(self.with_files(|files| files.keys().copied().collect()))
     }
 
     fn remove(&self, number: FileNumber) -> io::Result<()> {
-        self.with(|files| files.remove(&number));
+        self.with_files(|files| files.remove(&number));
         Ok(())
     }
 }

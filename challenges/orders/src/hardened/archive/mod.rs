@@ -1,4 +1,4 @@
-//! The archive of a node, which stores the idle records that were evicted from memory.
+//! A node's archive, which stores idle order and restock records after they are evicted from memory.
 //!
 //! An archive is a list of immutable segments, each a hash table in a file. A lookup takes two short reads per
 //! segment and needs no index in memory. New records are written as a new segment. In the background, the newest
@@ -30,15 +30,15 @@ use segment::{Item, Segment};
 
 use crate::hardened::shop::{Record, ShardId};
 
-/// A segment is merged with all newer segments if it has fewer than `GROWTH` times their total number of items.
+/// A segment is merged with all newer segments if it has fewer than `GROWTH_FACTOR` times their total number of items.
 /// With 2, a record is written about log2(all records / new records) times. A larger factor rewrites records more
 /// often, and a smaller one leaves more segments to search.
-const GROWTH: u64 = 2;
+const GROWTH_FACTOR: u64 = 2;
 
 /// Identifies a file. Numbers are not reused.
 pub type FileNumber = u64;
 
-/// Writes the contents of a file. May run on another thread.
+/// A callback that writes the contents of a new file. It may run on another thread.
 pub type Fill = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// The contents of a file.
@@ -73,11 +73,11 @@ pub(crate) struct Archive {
     files: Rc<dyn Files>,
     /// The segments, oldest first. If several have a record with the same key, the newest segment wins.
     segments: Vec<Segment>,
-    next: FileNumber,
-    /// The segments that are being merged.
-    merging: Option<Range<usize>>,
+    next_file_number: FileNumber,
+    /// The indexes of the segments that are being merged.
+    merge_range: Option<Range<usize>>,
     /// Replaced files that the log on disk still references.
-    replaced: Vec<FileNumber>,
+    replaced_files: Vec<FileNumber>,
 }
 
 /// A segment to be written.
@@ -94,22 +94,25 @@ impl Archive {
     ///
     /// Returns an error if a file is unreadable or corrupt.
     pub(crate) fn open(files: Rc<dyn Files>, segments: &[FileNumber]) -> io::Result<Self> {
-        let open = |number: &FileNumber| {
+        let open_segment = |number: &FileNumber| {
             let segment = Segment::open(*number, files.open(*number)?)?;
             segment.verify()?;
             Ok(segment)
         };
-        let opened = segments.iter().map(open).collect::<io::Result<_>>()?;
+        let open_segments = segments
+            .iter()
+            .map(open_segment)
+            .collect::<io::Result<_>>()?;
         for number in files.numbers()? {
             if !segments.contains(&number) {
                 files.remove(number)?;
             }
         }
         Ok(Self {
-            segments: opened,
-            next: segments.iter().max().map_or(1, |last| last + 1),
-            merging: None,
-            replaced: Vec::new(),
+            segments: open_segments,
+            next_file_number: segments.iter().max().map_or(1, |last| last + 1),
+            merge_range: None,
+            replaced_files: Vec::new(),
             files,
         })
     }
@@ -118,7 +121,7 @@ impl Archive {
         Rc::clone(&self.files)
     }
 
-    /// Returns the numbers of the segments, the oldest first.
+    /// Returns the file numbers of the segments, oldest first.
     pub(crate) fn segments(&self) -> Vec<FileNumber> {
         self.segments.iter().map(Segment::number).collect()
     }
@@ -158,12 +161,12 @@ impl Archive {
     }
 
     /// Plans a new segment with `records`, or returns `None` if there are none. The caller writes the segment and
-    /// then [adopts](Self::adopt) it.
+    /// then calls [`add_segment`](Self::add_segment).
     ///
     /// # Errors
     ///
     /// Returns an error if a record cannot be serialized.
-    pub(crate) fn plan<'a>(
+    pub(crate) fn plan_segment<'a>(
         &mut self,
         records: impl IntoIterator<Item = (ShardId, &'a String, &'a Record)>,
     ) -> io::Result<Option<SegmentPlan>> {
@@ -175,27 +178,27 @@ impl Archive {
     }
 
     /// Plans to merge the newest segments, if several are of similar size and no merge is in progress. The caller
-    /// writes the merged segment and then [adopts](Self::adopt_merged) it.
+    /// writes the merged segment and then calls [`finish_merge`](Self::finish_merge).
     pub(crate) fn plan_merge(&mut self) -> Option<SegmentPlan> {
         let mut first = self.segments.len().checked_sub(1)?;
-        let mut count = self.segments[first].count();
-        while first > 0 && self.segments[first - 1].count() < GROWTH * count {
+        let mut item_count = self.segments[first].count();
+        while first > 0 && self.segments[first - 1].count() < GROWTH_FACTOR * item_count {
             first -= 1;
-            count += self.segments[first].count();
+            item_count += self.segments[first].count();
         }
-        let merged = first..self.segments.len();
-        if merged.len() < 2 || self.merging.is_some() {
+        let range = first..self.segments.len();
+        if range.len() < 2 || self.merge_range.is_some() {
             return None;
         }
-        let older = self.segments[merged.clone()].to_vec();
-        self.merging = Some(merged);
-        Some(self.new_plan(older, Vec::new()))
+        let inputs = self.segments[range.clone()].to_vec();
+        self.merge_range = Some(range);
+        Some(self.new_plan(inputs, Vec::new()))
     }
 
-    fn new_plan(&mut self, older: Vec<Segment>, items: Vec<Item>) -> SegmentPlan {
-        let number = self.next;
-        self.next += 1;
-        let fill = move |file: &mut dyn Write| segment::write(file, &older, items);
+    fn new_plan(&mut self, inputs: Vec<Segment>, items: Vec<Item>) -> SegmentPlan {
+        let number = self.next_file_number;
+        self.next_file_number += 1;
+        let fill = move |file: &mut dyn Write| segment::write(file, &inputs, items);
         SegmentPlan {
             number,
             fill: Box::new(fill),
@@ -207,7 +210,7 @@ impl Archive {
     /// # Errors
     ///
     /// Returns an error if the file cannot be read.
-    pub(crate) fn adopt(&mut self, number: FileNumber) -> io::Result<()> {
+    pub(crate) fn add_segment(&mut self, number: FileNumber) -> io::Result<()> {
         let segment = Segment::open(number, self.files.open(number)?)?;
         self.segments.push(segment);
         Ok(())
@@ -219,12 +222,13 @@ impl Archive {
     /// # Errors
     ///
     /// Returns an error if the file cannot be read.
-    pub(crate) fn adopt_merged(&mut self, number: FileNumber) -> io::Result<()> {
+    pub(crate) fn finish_merge(&mut self, number: FileNumber) -> io::Result<()> {
         let segment = Segment::open(number, self.files.open(number)?)?;
         // Segments that were added during the merge stay after the merged segment.
-        let merged = self.merging.take().expect("a merge was planned");
-        let replaced = self.segments.splice(merged, [segment]);
-        self.replaced.extend(replaced.map(|it| it.number()));
+        let range = self.merge_range.take().expect("a merge was planned");
+        let old_segments = self.segments.splice(range, [segment]);
+        self.replaced_files
+            .extend(old_segments.map(|segment| segment.number()));
         Ok(())
     }
 
@@ -234,7 +238,7 @@ impl Archive {
     ///
     /// Returns an error if a file cannot be removed.
     pub(crate) fn remove_replaced(&mut self) -> io::Result<()> {
-        let mut replaced = std::mem::take(&mut self.replaced).into_iter();
-        replaced.try_for_each(|number| self.files.remove(number))
+        let mut replaced_files = std::mem::take(&mut self.replaced_files).into_iter();
+        replaced_files.try_for_each(|number| self.files.remove(number))
     }
 }

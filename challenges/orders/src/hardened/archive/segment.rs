@@ -4,8 +4,8 @@
 //! of each bucket and the end offset of the last bucket. The footer has the offset of the directory, the number of
 //! items, and the base-2 logarithm of the number of buckets. All numbers are little-endian.
 //!
-//! A corrupt bucket must not be mistaken for one that lacks the key, because a retried request would then take
-//! effect twice. A lookup therefore verifies the checksum of the whole bucket.
+//! Corruption must not make a stored key appear to be missing, because a retried request would then take effect
+//! twice. A lookup therefore verifies the checksum of the whole bucket.
 
 use std::cmp::Reverse;
 use std::io::{self, ErrorKind, Write};
@@ -16,18 +16,18 @@ use glomers::{stable_hash, stable_hash_with};
 use super::{Contents, FileNumber};
 use crate::hardened::shop::{Record, ShardId};
 
-/// Last bytes of a segment.
+/// The magic bytes at the end of a segment file.
 const MAGIC: [u8; 8] = *b"ARCHIVE1";
 
-/// Size of the footer: three numbers of eight bytes and the magic bytes.
+/// Size of the footer: three 64-bit integers and the magic bytes.
 const FOOTER_BYTES: u64 = 32;
 
 /// Size of a bucket's entry in the directory.
-const ENTRY_BYTES: u64 = 16;
+const DIRECTORY_ENTRY_BYTES: u64 = 16;
 
 /// Average number of items per bucket. Larger buckets make lookups read more, and smaller ones make the directory
 /// larger.
-const BUCKET_ITEMS: u64 = 16;
+const ITEMS_PER_BUCKET: u64 = 16;
 
 /// A record in a segment. Items are ordered by hash.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -75,45 +75,53 @@ pub(super) fn hash_of(shard: ShardId, key: &str) -> u64 {
     (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd)
 }
 
-/// Writes a segment that merges `items`, which must be sorted, with the `older` segments. For each key, the newest
-/// item wins.
-pub(super) fn write(file: &mut dyn Write, older: &[Segment], items: Vec<Item>) -> io::Result<()> {
-    let count_max = older.iter().map(Segment::count).sum::<u64>() + items.len() as u64;
-    let bits = count_max.div_ceil(BUCKET_ITEMS).next_power_of_two().ilog2();
+/// Writes a segment that merges `items`, which must be sorted, with `older_segments`. For each key, the newest item
+/// wins.
+pub(super) fn write(
+    file: &mut dyn Write,
+    older_segments: &[Segment],
+    items: Vec<Item>,
+) -> io::Result<()> {
+    let max_item_count =
+        older_segments.iter().map(Segment::count).sum::<u64>() + items.len() as u64;
+    let bucket_bits = max_item_count
+        .div_ceil(ITEMS_PER_BUCKET)
+        .next_power_of_two()
+        .ilog2();
     let mut directory = Vec::new();
     let (mut bucket, mut bytes) = (0, Vec::new());
     let (mut offset, mut count) = (0, 0_u64);
-    let mut end_bucket = |bytes: &mut Vec<u8>, offset: &mut u64, directory: &mut Vec<u8>| {
+    let mut finish_bucket = |bytes: &mut Vec<u8>, offset: &mut u64, directory: &mut Vec<u8>| {
         directory.extend_from_slice(&offset.to_le_bytes());
         directory.extend_from_slice(&stable_hash(bytes).to_le_bytes());
         *offset += bytes.len() as u64;
-        let written = file.write_all(bytes);
+        let result = file.write_all(bytes);
         bytes.clear();
-        written
+        result
     };
-    let mut merge = Merge::new(older, items)?;
+    let mut merge = Merge::new(older_segments, items)?;
     while let Some(item) = merge.next()? {
-        while bucket < bucket_of(item.hash, bits) {
-            end_bucket(&mut bytes, &mut offset, &mut directory)?;
+        while bucket < bucket_of(item.hash, bucket_bits) {
+            finish_bucket(&mut bytes, &mut offset, &mut directory)?;
             bucket += 1;
         }
         item.encode(&mut bytes);
         count += 1;
     }
-    while bucket < 1 << bits {
-        end_bucket(&mut bytes, &mut offset, &mut directory)?;
+    while bucket < 1 << bucket_bits {
+        finish_bucket(&mut bytes, &mut offset, &mut directory)?;
         bucket += 1;
     }
     directory.extend_from_slice(&offset.to_le_bytes());
-    for number in [offset, count, u64::from(bits)] {
+    for number in [offset, count, u64::from(bucket_bits)] {
         directory.extend_from_slice(&number.to_le_bytes());
     }
     directory.extend_from_slice(&MAGIC);
     file.write_all(&directory)
 }
 
-fn bucket_of(hash: u64, bits: u32) -> u64 {
-    hash.checked_shr(u64::BITS - bits).unwrap_or(0)
+fn bucket_of(hash: u64, bucket_bits: u32) -> u64 {
+    hash.checked_shr(u64::BITS - bucket_bits).unwrap_or(0)
 }
 
 /// An open segment file.
@@ -121,40 +129,45 @@ fn bucket_of(hash: u64, bits: u32) -> u64 {
 pub(super) struct Segment {
     number: FileNumber,
     contents: Contents,
-    directory: u64,
+    directory_offset: u64,
     count: u64,
-    bits: u32,
+    /// The base-2 logarithm of the number of buckets.
+    bucket_bits: u32,
 }
 
 impl Segment {
     pub(super) fn open(number: FileNumber, contents: Contents) -> io::Result<Self> {
         let length = contents.length()?;
-        let Some(footer) = length.checked_sub(FOOTER_BYTES) else {
-            return Err(damaged(number, "is too short"));
+        let Some(footer_offset) = length.checked_sub(FOOTER_BYTES) else {
+            return Err(corruption_error(number, "is too short"));
         };
-        let footer: [u8; FOOTER_BYTES as usize] = read(&contents, footer)?;
-        let [directory, count, bits] = [0, 8, 16].map(|at| number_at(&footer, at));
+        let footer: [u8; FOOTER_BYTES as usize] = read_array(&contents, footer_offset)?;
+        let [directory_offset, count, bucket_bits] =
+            [0, 8, 16].map(|offset| read_u64(&footer, offset));
         let is_valid = footer[24..] == MAGIC
-            && bits < 48
-            && directory.checked_add((ENTRY_BYTES << bits) + 8 + FOOTER_BYTES) == Some(length);
-        match is_valid {
-            true => Ok(Self {
+            && bucket_bits < 48
+            && directory_offset
+                .checked_add((DIRECTORY_ENTRY_BYTES << bucket_bits) + 8 + FOOTER_BYTES)
+                == Some(length);
+        if is_valid {
+            Ok(Self {
                 number,
                 contents,
-                directory,
+                directory_offset,
                 count,
-                bits: bits as u32,
-            }),
-            false => Err(damaged(number, "has no valid footer")),
+                bucket_bits: bucket_bits as u32,
+            })
+        } else {
+            Err(corruption_error(number, "has no valid footer"))
         }
     }
 
-    /// Reads the whole segment. Verifies the checksum of every bucket. The footer has no checksum, so its item
+    /// Reads the whole segment and verifies the checksum of every bucket. The footer has no checksum, so its item
     /// count is compared with the actual count.
     pub(super) fn verify(&self) -> io::Result<()> {
         let mut count = 0;
-        for bucket in 0..1 << self.bits {
-            let bytes = self.bucket(bucket)?;
+        for bucket in 0..1 << self.bucket_bits {
+            let bytes = self.read_bucket(bucket)?;
             let mut rest = &bytes[..];
             while !rest.is_empty() {
                 self.decode(&mut rest)?;
@@ -162,7 +175,10 @@ impl Segment {
             }
         }
         if count != self.count {
-            return Err(damaged(self.number, "has a wrong item count in its footer"));
+            return Err(corruption_error(
+                self.number,
+                "has a wrong item count in its footer",
+            ));
         }
         Ok(())
     }
@@ -177,7 +193,7 @@ impl Segment {
     }
 
     pub(super) fn get(&self, hash: u64, shard: ShardId, key: &str) -> io::Result<Option<Record>> {
-        let bytes = self.bucket(bucket_of(hash, self.bits))?;
+        let bytes = self.read_bucket(bucket_of(hash, self.bucket_bits))?;
         let mut rest = &bytes[..];
         while !rest.is_empty() {
             let (item_shard, item_key, value) = self.decode(&mut rest)?;
@@ -198,8 +214,8 @@ impl Segment {
     }
 
     /// Returns the items of a bucket in ascending order.
-    fn items_in(&self, bucket: u64) -> io::Result<Vec<Item>> {
-        let bytes = self.bucket(bucket)?;
+    fn bucket_items(&self, bucket: u64) -> io::Result<Vec<Item>> {
+        let bytes = self.read_bucket(bucket)?;
         let mut rest = &bytes[..];
         let mut items = Vec::new();
         while !rest.is_empty() {
@@ -215,32 +231,41 @@ impl Segment {
         Ok(items)
     }
 
-    fn bucket(&self, bucket: u64) -> io::Result<Vec<u8>> {
-        let entry: [u8; 24] = read(&self.contents, self.directory + bucket * ENTRY_BYTES)?;
-        let [start, checksum, end] = [0, 8, 16].map(|at| number_at(&entry, at));
-        if start > end || end > self.directory {
-            return Err(damaged(self.number, "has no valid directory"));
+    /// Reads the bytes of a bucket and verifies their checksum.
+    fn read_bucket(&self, bucket: u64) -> io::Result<Vec<u8>> {
+        let entry: [u8; 24] = read_array(
+            &self.contents,
+            self.directory_offset + bucket * DIRECTORY_ENTRY_BYTES,
+        )?;
+        let [start, checksum, end] = [0, 8, 16].map(|offset| read_u64(&entry, offset));
+        if start > end || end > self.directory_offset {
+            return Err(corruption_error(self.number, "has no valid directory"));
         }
         let mut bytes = vec![0; (end - start) as usize];
         self.contents.read_at(start, &mut bytes)?;
-        match stable_hash(&bytes) == checksum {
-            true => Ok(bytes),
-            false => Err(damaged(self.number, "has a bucket with a wrong checksum")),
+        if stable_hash(&bytes) == checksum {
+            Ok(bytes)
+        } else {
+            Err(corruption_error(
+                self.number,
+                "has a bucket with a wrong checksum",
+            ))
         }
     }
 
     /// Decodes the shard, key and value of the first item in `rest`, and advances `rest` past that item.
     fn decode<'a>(&self, rest: &mut &'a [u8]) -> io::Result<(ShardId, &'a [u8], &'a [u8])> {
         let bytes: &'a [u8] = rest;
-        let mut parts = || {
-            let (shard, after) = bytes.split_at_checked(4)?;
+        let mut try_decode = || {
+            let (shard, remainder) = bytes.split_at_checked(4)?;
             let shard = ShardId::from_le_bytes(shard.try_into().ok()?);
-            let (key, after) = split_part(after)?;
-            let (value, after) = split_part(after)?;
-            *rest = after;
+            let (key, remainder) = split_length_prefixed(remainder)?;
+            let (value, remainder) = split_length_prefixed(remainder)?;
+            *rest = remainder;
             Some((shard, key, value))
         };
-        parts().ok_or_else(|| damaged(self.number, "has a bucket with a truncated item"))
+        try_decode()
+            .ok_or_else(|| corruption_error(self.number, "has a bucket with a truncated item"))
     }
 }
 
@@ -259,10 +284,10 @@ impl Iterator for Items {
             if let Some(item) = self.items.next() {
                 return Some(Ok(item));
             }
-            if self.bucket == 1 << self.segment.bits {
+            if self.bucket == 1 << self.segment.bucket_bits {
                 return None;
             }
-            match self.segment.items_in(self.bucket) {
+            match self.segment.bucket_items(self.bucket) {
                 Ok(items) => self.items = items.into_iter(),
                 Err(e) => return Some(Err(e)),
             }
@@ -278,73 +303,75 @@ struct Merge {
 
 /// A sorted stream of items, with one item of lookahead.
 struct Source {
-    first: Option<Item>,
+    head: Option<Item>,
     rest: Box<dyn Iterator<Item = io::Result<Item>>>,
 }
 
 impl Source {
     fn new(items: impl Iterator<Item = io::Result<Item>> + 'static) -> io::Result<Self> {
         let mut source = Self {
-            first: None,
+            head: None,
             rest: Box::new(items),
         };
-        source.take()?;
+        source.advance()?;
         Ok(source)
     }
 
-    /// Takes the first item.
-    fn take(&mut self) -> io::Result<Option<Item>> {
+    /// Returns the lookahead item, and reads the next item in its place.
+    fn advance(&mut self) -> io::Result<Option<Item>> {
         let next = self.rest.next().transpose()?;
-        Ok(std::mem::replace(&mut self.first, next))
+        Ok(std::mem::replace(&mut self.head, next))
     }
 }
 
 impl Merge {
-    fn new(older: &[Segment], items: Vec<Item>) -> io::Result<Self> {
-        let older = older.iter().map(|segment| Source::new(segment.items()));
+    fn new(older_segments: &[Segment], items: Vec<Item>) -> io::Result<Self> {
+        let older_segments = older_segments
+            .iter()
+            .map(|segment| Source::new(segment.items()));
         let newest = Source::new(items.into_iter().map(Ok));
         Ok(Self {
-            sources: older.chain([newest]).collect::<io::Result<_>>()?,
+            sources: older_segments.chain([newest]).collect::<io::Result<_>>()?,
         })
     }
 
     fn next(&mut self) -> io::Result<Option<Item>> {
         let heads = self.sources.iter().enumerate();
-        let heads = heads.filter_map(|(number, it)| Some((number, it.first.as_ref()?)));
+        let heads = heads.filter_map(|(index, source)| Some((index, source.head.as_ref()?)));
         // `max_by_key` breaks ties in favor of the last element, which is the newest source.
-        let last = heads.max_by_key(|(_, first)| Reverse(first.sort_key()));
-        let Some(last) = last.map(|(number, _)| number) else {
+        let winner = heads.max_by_key(|(_, head)| Reverse(head.sort_key()));
+        let Some(winner) = winner.map(|(index, _)| index) else {
             return Ok(None);
         };
-        let item = self.sources[last].take()?;
+        let item = self.sources[winner].advance()?;
         for source in &mut self.sources {
-            if source.first.as_ref().map(Item::sort_key) == item.as_ref().map(Item::sort_key) {
-                source.take()?;
+            if source.head.as_ref().map(Item::sort_key) == item.as_ref().map(Item::sort_key) {
+                source.advance()?;
             }
         }
         Ok(item)
     }
 }
 
-fn read<const N: usize>(contents: &Contents, offset: u64) -> io::Result<[u8; N]> {
+fn read_array<const N: usize>(contents: &Contents, offset: u64) -> io::Result<[u8; N]> {
     let mut bytes = [0; N];
     contents.read_at(offset, &mut bytes)?;
     Ok(bytes)
 }
 
-fn number_at(bytes: &[u8], at: usize) -> u64 {
-    let bytes = bytes[at..at + 8].try_into();
+fn read_u64(bytes: &[u8], offset: usize) -> u64 {
+    let bytes = bytes[offset..offset + 8].try_into();
     u64::from_le_bytes(bytes.expect("eight bytes"))
 }
 
 /// Splits a length-prefixed byte string off the front of `bytes`. Returns that string and the rest.
-fn split_part(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (length, after) = bytes.split_at_checked(4)?;
+fn split_length_prefixed(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (length, remainder) = bytes.split_at_checked(4)?;
     let length = u32::from_le_bytes(length.try_into().ok()?);
-    after.split_at_checked(length as usize)
+    remainder.split_at_checked(length as usize)
 }
 
-fn damaged(number: FileNumber, problem: &str) -> io::Error {
+fn corruption_error(number: FileNumber, problem: &str) -> io::Error {
     let text = format!("archive file {number} {problem}");
     io::Error::new(ErrorKind::InvalidData, text)
 }

@@ -13,40 +13,42 @@ fn record(number: u64) -> Record {
     serde_json::from_str(&text).expect("the JSON of a record")
 }
 
-fn wait(written: Written) {
+fn block_on_write(write: Written) {
     let runtime = tokio::runtime::Builder::new_current_thread().build();
-    let written = runtime.expect("a runtime").block_on(written);
-    written.expect("the file can be written");
+    let write_result = runtime.expect("a runtime").block_on(write);
+    write_result.expect("the file can be written");
 }
 
 /// Writes records as a segment, and merges segments if necessary.
-fn add(archive: &mut Archive, records: &Model) {
-    let records = records.iter().map(|((shard, key), it)| (*shard, key, it));
-    let plan = archive.plan(records).expect("records are JSON");
+fn add_records(archive: &mut Archive, records: &Model) {
+    let records = records
+        .iter()
+        .map(|((shard, key), record)| (*shard, key, record));
+    let plan = archive.plan_segment(records).expect("records are JSON");
     let SegmentPlan { number, fill } = plan.expect("there are records");
-    wait(archive.files().create(number, fill));
-    archive.adopt(number).expect("an intact file");
+    block_on_write(archive.files().create(number, fill));
+    archive.add_segment(number).expect("an intact file");
     if let Some(SegmentPlan { number, fill }) = archive.plan_merge() {
         assert!(archive.plan_merge().is_none(), "a merge is in progress");
-        wait(archive.files().create(number, fill));
-        archive.adopt_merged(number).expect("an intact file");
+        block_on_write(archive.files().create(number, fill));
+        archive.finish_merge(number).expect("an intact file");
     }
 }
 
 /// Generates up to `count` random records, from 1,000 possible keys in each of two shards.
 fn random_records(rng: &mut impl rand::Rng, count: usize) -> Model {
-    let mut generated = Model::new();
+    let mut records = Model::new();
     for _ in 0..rng.random_range(1..=count) {
         let key = (
             rng.random_range(0..2),
             format!("order/o{}", rng.random_range(0..1000)),
         );
-        generated.insert(key, record(rng.random()));
+        records.insert(key, record(rng.random()));
     }
-    generated
+    records
 }
 
-fn assert_same(archive: &Archive, model: &Model) {
+fn assert_matches_model(archive: &Archive, model: &Model) {
     for number in 0..1000 {
         for shard in 0..2 {
             let key = format!("order/o{number}");
@@ -61,7 +63,7 @@ fn open(files: &MemoryFiles, segments: &[FileNumber]) -> io::Result<Archive> {
 }
 
 #[test]
-fn archive_returns_the_last_record_of_every_key() {
+fn lookup_returns_the_latest_record() {
     for seed in 0..20 {
         let mut rng = Seed(seed).stream("archive");
         let files = MemoryFiles::default();
@@ -69,7 +71,7 @@ fn archive_returns_the_last_record_of_every_key() {
         let mut model = Model::new();
         for _ in 0..20 {
             let records = random_records(&mut rng, 100);
-            add(&mut archive, &records);
+            add_records(&mut archive, &records);
             model.extend(records);
             if rng.random_bool(0.3) {
                 archive.remove_replaced().expect("the files can be removed");
@@ -78,12 +80,13 @@ fn archive_returns_the_last_record_of_every_key() {
                 archive = open(&files, &archive.segments()).expect("intact files");
             }
         }
-        assert_same(&archive, &model);
+        assert_matches_model(&archive, &model);
         for shard in 0..2 {
             let shard_records = model
                 .iter()
                 .filter(|((record_shard, _), _)| *record_shard == shard);
-            let shard_records = shard_records.map(|((_, key), it)| (key.clone(), it.clone()));
+            let shard_records =
+                shard_records.map(|((_, key), record)| (key.clone(), record.clone()));
             assert_eq!(
                 archive.records_of(shard).expect("intact files"),
                 shard_records.collect()
@@ -93,32 +96,33 @@ fn archive_returns_the_last_record_of_every_key() {
 }
 
 #[test]
-fn crash_before_the_log_references_a_segment_leaves_the_archive_unchanged() {
+fn unreferenced_segment_is_discarded_after_a_crash() {
     let records = |numbers: std::ops::Range<u64>| -> Model {
-        let numbered = numbers.map(|it| ((0, format!("order/o{}", it % 500)), record(it)));
-        numbered.collect()
+        let entries =
+            numbers.map(|number| ((0, format!("order/o{}", number % 500)), record(number)));
+        entries.collect()
     };
     let files = MemoryFiles::default();
     let mut archive = open(&files, &[]).expect("no files");
     let model = records(0..300);
-    add(&mut archive, &model);
-    let (referenced, bytes) = (archive.segments(), files.bytes("n0"));
+    add_records(&mut archive, &model);
+    let (referenced_segments, bytes) = (archive.segments(), files.bytes("n0"));
     // The second segment is merged with the first, whose file is not removed yet.
-    add(&mut archive, &records(200..700));
+    add_records(&mut archive, &records(200..700));
     assert_eq!(archive.segments().len(), 1);
-    assert_ne!(archive.segments(), referenced);
-    let archive = open(&files, &referenced).expect("intact files");
-    assert_same(&archive, &model);
+    assert_ne!(archive.segments(), referenced_segments);
+    let archive = open(&files, &referenced_segments).expect("intact files");
+    assert_matches_model(&archive, &model);
     assert_eq!(files.bytes("n0"), bytes, "unreferenced files are removed");
 }
 
 #[test]
-fn lookup_takes_two_reads_per_segment_and_segments_are_few() {
+fn segment_count_and_lookup_reads_are_bounded() {
     let files = MemoryFiles::default();
     let mut archive = open(&files, &[]).expect("no files");
     for batch in 0..200 {
-        let records = (0..10).map(|it| ((0, format!("order/o{batch}-{it}")), record(it)));
-        add(&mut archive, &records.collect());
+        let records = (0..10).map(|index| ((0, format!("order/o{batch}-{index}")), record(index)));
+        add_records(&mut archive, &records.collect());
     }
     let segments = archive.segments().len();
     assert!(segments <= 8, "{segments} segments of 2,000 records");
@@ -128,10 +132,10 @@ fn lookup_takes_two_reads_per_segment_and_segments_are_few() {
 }
 
 #[test]
-fn damaged_record_is_an_error_and_not_a_missing_record() {
+fn corrupt_record_is_reported_as_an_error() {
     let files = MemoryFiles::default();
     let mut archive = open(&files, &[]).expect("no files");
-    add(&mut archive, &[((0, "order/o1".into()), record(1))].into());
+    add_records(&mut archive, &[((0, "order/o1".into()), record(1))].into());
     files.damage("n0", |bytes| bytes[10] ^= 1);
     assert!(open(&files, &archive.segments()).is_err());
     // A file can also be corrupted after it is opened, so a lookup verifies its bucket again.
@@ -142,12 +146,12 @@ fn damaged_record_is_an_error_and_not_a_missing_record() {
 }
 
 #[test]
-fn every_flipped_bit_of_a_segment_is_found_when_it_is_opened() {
+fn open_detects_every_bit_flip() {
     let files = MemoryFiles::default();
     let mut archive = open(&files, &[]).expect("no files");
     // Seventeen records need two buckets.
-    let records = (0..17).map(|it| ((0, format!("o{it}")), Record::default()));
-    add(&mut archive, &records.collect());
+    let records = (0..17).map(|index| ((0, format!("o{index}")), Record::default()));
+    add_records(&mut archive, &records.collect());
     for bit in 0..8 * files.bytes("n0") {
         let flip = || files.damage("n0", |bytes| bytes[bit / 8] ^= 1 << (bit % 8));
         flip();

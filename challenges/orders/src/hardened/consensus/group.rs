@@ -26,16 +26,16 @@ use crate::hardened::shop::{self, Command, Order, Output, Shard, ShardId, order_
 /// dead leader goes unnoticed until a request needs it.
 const SLEEP_AFTER: Duration = Duration::from_secs(2);
 
-/// The leader's request to sleep, or a follower's consent.
+/// The leader's request to put the group to sleep. A follower acknowledges the request by echoing it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Sleep {
+pub(super) struct SleepRequest {
     shard: ShardId,
     term: Term,
     /// Index of the last entry of the log.
     index: Index,
 }
 
-/// Numbers of records in memory.
+/// Counts of the order and restock records in memory.
 pub(super) struct RecordCounts {
     /// Approximate number of records that can be evicted.
     pub(super) idle: usize,
@@ -47,23 +47,24 @@ pub(super) struct RecordCounts {
 pub(super) struct Group {
     id: ShardId,
     raft: Raft<Command>,
+    /// Prevents this replica from voting after a disk loss, until it has been repaired.
     admission: Admission<Raft<Command>>,
     shard: Shard,
-    applied: Index,
+    applied_index: Index,
     /// The time of the last command for each recently used key.
     last_used: BTreeMap<String, Duration>,
     /// Pending commands that this node proposed, each with the term in which it was proposed.
-    proposed: BTreeMap<Index, (Term, oneshot::Sender<Output>)>,
-    reads: BTreeMap<ReadId, oneshot::Sender<()>>,
-    /// Reads that wait until this index is applied.
-    confirmed: Vec<(ReadId, Index)>,
-    /// True if the group has work for the next turn.
+    proposals: BTreeMap<Index, (Term, oneshot::Sender<Output>)>,
+    pending_reads: BTreeMap<ReadId, oneshot::Sender<()>>,
+    /// Reads that Raft has confirmed, each with the index that must be applied before the read is served.
+    confirmed_reads: Vec<(ReadId, Index)>,
+    /// True if the group has work for the next iteration of the event loop.
     has_input: bool,
     /// The time of the last request, or of the last message with new information.
-    used_at: Duration,
+    last_active_at: Duration,
     is_asleep: bool,
     /// On the leader, the followers that are known to be asleep.
-    sleeping: BTreeSet<NodeId>,
+    sleeping_followers: BTreeSet<NodeId>,
     /// Moves the group to other nodes. A group that can move never sleeps.
     movement: Movement,
 }
@@ -80,15 +81,15 @@ impl Group {
             raft,
             admission,
             shard: Shard::new(id),
-            applied: 0,
+            applied_index: 0,
             last_used: BTreeMap::new(),
-            proposed: BTreeMap::new(),
-            reads: BTreeMap::new(),
-            confirmed: Vec::new(),
+            proposals: BTreeMap::new(),
+            pending_reads: BTreeMap::new(),
+            confirmed_reads: Vec::new(),
             has_input: true,
-            used_at: Duration::ZERO,
+            last_active_at: Duration::ZERO,
             is_asleep: false,
-            sleeping: BTreeSet::new(),
+            sleeping_followers: BTreeSet::new(),
             movement,
         }
     }
@@ -111,7 +112,7 @@ impl Group {
         self.raft.is_member() && self.admission_state().status != Status::Recovering
     }
 
-    /// Changes which nodes should hold the shard, the preferred ones first.
+    /// Sets the nodes that may hold the shard, in order of preference.
     pub(super) fn set_ranking(&mut self, now: Duration, ranking: Ranking) {
         self.movement.set_ranking(ranking);
         self.wake(now);
@@ -128,7 +129,7 @@ impl Group {
         let index = self.raft.propose(command).ok()?;
         let (sender, outcome) = oneshot::channel();
         let term = self.raft.current_term();
-        self.proposed.insert(index, (term, sender));
+        self.proposals.insert(index, (term, sender));
         Some(outcome)
     }
 
@@ -139,13 +140,13 @@ impl Group {
             return None;
         }
         self.raft.read(id).ok()?;
-        let (sender, confirmed) = oneshot::channel();
-        self.reads.insert(id, sender);
-        Some(confirmed)
+        let (sender, receiver) = oneshot::channel();
+        self.pending_reads.insert(id, sender);
+        Some(receiver)
     }
 
     /// Handles a packet from another member. Heartbeats and replies wake a sleeping group only if they are from
-    /// another term, because some may still be in flight when the group falls asleep.
+    /// another term. A packet from the current term may simply have been in flight when the group fell asleep.
     pub(super) fn receive(&mut self, now: Duration, from: &NodeId, envelope: Envelope<Command>) {
         let (packet, note) = envelope.open();
         let has_new_information = match &packet.rpc {
@@ -165,20 +166,21 @@ impl Group {
 
     /// Wakes the group, so that it checks its deadlines again.
     pub(super) fn wake(&mut self, now: Duration) {
-        self.used_at = now;
+        self.last_active_at = now;
         self.has_input = true;
-        self.sleeping.clear();
+        self.sleeping_followers.clear();
         if std::mem::take(&mut self.is_asleep) {
             self.raft.resume(now);
         }
     }
 
-    /// Returns the work for this turn, if there is any. Passes log messages to `log`.
+    /// Advances the timers, and returns Raft's output for this iteration of the event loop, if there is any. Passes
+    /// log messages to `log`.
     ///
     /// # Errors
     ///
     /// Returns an error if the archive cannot be read.
-    pub(super) fn turn(
+    pub(super) fn take_work(
         &mut self,
         now: Duration,
         is_tick: bool,
@@ -188,10 +190,10 @@ impl Group {
         self.admission.tick(&mut self.raft, now);
         if is_tick && !self.is_asleep {
             self.raft.tick(now);
-            if let Some(note) = self.movement.advance(now, &mut self.raft) {
-                log(&format!("shard {}: {note}", self.id));
+            if let Some(log_message) = self.movement.advance(now, &mut self.raft) {
+                log(&format!("shard {}: {log_message}", self.id));
             }
-            self.reads.retain(|_, reader| !reader.is_closed());
+            self.pending_reads.retain(|_, reader| !reader.is_closed());
             self.has_input = true;
         }
         if !std::mem::take(&mut self.has_input) {
@@ -207,7 +209,7 @@ impl Group {
         Ok(Some(self.raft.output()))
     }
 
-    /// Takes the messages out of this turn's work, and returns those to send once its records are durable.
+    /// Removes the messages from `work`, and returns the packets to send once the log records in `work` are durable.
     pub(super) fn take_messages(
         &mut self,
         work: &mut Work<Command>,
@@ -215,8 +217,8 @@ impl Group {
         self.admission.output(std::mem::take(&mut work.messages))
     }
 
-    /// Returns whether the snapshot and the entries after it must be kept, because a follower needs them.
-    pub(super) fn keeps_snapshot(&self) -> bool {
+    /// Returns whether the snapshot and the entries after it must be kept for a follower that still needs them.
+    pub(super) fn must_keep_snapshot(&self) -> bool {
         let has_snapshot = self.raft.persistent().snapshot.is_some();
         self.raft.is_sending_snapshot() || has_snapshot && self.raft.has_lagging_follower()
     }
@@ -233,46 +235,51 @@ impl Group {
     }
 
     /// Returns the sleep request that the leader attaches to its messages, if the group may sleep.
-    pub(super) fn sleep_request_to_send(&self, now: Duration) -> Option<Sleep> {
-        let is_unused = now >= self.used_at + SLEEP_AFTER && !self.movement.can_move();
+    pub(super) fn sleep_request_to_send(&self, now: Duration) -> Option<SleepRequest> {
+        let is_idle = now >= self.last_active_at + SLEEP_AFTER && !self.movement.can_move();
         // Stay awake while an order is open. Only a leader recovers open orders, so the followers must be able to
-        // detect its failure.
-        let may_sleep = is_unused && self.raft.is_leader() && self.raft.is_quiet();
+        // detect a leader failure.
+        let may_sleep = is_idle && self.raft.is_leader() && self.raft.is_quiet();
         (may_sleep && self.shard.open_orders().next().is_none())
             .then(|| self.current_sleep_request())
     }
 
     /// Handles the leader's sleep request. Returns whether this replica agrees and has gone to sleep.
-    pub(super) fn handle_sleep_request(&mut self, leader: &NodeId, sleep_request: Sleep) -> bool {
+    pub(super) fn handle_sleep_request(
+        &mut self,
+        leader: &NodeId,
+        sleep_request: SleepRequest,
+    ) -> bool {
         let is_following = self.raft.leader_id() == Some(leader) && !self.raft.is_leader();
-        let is_same =
-            self.current_sleep_request() == sleep_request && self.applied == sleep_request.index;
-        let consents = is_following && is_same && self.raft.is_quiet();
-        self.is_asleep |= consents;
-        consents
+        let is_up_to_date = self.current_sleep_request() == sleep_request
+            && self.applied_index == sleep_request.index;
+        let should_sleep = is_following && is_up_to_date && self.raft.is_quiet();
+        self.is_asleep |= should_sleep;
+        should_sleep
     }
 
     /// Records that a follower is asleep. The leader goes to sleep once all followers are asleep.
-    pub(super) fn record_sleep_consent(
+    pub(super) fn record_sleep_ack(
         &mut self,
         now: Duration,
         follower: &NodeId,
-        consent: Sleep,
+        sleep_ack: SleepRequest,
     ) {
-        if self.sleep_request_to_send(now) == Some(consent) {
-            self.sleeping.insert(follower.clone());
-            self.is_asleep = self.sleeping.len() == self.raft.peers().len();
+        if self.sleep_request_to_send(now) == Some(sleep_ack) {
+            self.sleeping_followers.insert(follower.clone());
+            self.is_asleep = self.sleeping_followers.len() == self.raft.peers().len();
         }
     }
 
-    fn current_sleep_request(&self) -> Sleep {
-        Sleep {
+    fn current_sleep_request(&self) -> SleepRequest {
+        SleepRequest {
             shard: self.id,
             term: self.raft.current_term(),
             index: self.raft.commit_index(),
         }
     }
 
+    /// Returns the heartbeats and heartbeat replies that may be sent while a disk write is in progress.
     pub(super) fn prompt_messages(&mut self, now: Duration) -> Vec<Outbound<Packet<Command>>> {
         if self.is_asleep {
             return Vec::new();
@@ -280,44 +287,46 @@ impl Group {
         self.admission.filter(self.raft.prompt_messages(now))
     }
 
-    /// Evicts idle records, which must already be archived, and replaces the applied entries with a snapshot. Does
-    /// neither if `keeps_snapshot` is true. Returns the log records that replace the current log.
-    pub(super) fn compact(&mut self, keeps_snapshot: bool) -> io::Result<Vec<Record<Command>>> {
+    /// Evicts idle records, which must already be archived, and replaces the applied entries with a snapshot. Skips
+    /// both steps if `must_keep_snapshot` is true. Returns the contents of the new log.
+    pub(super) fn compact(&mut self, must_keep_snapshot: bool) -> io::Result<Vec<Record<Command>>> {
         let snapshot = self.raft.persistent().snapshot.clone();
-        if let Some(snapshot) = snapshot.filter(|_| keeps_snapshot) {
+        if let Some(snapshot) = snapshot.filter(|_| must_keep_snapshot) {
             let index = snapshot.last_included_index;
             return Ok(self.raft.compact(index, snapshot.data));
         }
-        let idle: Vec<String> = self.idle_records().map(|(key, _)| key.clone()).collect();
-        for key in idle {
+        let idle_keys: Vec<String> = self.idle_records().map(|(key, _)| key.clone()).collect();
+        for key in idle_keys {
             self.shard.evict(&key);
         }
         let data = serde_json::to_string(&self.shard)?;
-        Ok(self.raft.compact(self.applied, data.into()))
+        Ok(self.raft.compact(self.applied_index, data.into()))
     }
 
-    /// Removes the keys from `last_used` that have not been used for at least `idle`.
-    pub(super) fn expire_idle_keys(&mut self, now: Duration, idle: Duration) {
-        self.last_used.retain(|_, at| now < *at + idle);
+    /// Removes from `last_used` every key that has been unused for at least `idle_timeout`.
+    pub(super) fn expire_idle_keys(&mut self, now: Duration, idle_timeout: Duration) {
+        self.last_used
+            .retain(|_, used_at| now < *used_at + idle_timeout);
     }
 
-    /// Returns the records in memory that are not known to be in use.
+    /// Returns the records that can be evicted: those that were not used recently and belong to no open order.
     pub(super) fn idle_records(&self) -> impl Iterator<Item = (&String, &shop::Record)> {
         let records = self.shard.closed_records();
         records.filter(|(key, _)| !self.last_used.contains_key(*key))
     }
 
     /// Counts the records in memory.
-    pub(super) fn count_records(&mut self, now: Duration, idle: Duration) -> RecordCounts {
-        self.expire_idle_keys(now, idle);
-        let all = self.shard.record_count();
-        let in_use = match self.keeps_snapshot() {
-            true => all,
-            false => self.last_used.len() + self.shard.open_orders().count(),
+    pub(super) fn count_records(&mut self, now: Duration, idle_timeout: Duration) -> RecordCounts {
+        self.expire_idle_keys(now, idle_timeout);
+        let total = self.shard.record_count();
+        let in_use = if self.must_keep_snapshot() {
+            total
+        } else {
+            self.last_used.len() + self.shard.open_orders().count()
         };
         RecordCounts {
             in_use,
-            idle: all.saturating_sub(in_use),
+            idle: total.saturating_sub(in_use),
         }
     }
 
@@ -365,29 +374,29 @@ impl Group {
     ) -> io::Result<()> {
         if let Some(snapshot) = work.snapshot {
             self.shard = serde_json::from_str(&snapshot.data)?;
-            self.applied = snapshot.last_included_index;
+            self.applied_index = snapshot.last_included_index;
             self.last_used.clear();
             // The snapshot does not include the outputs of these commands, so their clients must retry.
-            self.proposed = self.proposed.split_off(&(self.applied + 1));
+            self.proposals = self.proposals.split_off(&(self.applied_index + 1));
         }
         for entry in work.committed {
-            self.applied = entry.index;
+            self.applied_index = entry.index;
             let command = entry.command.as_ref();
             let output = command.map(|command| self.execute(now, archive, command));
             let output = output.transpose()?;
-            let proposed = self.proposed.remove(&entry.index);
-            if let (Some(output), Some((term, client))) = (output, proposed)
+            let proposal = self.proposals.remove(&entry.index);
+            if let (Some(output), Some((term, client))) = (output, proposal)
                 && term == entry.term
             {
                 // The client may have timed out.
                 let _ = client.send(output);
             }
         }
-        self.confirmed.extend(work.reads);
-        let applied = self.applied;
-        self.confirmed.retain(|(read, index)| {
-            let is_ready = *index <= applied;
-            if is_ready && let Some(reader) = self.reads.remove(read) {
+        self.confirmed_reads.extend(work.reads);
+        let applied_index = self.applied_index;
+        self.confirmed_reads.retain(|(read, index)| {
+            let is_ready = *index <= applied_index;
+            if is_ready && let Some(reader) = self.pending_reads.remove(read) {
                 let _ = reader.send(());
             }
             !is_ready
@@ -396,7 +405,7 @@ impl Group {
     }
 }
 
-impl Sleep {
+impl SleepRequest {
     pub(super) fn shard(&self) -> ShardId {
         self.shard
     }

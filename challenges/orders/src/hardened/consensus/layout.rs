@@ -11,7 +11,7 @@ use crate::hardened::sharding::Sharding;
 use crate::hardened::shop::{Command, Shard, ShardId};
 
 /// The settings that determine the shard of each key and the initial voters of each shard. With other settings, a
-/// node would look for products in the wrong shard, or start an empty group next to the real one.
+/// node would look for products in the wrong shard, or start an empty duplicate of an existing Raft group.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Layout {
     shards: u32,
@@ -20,15 +20,15 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    pub(super) fn of(placement: &Placement) -> Self {
+    pub(super) fn from_placement(placement: &Placement) -> Self {
         Self {
             shards: placement.shards(),
-            first_nodes: placement.first_nodes().iter().cloned().collect(),
+            first_nodes: placement.initial_nodes().iter().cloned().collect(),
         }
     }
 
     /// Describes how this layout differs from the one stored in a log. Returns `None` if they match.
-    pub(super) fn difference_to(&self, stored: &Self) -> Option<String> {
+    pub(super) fn describe_mismatch(&self, stored: &Self) -> Option<String> {
         if stored.shards != self.shards {
             let (stored, current) = (stored.shards, self.shards);
             return Some(format!("was written with --shards {stored}, not {current}"));
@@ -41,9 +41,9 @@ impl Layout {
         })
     }
 
-    /// Returns evidence that `groups` were written with a different number of shards, if there is any. Logs from
-    /// release 0.1.0 need this check because they do not store a layout.
-    pub(super) fn conflict_with(
+    /// Returns an error message if the contents of `groups` show that they were written with a different shard count.
+    /// Logs from release 0.1.0 need this check because they do not store a layout.
+    pub(super) fn find_shard_conflict(
         &self,
         groups: &BTreeMap<ShardId, Persistent<Command>>,
     ) -> Option<String> {
@@ -53,9 +53,12 @@ impl Layout {
             if shard >= shards {
                 return Some(format!("it has shard {shard}"));
             }
-            let mut products = products_of(group).into_iter();
-            let misplaced = products.find(|product| sharding.shard_of_product(product) != shard)?;
-            Some(format!("it has product {misplaced} in shard {shard}"))
+            let mut products = product_names(group).into_iter();
+            let misplaced_product =
+                products.find(|product| sharding.shard_of_product(product) != shard)?;
+            Some(format!(
+                "it has product {misplaced_product} in shard {shard}"
+            ))
         })?;
         Some(format!(
             "was not written with --shards {shards} ({evidence})"
@@ -64,17 +67,21 @@ impl Layout {
 }
 
 /// Returns the products in a group's snapshot and in its later restocks.
-fn products_of(group: &Persistent<Command>) -> Vec<String> {
+fn product_names(group: &Persistent<Command>) -> Vec<String> {
     // Ignore a snapshot that cannot be parsed here. The node stops later, when the group applies that snapshot.
     let snapshot = group.snapshot.as_ref();
-    let shard: Option<Shard> = snapshot.and_then(|it| serde_json::from_str(&it.data).ok());
-    let stocked = shard.iter().flat_map(Shard::products).map(|(name, _)| name);
+    let shard: Option<Shard> =
+        snapshot.and_then(|snapshot| serde_json::from_str(&snapshot.data).ok());
+    let snapshot_products = shard.iter().flat_map(Shard::products).map(|(name, _)| name);
     let entries = group.log.entries().iter();
-    let restocked = entries.filter_map(|entry| match &entry.command {
+    let restocked_products = entries.filter_map(|entry| match &entry.command {
         Some(Command::Restock { product, .. }) => Some(product),
         _ => None,
     });
-    stocked.chain(restocked).cloned().collect()
+    snapshot_products
+        .chain(restocked_products)
+        .cloned()
+        .collect()
 }
 
 #[cfg(test)]
@@ -83,24 +90,26 @@ mod tests {
 
     fn layout(shards: u32, nodes: &[&str], spares: usize) -> Layout {
         let nodes: Vec<NodeId> = nodes.iter().map(|node| NodeId::from(*node)).collect();
-        Layout::of(&Placement::new(shards, &nodes, spares))
+        Layout::from_placement(&Placement::new(shards, &nodes, spares))
     }
 
     #[test]
-    fn spares_may_be_added_but_the_first_nodes_may_not_change() {
+    fn layout_allows_new_spares_but_not_new_initial_nodes() {
         let stored = layout(8, &["n0", "n1", "n2"], 1);
         let more_spares = layout(8, &["n0", "n1", "n2", "n3"], 2);
-        assert_eq!(more_spares.difference_to(&stored), None);
+        assert_eq!(more_spares.describe_mismatch(&stored), None);
         let no_spares = layout(8, &["n0", "n1", "n2"], 0);
-        let difference = no_spares.difference_to(&stored).expect("n2 was a spare");
+        let difference = no_spares
+            .describe_mismatch(&stored)
+            .expect("n2 was a spare");
         assert!(difference.contains("--spares"), "{difference}");
     }
 
     #[test]
-    fn log_without_a_layout_conflicts_with_fewer_shards() {
+    fn legacy_log_conflicts_with_lower_shard_count() {
         let groups = BTreeMap::from([(3, Persistent::default())]);
-        assert_eq!(layout(4, &["n0"], 0).conflict_with(&groups), None);
-        let conflict = layout(3, &["n0"], 0).conflict_with(&groups);
+        assert_eq!(layout(4, &["n0"], 0).find_shard_conflict(&groups), None);
+        let conflict = layout(3, &["n0"], 0).find_shard_conflict(&groups);
         let expected = "was not written with --shards 3 (it has shard 3)";
         assert_eq!(conflict.as_deref(), Some(expected));
     }

@@ -1,7 +1,7 @@
 //! The Raft groups of one node.
 //!
-//! The groups share a log file, its syncs, and the messages to other nodes. Each turn of the event loop writes one
-//! frame to disk and sends at most one message per destination.
+//! The groups share a log file, its syncs, and the messages to other nodes. Each iteration of the event loop makes
+//! one write to the log and sends at most one message per destination.
 
 mod group;
 mod layout;
@@ -26,19 +26,19 @@ use tokio::sync::{Notify, oneshot};
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use self::group::{Group, Sleep};
+use self::group::{Group, SleepRequest};
 use self::layout::Layout;
 use self::movement::Movement;
 use self::storage::{MergeResult, Recovered, take_records};
 use crate::Options;
 use crate::hardened::archive::{Archive, Files};
 use crate::hardened::placement::{Placement, Ranking};
-use crate::hardened::replicas::{Replicas, no_replica};
+use crate::hardened::replicas::{Replicas, no_replica_error};
 use crate::hardened::shop::{Command, Order, OrderForm, Output, Shard, ShardId};
 
-/// The interval at which all groups check their deadlines, which is half of Raft's heartbeat interval. The groups
-/// tick together, so that their heartbeats to a node share one message. A longer interval delays heartbeats, and a
-/// shorter one spreads them over more messages.
+/// The interval at which all groups check their deadlines. It is half of Raft's heartbeat interval. The groups tick
+/// together, so that their heartbeats to a node share one message. A longer interval delays heartbeats, and a shorter
+/// one spreads them over more messages.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A message from one node to another, for all groups that they have in common. On the wire:
@@ -47,12 +47,12 @@ const TICK_INTERVAL: Duration = Duration::from_millis(50);
 #[serde(default)]
 pub struct Message {
     packets: Vec<(ShardId, Envelope<Command>)>,
-    /// Sleep requests from groups that the sender leads.
+    /// Requests to put idle groups to sleep, which pauses their heartbeats and timers. The sender leads these groups.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    sleep: Vec<Sleep>,
-    /// The sender's consents to sleep, for groups that the receiver leads.
+    sleep: Vec<SleepRequest>,
+    /// Acknowledgements of the receiver's sleep requests.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    sleeping: Vec<Sleep>,
+    sleeping: Vec<SleepRequest>,
 }
 
 /// The packets of one group.
@@ -63,7 +63,7 @@ type Messages = BTreeMap<NodeId, Message>;
 
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-enum Outgoing<'a> {
+enum OutgoingMessage<'a> {
     Raft(&'a Message),
 }
 
@@ -80,18 +80,18 @@ pub(crate) struct Groups {
     archive: RefCell<Archive>,
     merge_result: MergeResult,
     /// Time without commands after which a record is evicted from memory.
-    idle: Duration,
-    /// The time of the next count of idle records.
-    idle_check_at: Cell<Duration>,
-    last_read: Cell<ReadId>,
+    idle_timeout: Duration,
+    /// The time at which idle records are next counted.
+    next_idle_check_at: Cell<Duration>,
+    last_read_id: Cell<ReadId>,
     /// Sleep requests that this node has accepted but not yet acknowledged.
-    consents: RefCell<BTreeMap<NodeId, Vec<Sleep>>>,
+    pending_sleep_acks: RefCell<BTreeMap<NodeId, Vec<SleepRequest>>>,
     input_arrived: Notify,
     start: Instant,
 }
 
 impl Groups {
-    /// Creates the groups of this node: its initial groups, and any others on its disk, which it joined later.
+    /// Creates this node's initial groups, and recovers from disk any groups that the node joined later.
     ///
     /// # Errors
     ///
@@ -103,12 +103,12 @@ impl Groups {
         placement: Placement,
         options: &Options,
     ) -> Result<Self> {
-        let layout = Layout::of(&placement);
+        let layout = Layout::from_placement(&placement);
         let recovered = storage::recover(cx, disk, files, &layout, options.log_bytes_min)?;
         let Recovered {
             wal,
             archive,
-            groups: mut recovered,
+            groups: mut recovered_groups,
         } = recovered;
         let groups = Self {
             groups: RefCell::default(),
@@ -119,19 +119,19 @@ impl Groups {
             wal: Cell::new(None),
             archive: RefCell::new(archive),
             merge_result: MergeResult::default(),
-            idle: options.idle,
-            idle_check_at: Cell::default(),
-            last_read: Cell::new(0),
-            consents: RefCell::default(),
+            idle_timeout: options.idle,
+            next_idle_check_at: Cell::default(),
+            last_read_id: Cell::new(0),
+            pending_sleep_acks: RefCell::default(),
             input_arrived: Notify::new(),
             start: Instant::now(),
         };
         for (&shard, initial_replicas) in &groups.initial_replicas {
             let is_initial_replica = initial_replicas.iter().any(|node| **node == *cx.id());
-            let persistent = recovered.remove(&shard);
+            let persistent = recovered_groups.remove(&shard);
             if is_initial_replica || persistent.is_some() {
                 let admission_state = wal.admission_state(shard).cloned();
-                groups.add(cx, shard, persistent.unwrap_or_default(), admission_state);
+                groups.add_replica(cx, shard, persistent.unwrap_or_default(), admission_state);
             }
         }
         groups.wal.set(Some(wal));
@@ -139,7 +139,7 @@ impl Groups {
     }
 
     /// Creates the replica of a shard on this node. Ignores unknown shards.
-    fn add(
+    fn add_replica(
         &self,
         cx: &Context,
         shard: ShardId,
@@ -166,9 +166,9 @@ impl Groups {
         self.groups.borrow_mut().insert(shard, group);
     }
 
-    /// Creates any missing replica for which `message` has a packet from the shard's leader. That leader is adding
-    /// this node as a learner.
-    fn join(&self, cx: &Context, message: &Message) {
+    /// Creates a replica for each unknown shard whose leader has sent a packet in `message`. Such a packet means that
+    /// the leader is adding this node as a learner.
+    fn add_missing_replicas(&self, cx: &Context, message: &Message) {
         for (shard, packet) in &message.packets {
             let is_known = self.groups.borrow().contains_key(shard);
             let is_from_leader = matches!(
@@ -176,12 +176,12 @@ impl Groups {
                 Rpc::AppendEntries { .. } | Rpc::InstallSnapshot { .. }
             );
             if is_from_leader && !is_known {
-                self.add(cx, *shard, Persistent::default(), None);
+                self.add_replica(cx, *shard, Persistent::default(), None);
             }
         }
     }
 
-    /// Updates the list of nodes that have joined, which is in join order. Ignores an outdated list.
+    /// Updates the list of joined nodes, which is sorted by join time. Ignores an outdated list.
     pub(crate) fn update_joined(&self, joined: Vec<NodeId>) {
         let is_outdated = |current_list: &Vec<NodeId>| current_list.len() < joined.len();
         if !self.joined.borrow().as_ref().is_none_or(is_outdated) {
@@ -199,7 +199,7 @@ impl Groups {
 
     /// Handles a message from another node.
     pub(crate) fn receive(&self, cx: &Context, message: Message) {
-        self.join(cx, &message);
+        self.add_missing_replicas(cx, &message);
         let (now, from) = (self.start.elapsed(), NodeId::from(cx.sender()));
         let mut groups = self.groups.borrow_mut();
         for (shard, packet) in message.packets {
@@ -211,36 +211,36 @@ impl Groups {
             if let Some(group) = groups.get_mut(&sleep_request.shard())
                 && group.handle_sleep_request(&from, sleep_request)
             {
-                let mut consents = self.consents.borrow_mut();
-                consents
+                let mut pending_sleep_acks = self.pending_sleep_acks.borrow_mut();
+                pending_sleep_acks
                     .entry(from.clone())
                     .or_default()
                     .push(sleep_request);
             }
         }
-        for consent in message.sleeping {
-            if let Some(group) = groups.get_mut(&consent.shard()) {
-                group.record_sleep_consent(now, &from, consent);
+        for sleep_ack in message.sleeping {
+            if let Some(group) = groups.get_mut(&sleep_ack.shard()) {
+                group.record_sleep_ack(now, &from, sleep_ack);
             }
         }
         self.input_arrived.notify_one();
     }
 
-    async fn run_turns(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
-        let mut tick_at = self.start;
+    async fn run_event_loop(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
+        let mut next_tick_at = self.start;
         loop {
-            let is_tick = tick_at <= Instant::now();
+            let is_tick = next_tick_at <= Instant::now();
             if is_tick {
                 // The node may have been paused. Handle the messages that arrived meanwhile before acting on
                 // deadlines.
                 yield_now().await;
-                tick_at = Instant::now() + TICK_INTERVAL;
+                next_tick_at = Instant::now() + TICK_INTERVAL;
             }
             let mut work = self.take_work(cx, is_tick)?;
             let records = take_records(&mut work);
             let messages = self.take_messages(&mut work, wal);
             self.await_write(cx, wal.write(records)).await?;
-            self.send(cx, messages);
+            self.send_packets(cx, messages);
             self.apply(work)?;
             cx.show(|| self.display_state());
             if wal.is_long() || is_tick && self.has_many_idle_records() {
@@ -249,12 +249,13 @@ impl Groups {
             tokio::select! {
                 biased;
                 () = self.input_arrived.notified() => {}
-                () = sleep_until(tick_at) => {}
+                () = sleep_until(next_tick_at) => {}
             }
         }
     }
 
-    /// Returns the state that the player and the book display: this node's role in each shard, and that shard's stock.
+    /// Returns the state for display in the run visualizations: this node's role in each shard, and that shard's
+    /// stock.
     fn display_state(&self) -> Value {
         let groups = self.groups.borrow();
         let shards = groups.iter().map(|(shard, group)| {
@@ -290,11 +291,12 @@ impl Groups {
             for (shard, group) in &mut *self.groups.borrow_mut() {
                 add_packets(&mut messages, *shard, group.prompt_messages(now));
             }
-            send(cx, &messages);
+            send_messages(cx, &messages);
         }
     }
 
-    /// Takes the messages of all groups out of their work, and adds their admission states to the next write.
+    /// Removes the messages from each group's Raft output. Also adds each group's admission state, which records
+    /// whether the replica may vote, to the next write.
     fn take_messages(
         &self,
         work: &mut [(ShardId, Work<Command>)],
@@ -310,9 +312,9 @@ impl Groups {
         messages
     }
 
-    /// Sends the packets of all groups. Sleep requests are piggybacked on the packets to followers, so they are
-    /// retried with every heartbeat.
-    fn send(&self, cx: &Context, packets: Vec<(ShardId, Packets)>) {
+    /// Sends the packets of all groups. Sleep requests are piggybacked on the packets to followers, so the requests
+    /// are retried with every heartbeat.
+    fn send_packets(&self, cx: &Context, packets: Vec<(ShardId, Packets)>) {
         let now = self.start.elapsed();
         let groups = self.groups.borrow();
         let mut messages = Messages::new();
@@ -328,18 +330,18 @@ impl Groups {
             }
             add_packets(&mut messages, shard, packets);
         }
-        for (to, consents) in self.consents.take() {
-            messages.entry(to).or_default().sleeping = consents;
+        for (to, sleep_acks) in self.pending_sleep_acks.take() {
+            messages.entry(to).or_default().sleeping = sleep_acks;
         }
-        send(cx, &messages);
+        send_messages(cx, &messages);
     }
 
     fn take_work(&self, cx: &Context, is_tick: bool) -> io::Result<Vec<(ShardId, Work<Command>)>> {
         let (now, archive) = (self.start.elapsed(), self.archive.borrow());
         let mut work = Vec::new();
         for (shard, group) in &mut *self.groups.borrow_mut() {
-            let turn = group.turn(now, is_tick, &archive, |note| cx.log(note))?;
-            work.extend(turn.map(|work| (*shard, work)));
+            let group_work = group.take_work(now, is_tick, &archive, |text| cx.log(text))?;
+            work.extend(group_work.map(|work| (*shard, work)));
         }
         Ok(work)
     }
@@ -371,23 +373,23 @@ impl Replicas for Groups {
 
     fn read(&self, _: &Context, shard: ShardId) -> Option<oneshot::Receiver<()>> {
         let mut groups = self.groups.borrow_mut();
-        let read = self.last_read.get() + 1;
-        self.last_read.set(read);
+        let read_id = self.last_read_id.get() + 1;
+        self.last_read_id.set(read_id);
         self.input_arrived.notify_one();
-        groups.get_mut(&shard)?.read(self.start.elapsed(), read)
+        groups.get_mut(&shard)?.read(self.start.elapsed(), read_id)
     }
 
     fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T> {
         let groups = self.groups.borrow();
-        let group = groups.get(&shard).filter(|it| it.is_member());
+        let group = groups.get(&shard).filter(|group| group.is_member());
         group.map(|group| view(group.shard()))
     }
 
     fn order(&self, shard: ShardId, order: &str) -> Result<Option<Order>> {
         let (groups, archive) = (self.groups.borrow(), self.archive.borrow());
-        let group = groups.get(&shard).filter(|it| it.is_member());
-        let found = group.ok_or_else(no_replica)?.order(&archive, order);
-        found.map_err(|e| Error::crash(format!("the archive cannot be read: {e}")))
+        let group = groups.get(&shard).filter(|group| group.is_member());
+        let result = group.ok_or_else(no_replica_error)?.order(&archive, order);
+        result.map_err(|e| Error::crash(format!("the archive cannot be read: {e}")))
     }
 
     fn members(&self, shard: ShardId) -> Vec<NodeId> {
@@ -399,7 +401,7 @@ impl Replicas for Groups {
 
     fn leader(&self, _: &Context, shard: ShardId) -> Option<NodeId> {
         let groups = self.groups.borrow();
-        let group = groups.get(&shard).filter(|it| it.is_member());
+        let group = groups.get(&shard).filter(|group| group.is_member());
         group?.raft().leader_id().cloned()
     }
 
@@ -420,7 +422,7 @@ impl Replicas for Groups {
     /// Runs the groups. Stops the node if its disk fails.
     async fn run(&self, cx: &Context) {
         let mut wal = self.wal.take().expect("groups are run once");
-        if let Err(e) = self.run_turns(cx, &mut wal).await {
+        if let Err(e) = self.run_event_loop(cx, &mut wal).await {
             cx.fail(Error::crash(format!("the disk failed: {e}")));
         }
     }
@@ -433,8 +435,8 @@ fn add_packets(messages: &mut Messages, shard: ShardId, packets: Packets) {
     }
 }
 
-fn send(cx: &Context, messages: &Messages) {
+fn send_messages(cx: &Context, messages: &Messages) {
     for (to, message) in messages {
-        cx.send(to, &Outgoing::Raft(message));
+        cx.send(to, &OutgoingMessage::Raft(message));
     }
 }

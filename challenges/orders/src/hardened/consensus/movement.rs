@@ -1,7 +1,8 @@
-//! Moves shards to nodes that have joined, and away from nodes that have been unresponsive for too long.
+//! Moves shards onto newly joined nodes, and off nodes that have been unresponsive for too long.
 //!
-//! The leader of each group moves that group one step at a time, using only its own Raft state. The first three
-//! responsive nodes in the shard's ranking should hold the shard. If one of them is not a voter yet:
+//! The leader of each group moves that group one step at a time, using only its own Raft state. Each shard ranks the
+//! nodes in order of preference, and the first three responsive nodes should hold the shard. If one of those three is
+//! not a voter yet:
 //!
 //! 1. That node catches up as a learner, while the group continues with its current voters.
 //! 2. The leader removes an unresponsive voter, if there is one.
@@ -26,8 +27,8 @@ use crate::hardened::shop::Command;
 /// and much longer than a round trip.
 const LEARNER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Time after which the leader retries an unresponsive node. A longer delay keeps a recovered node without shards
-/// for longer, and a shorter one sends more messages to a dead node.
+/// Time after which the leader retries an unresponsive node. Increasing it delays the return of shards to a recovered
+/// node, and decreasing it sends more messages to dead nodes.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
 /// The state that a leader uses to move its group to other nodes.
@@ -37,7 +38,7 @@ pub(super) struct Movement {
     /// gives every voter an additional grace period of up to 2.4 s.
     replace_after: Option<Duration>,
     /// True if nodes may join.
-    may_grow: bool,
+    has_spares: bool,
     /// The nodes that may hold the shard, in order of preference. This is `None` until the list of joined nodes
     /// arrives, and the group does not move until then.
     ranking: Option<Ranking>,
@@ -48,12 +49,12 @@ pub(super) struct Movement {
 impl Movement {
     pub(super) fn new(
         replace_after: Option<Duration>,
-        may_grow: bool,
+        has_spares: bool,
         ranking: Option<Ranking>,
     ) -> Self {
         Self {
             replace_after,
-            may_grow,
+            has_spares,
             ranking,
             retry_times: BTreeMap::new(),
         }
@@ -63,61 +64,63 @@ impl Movement {
         self.ranking = Some(ranking);
     }
 
-    /// Returns whether the group can move. Such a group never sleeps, because it would not notice a dead voter, and
-    /// a node that slept through its own removal would never find out.
+    /// Returns whether the group can move. Such a group never sleeps (pauses its heartbeats and timers while idle). A
+    /// sleeping leader would not notice a dead voter, and a sleeping follower could miss its own removal.
     pub(super) fn can_move(&self) -> bool {
-        self.may_grow || self.replace_after.is_some()
+        self.has_spares || self.replace_after.is_some()
     }
 
     /// Takes the next step of a move, if this server is the leader. Returns a log message if the voters changed.
     ///
-    /// Raft may refuse a step, for example while the previous change is uncommitted. The next tick retries it.
+    /// Raft may reject a step, for example while the previous change is uncommitted. The step is then retried on the
+    /// next tick.
     pub(super) fn advance(&mut self, now: Duration, raft: &mut Raft<Command>) -> Option<String> {
         if !raft.is_leader() {
             self.retry_times.clear();
             return None;
         }
-        self.retry_times.retain(|_, until| now < *until);
+        self.retry_times.retain(|_, retry_at| now < *retry_at);
         let ranking = self.ranking.as_ref()?;
-        let (target, size) = (self.target(raft, ranking), size(ranking));
-        let Some(missing) = target.iter().find(|node| !raft.is_voter(node)) else {
+        let (target, size) = (self.target_voters(raft, ranking), target_size(ranking));
+        let Some(new_node) = target.iter().find(|node| !raft.is_voter(node)) else {
             raft.drop_learner();
-            return remove_surplus(raft, &target, size);
+            return remove_surplus_voter(raft, &target, size);
         };
-        if raft.learner() != Some(missing) {
+        if raft.learner() != Some(new_node) {
             // This cannot fail, because the node is neither a voter nor this server.
-            let _ = raft.add_learner(missing);
+            let _ = raft.add_learner(new_node);
             return None;
         }
         if !raft.is_learner_caught_up() {
-            if raft.silence_of(missing) >= Some(LEARNER_TIMEOUT) {
-                self.retry_times.insert(missing.clone(), now + RETRY_AFTER);
+            if raft.silence_of(new_node) >= Some(LEARNER_TIMEOUT) {
+                self.retry_times.insert(new_node.clone(), now + RETRY_AFTER);
                 raft.drop_learner();
             }
             return None;
         }
         match self.longest_silent_voter(raft) {
-            Some((silent, silence)) if raft.voters().len() >= size => {
-                raft.remove_voter(&silent).ok()?;
-                self.retry_times.insert(silent.clone(), now + RETRY_AFTER);
+            Some((silent_voter, silence)) if raft.voters().len() >= size => {
+                raft.remove_voter(&silent_voter).ok()?;
+                self.retry_times
+                    .insert(silent_voter.clone(), now + RETRY_AFTER);
                 Some(format!(
-                    "removing voter {silent}, unresponsive for {silence:?}"
+                    "removing voter {silent_voter}, unresponsive for {silence:?}"
                 ))
             }
             _ => {
-                raft.add_voter(missing).ok()?;
-                Some(format!("adding voter {missing}"))
+                raft.add_voter(new_node).ok()?;
+                Some(format!("adding voter {new_node}"))
             }
         }
     }
 
     /// Returns the nodes that should hold the shard: the highest-ranked nodes that this leader considers
     /// responsive.
-    fn target(&self, raft: &Raft<Command>, ranking: &Ranking) -> Ranking {
+    fn target_voters(&self, raft: &Raft<Command>, ranking: &Ranking) -> Ranking {
         let is_responsive =
             |node: &&NodeId| !self.retry_times.contains_key(*node) && !self.is_silent(raft, node);
         let responsive = ranking.iter().filter(is_responsive);
-        responsive.take(size(ranking)).cloned().collect()
+        responsive.take(target_size(ranking)).cloned().collect()
     }
 
     fn is_silent(&self, raft: &Raft<Command>, voter: &NodeId) -> bool {
@@ -127,26 +130,31 @@ impl Movement {
 
     /// Returns the voter that has been silent the longest, if its silence has reached `replace_after`.
     fn longest_silent_voter(&self, raft: &Raft<Command>) -> Option<(NodeId, Duration)> {
-        let silent = raft.voters().iter().filter(|it| self.is_silent(raft, it));
+        let silent_voters = raft
+            .voters()
+            .iter()
+            .filter(|voter| self.is_silent(raft, voter));
         let silence = |voter: &NodeId| raft.silence_of(voter).unwrap_or_default();
-        let silent = silent.max_by_key(|voter| silence(voter))?;
-        Some((silent.clone(), silence(silent)))
+        let voter = silent_voters.max_by_key(|voter| silence(voter))?;
+        Some((voter.clone(), silence(voter)))
     }
 }
 
 /// Returns the number of voters that a group should have.
-fn size(ranking: &Ranking) -> usize {
+fn target_size(ranking: &Ranking) -> usize {
     REPLICAS.min(ranking.len())
 }
 
-/// Removes a voter that should not hold the shard, if there are too many voters. Prefers the voter that has been
-/// silent the longest. The leader is the last choice, because removing it causes an election.
-fn remove_surplus(raft: &mut Raft<Command>, target: &Ranking, size: usize) -> Option<String> {
+/// If there are too many voters, removes one that is not in `target`. Prefers the voter that has been silent the
+/// longest. The leader is the last choice, because removing it causes an election.
+fn remove_surplus_voter(raft: &mut Raft<Command>, target: &Ranking, size: usize) -> Option<String> {
     if raft.voters().len() <= size {
         return None;
     }
-    let surplus = raft.voters().iter().filter(|it| !target.contains(it));
-    let surplus = surplus.max_by_key(|it| raft.silence_of(it)).cloned()?;
+    let candidates = raft.voters().iter().filter(|voter| !target.contains(voter));
+    let surplus = candidates
+        .max_by_key(|voter| raft.silence_of(voter))
+        .cloned()?;
     raft.remove_voter(&surplus).ok()?;
     Some(format!("removing surplus voter {surplus}"))
 }

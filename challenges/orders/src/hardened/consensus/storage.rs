@@ -1,9 +1,9 @@
-//! The durable state of a node: one log and one archive, both shared by all its groups.
+//! The durable state of a node: one log and one archive, both shared by all its Raft groups.
 //!
-//! When the log grows long, it is replaced with snapshots of all groups. Idle records first move to the archive, so
-//! that neither memory nor the snapshots contain them. Replicas may archive different records. This is harmless,
-//! because a record is restored before any command uses it, and a snapshot sent to another node includes the
-//! archived records.
+//! When the log grows too large, it is replaced with snapshots of all groups. Before that, idle records (orders and
+//! restocks that have not been used recently) move to the archive, so that they take no space in memory or in the
+//! snapshots. Replicas may archive different records. This is harmless, because a record is restored before any
+//! command uses it, and a snapshot sent to another node includes the archived records.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,11 +20,11 @@ use super::layout::Layout;
 use crate::hardened::archive::{Archive, FileNumber, Files, SegmentPlan};
 use crate::hardened::shop::{Command, ShardId};
 
-/// Number of idle records that may stay in memory while the log is short. A lower limit rewrites the log more
+/// Number of idle records that may stay in memory before a compaction is forced. A lower limit rewrites the log more
 /// often, and a higher one noticeably increases the memory use of a lightly loaded node.
 const MAX_IDLE_RECORDS: usize = 1000;
 
-/// The interval at which idle records are counted. A longer interval leaves more of them in memory.
+/// The interval at which idle records are counted. A longer interval leaves more idle records in memory.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A record of the log on disk.
@@ -48,8 +48,8 @@ pub(super) struct Recovered {
 ///
 /// # Errors
 ///
-/// Returns an error if the disk is unreadable, is corrupt, or was written with a different layout. No file is
-/// changed in the last two cases.
+/// Returns an error if the disk is unreadable, is corrupt, or was written with a different layout. In the last two
+/// cases, no file is modified.
 pub(super) fn recover(
     cx: &Context,
     disk: impl Disk,
@@ -63,31 +63,31 @@ pub(super) fn recover(
         NodeRecord::Archive(listed_segments) => segments = listed_segments,
         NodeRecord::Group(shard, record) => groups.entry(shard).or_default().replay(record),
     };
-    let name = disk.name();
+    let log_name = disk.name();
     let to_error =
-        |e: io::Error| Error::crash(format!("the archive beside {name}: {e}. {REPLACEMENT}"));
+        |e: io::Error| Error::crash(format!("the archive beside {log_name}: {e}. {REPLACEMENT}"));
     let log = Wal::scan(Box::new(disk), replay)?;
     let mismatch = match log.settings() {
-        Some(stored) => layout.difference_to(&Layout::deserialize(stored)?),
-        None => layout.conflict_with(&groups),
+        Some(stored_layout) => layout.describe_mismatch(&Layout::deserialize(stored_layout)?),
+        None => layout.find_shard_conflict(&groups),
     };
     if let Some(mismatch) = mismatch {
         return Err(Error::crash(format!(
-            "{name} {mismatch}: refusing to start. Use the original settings, or an empty data directory"
+            "{log_name} {mismatch}: refusing to start. Use the original settings, or an empty data directory"
         )));
     }
     // A node writes to its log before it creates an archive file, so a crash cannot leave archive files next to an
     // empty log.
     if log.is_empty() && !files.numbers().map_err(to_error)?.is_empty() {
         return Err(Error::crash(format!(
-            "{name} is empty, although archive files exist: refusing to start, since orders may be missing. {REPLACEMENT}"
+            "{log_name} is empty, although archive files exist: refusing to start, since orders may be missing. {REPLACEMENT}"
         )));
     }
     let archive = Archive::open(Rc::new(files), &segments).map_err(to_error)?;
-    let (mut wal, remark) = log.open(log_bytes_min)?;
+    let (mut wal, warning) = log.open(log_bytes_min)?;
     wal.store_settings(serde_json::to_value(layout)?);
-    if let Some(remark) = remark {
-        cx.log(&remark);
+    if let Some(warning) = warning {
+        cx.log(&warning);
     }
     Ok(Recovered {
         wal,
@@ -99,14 +99,14 @@ pub(super) fn recover(
 /// The result of a background merge, once it has finished.
 pub(super) type MergeResult = Rc<Cell<Option<(FileNumber, io::Result<()>)>>>;
 
-/// Removes the log records from each group's work, and returns them.
+/// Removes the log records from each group's Raft output, and returns them.
 pub(super) fn take_records(work: &mut [(ShardId, Work<Command>)]) -> Vec<NodeRecord> {
-    let mut all = Vec::new();
+    let mut node_records = Vec::new();
     for (shard, work) in work {
         let records = std::mem::take(&mut work.records).into_iter();
-        all.extend(records.map(|record| NodeRecord::Group(*shard, record)));
+        node_records.extend(records.map(|record| NodeRecord::Group(*shard, record)));
     }
-    all
+    node_records
 }
 
 impl Groups {
@@ -114,37 +114,39 @@ impl Groups {
     /// records as records in use, because every eviction rewrites the records in use.
     pub(super) fn has_many_idle_records(&self) -> bool {
         let now = self.start.elapsed();
-        if now < self.idle_check_at.get() {
+        if now < self.next_idle_check_at.get() {
             return false;
         }
-        self.idle_check_at.set(now + IDLE_CHECK_INTERVAL);
-        let (mut idle, mut in_use) = (0, 0);
+        self.next_idle_check_at.set(now + IDLE_CHECK_INTERVAL);
+        let (mut idle_count, mut in_use_count) = (0, 0);
         for group in self.groups.borrow_mut().values_mut() {
-            let counts = group.count_records(now, self.idle);
-            idle += counts.idle;
-            in_use += counts.in_use;
+            let counts = group.count_records(now, self.idle_timeout);
+            idle_count += counts.idle;
+            in_use_count += counts.in_use;
         }
-        idle >= in_use.max(MAX_IDLE_RECORDS)
+        idle_count >= in_use_count.max(MAX_IDLE_RECORDS)
     }
 
     /// Moves idle records to the archive, and replaces the log with snapshots of all groups.
     ///
-    /// No shard changes during the compaction, because commands are applied only by the task that calls this. A
-    /// group that is sending its snapshot to another node keeps that snapshot and all later entries.
+    /// No shard changes during the compaction, because commands are applied only by the task that calls this method.
+    /// A group that is sending its snapshot to another node keeps that snapshot and all later entries.
     pub(super) async fn compact(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
         if let Some((number, outcome)) = self.merge_result.take() {
             outcome?;
-            self.archive.borrow_mut().adopt_merged(number)?;
+            self.archive.borrow_mut().finish_merge(number)?;
         }
         let shards_to_skip: BTreeSet<ShardId> = {
             let groups = self.groups.borrow();
-            let shards_to_skip = groups.iter().filter(|(_, it)| it.keeps_snapshot());
+            let shards_to_skip = groups
+                .iter()
+                .filter(|(_, group)| group.must_keep_snapshot());
             shards_to_skip.map(|(shard, _)| *shard).collect()
         };
         if let Some(SegmentPlan { number, fill }) = self.plan_segment(&shards_to_skip)? {
             let files = self.archive.borrow().files();
             self.await_write(cx, files.create(number, fill)).await?;
-            self.archive.borrow_mut().adopt(number)?;
+            self.archive.borrow_mut().add_segment(number)?;
         }
         let mut records = vec![NodeRecord::Archive(self.archive.borrow().segments())];
         for (shard, group) in &mut *self.groups.borrow_mut() {
@@ -154,12 +156,13 @@ impl Groups {
         }
         self.await_write(cx, wal.rewrite(records)).await?;
         self.archive.borrow_mut().remove_replaced()?;
-        self.begin_merge(cx);
+        self.start_merge(cx);
         Ok(())
     }
 
-    /// Starts merging segments in the background, if necessary. The next compaction adopts the merged segment.
-    fn begin_merge(&self, cx: &Context) {
+    /// Starts merging segments in the background, if necessary. The next compaction adds the merged segment to the
+    /// archive.
+    fn start_merge(&self, cx: &Context) {
         let plan = self.archive.borrow_mut().plan_merge();
         if let Some(SegmentPlan { number, fill }) = plan {
             let (files, merge_result) =
@@ -171,19 +174,20 @@ impl Groups {
         }
     }
 
+    /// Plans an archive segment with the idle records of all shards except `shards_to_skip`.
     fn plan_segment(&self, shards_to_skip: &BTreeSet<ShardId>) -> io::Result<Option<SegmentPlan>> {
         let now = self.start.elapsed();
         let mut groups = self.groups.borrow_mut();
         for group in groups.values_mut() {
-            group.expire_idle_keys(now, self.idle);
+            group.expire_idle_keys(now, self.idle_timeout);
         }
         let groups = groups
             .iter()
             .filter(|(shard, _)| !shards_to_skip.contains(shard));
-        let idle = groups.flat_map(|(shard, group)| {
+        let idle_records = groups.flat_map(|(shard, group)| {
             let records = group.idle_records();
             records.map(|(key, record)| (*shard, key, record))
         });
-        self.archive.borrow_mut().plan(idle)
+        self.archive.borrow_mut().plan_segment(idle_records)
     }
 }

@@ -4,8 +4,8 @@
 //! stored. Applying a command again therefore changes nothing and returns the same outcome, so a node may retry any
 //! command whose outcome it does not know.
 //!
-//! Outcomes are kept forever, but not all in memory. A shard's owner may evict a record, and must restore
-//! it before a command needs it.
+//! Outcomes are kept forever, but not all in memory. The caller may evict the record of an outcome, and must restore
+//! the record before applying a command that uses it.
 
 mod record;
 mod shard;
@@ -25,21 +25,20 @@ pub type ShardId = u32;
 /// A quantity per product. No product occurs twice.
 pub type Quantities = Box<[(String, u64)]>;
 
-/// An order, with its lines grouped by shard. Any node that has this form can finish the order.
+/// An order, with its lines grouped by shard. This is all that a node needs to complete the order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderForm {
     /// The ID of the order.
     pub order: String,
     /// The home shard, which is derived from the order ID. It stores the decision and the payments.
     pub home: ShardId,
-    /// The quantities that the order takes from each shard. No shard occurs twice. This is a slice because a map
-    /// would take four times as much memory.
+    /// The ordered quantities, grouped by shard. No shard occurs twice. This is a slice because a map would take four
+    /// times as much memory.
     pub parts: Box<[(ShardId, Quantities)]>,
 }
 
 impl OrderForm {
-    /// Returns whether the products are in several shards, in which case they must be reserved before they are
-    /// sold.
+    /// Returns whether the products are in several shards, in which case the items must be reserved before the sale.
     pub fn spans_shards(&self) -> bool {
         self.parts.len() > 1
     }
@@ -49,7 +48,7 @@ impl OrderForm {
         self.parts.iter().map(|(shard, _)| *shard)
     }
 
-    /// Returns the quantities that the order takes from a shard, if any.
+    /// Returns the ordered quantities of the products in `shard`, if there are any.
     pub fn part(&self, shard: ShardId) -> Option<&Quantities> {
         let part = self.parts.iter().find(|(shard_id, _)| *shard_id == shard);
         part.map(|(_, quantities)| quantities)
@@ -60,8 +59,8 @@ impl OrderForm {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {
-    /// Adds items of a product, once for each restock id. A restock is refused if the product's stock
-    /// and sales together would exceed `u64::MAX`.
+    /// Adds items of a product, at most once per restock ID. A restock is refused if the product's stock and sales
+    /// together would exceed `u64::MAX`.
     Restock {
         /// The ID of the restock.
         restock: String,
@@ -109,8 +108,12 @@ impl raft::Command for Command {
     fn size_bytes(&self) -> usize {
         match self {
             Self::Begin(form) | Self::Reserve(form) => {
-                let lines: usize = form.parts.iter().map(|(_, it)| it.len()).sum();
-                96 + 24 * lines
+                let line_count: usize = form
+                    .parts
+                    .iter()
+                    .map(|(_, quantities)| quantities.len())
+                    .sum();
+                96 + 24 * line_count
             }
             _ => 64,
         }
@@ -138,10 +141,10 @@ pub enum Output {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PaymentStatus {
-    /// The payment has paid for the order.
+    /// The payment was applied to the order.
     Paid,
-    /// The order has not arrived yet.
+    /// The payment is on hold, because the order has not arrived yet.
     Held,
-    /// The order was rejected, or another payment has paid for it.
+    /// The order was rejected, or it was already paid by another payment.
     Refunded,
 }

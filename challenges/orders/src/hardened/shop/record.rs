@@ -10,8 +10,8 @@ use super::Command;
 pub struct Record {
     /// The state of this shard's part of an order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) part: Option<Part>,
-    /// The order, if this is its home shard.
+    pub(super) part: Option<PartState>,
+    /// The decision and the payments. Only the order's home shard stores them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) order: Option<Order>,
 }
@@ -23,19 +23,20 @@ impl Record {
     }
 }
 
-/// An order at its home shard.
+/// The state of an order at its home shard, which is the shard that the order ID maps to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
-    /// The decision, once the order is settled at all shards.
+    /// Whether the order was accepted. `None` until all shards have settled the order.
     pub accepted: Option<bool>,
-    /// Payments in order of arrival. If the order is accepted, the first payment pays for it.
+    /// Payments in order of arrival. If the order is accepted, the first payment is applied and the others are
+    /// refunded.
     pub payments: Vec<String>,
 }
 
 /// The state of this shard's part of an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Part {
+pub(super) enum PartState {
     Reserved,
     Refused,
     Sold,
@@ -43,7 +44,7 @@ pub(super) enum Part {
 }
 
 impl Command {
-    /// Returns the key of the only record that the command accesses. No record exists under the key of a `Join`.
+    /// Returns the key of the only record that the command accesses. A `Join` command has a key but no record.
     pub fn key(&self) -> String {
         match self {
             Self::Restock { restock, .. } => restock_key(restock),
@@ -57,11 +58,11 @@ impl Command {
 }
 
 /// Prefix of order keys. Restocks use another prefix, because a restock and an order may have the same ID.
-const ORDER: &str = "order/";
+const ORDER_PREFIX: &str = "order/";
 
 /// Returns the key of an order.
 pub fn order_key(order: &str) -> String {
-    [ORDER, order].concat()
+    [ORDER_PREFIX, order].concat()
 }
 
 pub(super) fn restock_key(restock: &str) -> String {
@@ -69,6 +70,6 @@ pub(super) fn restock_key(restock: &str) -> String {
 }
 
 /// Returns the ID of the order that has this key.
-pub(super) fn order_of(key: &str) -> Option<&str> {
-    key.strip_prefix(ORDER)
+pub(super) fn order_id_from_key(key: &str) -> Option<&str> {
+    key.strip_prefix(ORDER_PREFIX)
 }

@@ -1,11 +1,11 @@
-//! The state of a shard and what each command does to it.
+//! The state of a shard, and the effect of each command.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
-use super::record::{Part, order_key, order_of, restock_key};
+use super::record::{PartState, order_id_from_key, order_key, restock_key};
 use super::{Command, Order, OrderForm, Output, PaymentStatus, Record, ShardId};
 
 /// The stock and sales of a product.
@@ -26,12 +26,12 @@ pub struct Product {
 pub struct Shard {
     id: ShardId,
     products: BTreeMap<String, Product>,
-    /// The records of orders and restocks, by key. The owner may [`evict`](Self::evict) records that are not in
-    /// use.
+    /// The records of orders and restocks, by key. The caller may [`evict`](Self::evict) records that are not in use.
     records: BTreeMap<String, Record>,
     /// The open orders. An order is open at its home shard until it is decided, and at another shard
     /// until that shard has settled its part.
-    open: BTreeMap<String, Rc<OrderForm>>,
+    #[serde(rename = "open")]
+    open_orders: BTreeMap<String, Rc<OrderForm>>,
     /// The nodes that have joined, in join order. Empty except in the configuration shard.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     joined: Vec<String>,
@@ -85,7 +85,7 @@ impl Shard {
         self.products.iter()
     }
 
-    /// Returns the stock of all products in one line, which the player and the book display.
+    /// Formats the stock of all products as one line, for display in the run visualizations.
     pub fn stock_line(&self) -> String {
         let stock = self.products.iter();
         let stock = stock.map(|(name, product)| format!("{name} {}", product.stock));
@@ -102,7 +102,7 @@ impl Shard {
         self.records.get(&order_key(order))?.order.as_ref()
     }
 
-    /// Returns whether the shard has a record of this key in memory.
+    /// Returns whether the shard has a record with this key in memory.
     pub fn holds(&self, key: &str) -> bool {
         self.records.contains_key(key)
     }
@@ -114,11 +114,14 @@ impl Shard {
 
     /// Returns the keys and records that may be evicted, which excludes the records of open orders.
     pub fn closed_records(&self) -> impl Iterator<Item = (&String, &Record)> {
-        let is_open = |key: &str| order_of(key).is_some_and(|order| self.open.contains_key(order));
+        let is_open = |key: &str| {
+            order_id_from_key(key).is_some_and(|order| self.open_orders.contains_key(order))
+        };
         self.records.iter().filter(move |(key, _)| !is_open(key))
     }
 
-    /// Removes a record from memory. The caller must store it, and restore it before a command needs it.
+    /// Removes a record from memory. The caller must store the record, and restore it before applying a command that
+    /// uses it.
     pub fn evict(&mut self, key: &str) -> Option<Record> {
         self.records.remove(key)
     }
@@ -130,12 +133,12 @@ impl Shard {
 
     /// Returns an order if it is open at this shard.
     pub fn open_order(&self, order: &str) -> Option<&Rc<OrderForm>> {
-        self.open.get(order)
+        self.open_orders.get(order)
     }
 
     /// Returns all orders that are open at this shard.
     pub fn open_orders(&self) -> impl Iterator<Item = &Rc<OrderForm>> {
-        self.open.values()
+        self.open_orders.values()
     }
 
     /// Adds items of a product, unless the sum of all its restocks would overflow 64 bits. That sum bounds every
@@ -154,7 +157,7 @@ impl Shard {
         Output::Done
     }
 
-    /// Registers an order at its home shard, which also reserves its own part, if it has one.
+    /// Registers an order at its home shard. Also reserves any of the order's products that belong to this shard.
     fn begin(&mut self, form: &Rc<OrderForm>) -> Output {
         let order = self.order_mut(&form.order);
         if let Some(accepted) = order.accepted {
@@ -165,15 +168,15 @@ impl Shard {
             self.decide(&form.order, is_reserved);
             return Output::Decided(is_reserved);
         }
-        self.open.insert(form.order.clone(), Rc::clone(form));
+        self.open_orders.insert(form.order.clone(), Rc::clone(form));
         Output::Reserved(is_reserved)
     }
 
-    /// Reserves this shard's part of an order, all of it or nothing. Returns the shard's vote.
+    /// Reserves either all of this shard's part of an order or none of it. Returns the shard's vote.
     fn reserve(&mut self, form: &Rc<OrderForm>) -> bool {
-        if let Some(part) = self.part(&form.order) {
+        if let Some(part) = self.part_state(&form.order) {
             // This is a retry. It gets the same vote, unless the order has been rejected since.
-            return matches!(part, Part::Reserved | Part::Sold);
+            return matches!(part, PartState::Reserved | PartState::Sold);
         }
         let quantities = || form.part(self.id).into_iter().flatten();
         let is_available = quantities().all(|(product, quantity)| {
@@ -181,34 +184,34 @@ impl Shard {
             product.stock - product.reserved >= *quantity
         });
         if !is_available {
-            self.set_part(&form.order, Part::Refused);
+            self.set_part_state(&form.order, PartState::Refused);
             return false;
         }
         for (product, quantity) in quantities() {
             let product = self.products.entry(product.clone()).or_default();
             product.reserved += quantity;
         }
-        self.set_part(&form.order, Part::Reserved);
+        self.set_part_state(&form.order, PartState::Reserved);
         if !form.spans_shards() {
             // No other shard votes, so the items can be sold at once.
             self.end_reservation(form, true);
         }
         // Keep the whole order, so that this shard can finish it if the coordinator crashes.
-        self.open.insert(form.order.clone(), Rc::clone(form));
+        self.open_orders.insert(form.order.clone(), Rc::clone(form));
         true
     }
 
     /// Applies the decision on an order to this shard's reservation.
     fn settle(&mut self, order: &str, accepted: bool) {
-        let form = self.open.get(order).cloned();
-        match (self.part(order), &form) {
-            (Some(Part::Reserved), Some(form)) => self.end_reservation(form, accepted),
+        let form = self.open_orders.get(order).cloned();
+        match (self.part_state(order), &form) {
+            (Some(PartState::Reserved), Some(form)) => self.end_reservation(form, accepted),
             // The rejection arrived before the reserve command. Record it, so that the late command is refused.
-            (None, _) if !accepted => self.set_part(order, Part::Released),
+            (None, _) if !accepted => self.set_part_state(order, PartState::Released),
             _ => {}
         }
         if form.is_some_and(|form| form.home != self.id) {
-            self.open.remove(order);
+            self.open_orders.remove(order);
         }
     }
 
@@ -223,18 +226,22 @@ impl Shard {
                 product.orders += 1;
             }
         }
-        let part = if is_sale { Part::Sold } else { Part::Released };
-        self.set_part(&form.order, part);
+        let part = if is_sale {
+            PartState::Sold
+        } else {
+            PartState::Released
+        };
+        self.set_part_state(&form.order, part);
     }
 
     fn decide(&mut self, order: &str, accepted: bool) {
-        self.open.remove(order);
+        self.open_orders.remove(order);
         let order = self.order_mut(order);
         order.accepted.get_or_insert(accepted);
     }
 
     fn pay(&mut self, id: &str, payment: &str) -> Output {
-        let is_open = self.open.contains_key(id);
+        let is_open = self.open_orders.contains_key(id);
         let order = self.order_mut(id);
         if !order.payments.iter().any(|existing| existing == payment) {
             order.payments.push(payment.to_owned());
@@ -248,11 +255,11 @@ impl Shard {
         })
     }
 
-    fn part(&self, order: &str) -> Option<Part> {
+    fn part_state(&self, order: &str) -> Option<PartState> {
         self.records.get(&order_key(order))?.part
     }
 
-    fn set_part(&mut self, order: &str, part: Part) {
+    fn set_part_state(&mut self, order: &str, part: PartState) {
         let record = self.records.entry(order_key(order)).or_default();
         record.part = Some(part);
     }

@@ -1,4 +1,4 @@
-//! Tests the effect of each command, and that retries are idempotent.
+//! Tests the effect of each command, and checks that commands are idempotent.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use rand::RngExt;
 
 use super::*;
 
-fn form(order: &str, home: ShardId, parts: &[(ShardId, u64)]) -> Rc<OrderForm> {
+fn order_form(order: &str, home: ShardId, parts: &[(ShardId, u64)]) -> Rc<OrderForm> {
     let part = |(shard, quantity): &(ShardId, u64)| (*shard, [("p".to_owned(), *quantity)].into());
     Rc::new(OrderForm {
         order: order.to_owned(),
@@ -17,7 +17,7 @@ fn form(order: &str, home: ShardId, parts: &[(ShardId, u64)]) -> Rc<OrderForm> {
 }
 
 /// Returns shard 1 with `quantity` items of product `p`.
-fn shard_with(quantity: u64) -> Shard {
+fn shard_with_stock(quantity: u64) -> Shard {
     let mut shard = Shard::new(1);
     restock(&mut shard, "r0", quantity);
     shard
@@ -32,9 +32,9 @@ fn restock(shard: &mut Shard, restock: &str, quantity: u64) {
     });
 }
 
-/// Reserves items for an order that also has a part in shard 2, and whose home is shard 0.
+/// Reserves items in shard 1 for an order that spans shards 1 and 2. The order's home is shard 0.
 fn reserve(shard: &mut Shard, order: &str, quantity: u64) -> bool {
-    let form = form(order, 0, &[(1, quantity), (2, 1)]);
+    let form = order_form(order, 0, &[(1, quantity), (2, 1)]);
     shard.apply(&Command::Reserve(form)) == Output::Reserved(true)
 }
 
@@ -54,16 +54,16 @@ fn pay(shard: &mut Shard, payment: &str) -> Output {
 }
 
 #[test]
-fn repeated_restock_counts_once() {
-    let mut shard = shard_with(0);
+fn restock_is_idempotent() {
+    let mut shard = shard_with_stock(0);
     restock(&mut shard, "r1", 5);
     restock(&mut shard, "r1", 5);
     assert_eq!(shard.product("p").stock, 5);
 }
 
 #[test]
-fn reservation_does_not_show_in_stock_but_cannot_be_taken_again() {
-    let mut shard = shard_with(5);
+fn reserved_items_count_as_stock_but_are_unavailable() {
+    let mut shard = shard_with_stock(5);
     assert!(reserve(&mut shard, "o1", 3));
     assert_eq!(shard.product("p").stock, 5);
     assert!(!reserve(&mut shard, "o2", 3));
@@ -75,8 +75,8 @@ fn reservation_does_not_show_in_stock_but_cannot_be_taken_again() {
 }
 
 #[test]
-fn released_reservation_can_be_taken_again() {
-    let mut shard = shard_with(5);
+fn released_items_can_be_reserved_again() {
+    let mut shard = shard_with_stock(5);
     assert!(reserve(&mut shard, "o1", 3));
     settle(&mut shard, "o1", false);
     settle(&mut shard, "o1", false);
@@ -86,15 +86,15 @@ fn released_reservation_can_be_taken_again() {
 
 #[test]
 fn refusal_is_final_even_after_restock() {
-    let mut shard = shard_with(0);
+    let mut shard = shard_with_stock(0);
     assert!(!reserve(&mut shard, "o1", 3));
     restock(&mut shard, "r1", 5);
     assert!(!reserve(&mut shard, "o1", 3));
 }
 
 #[test]
-fn reservation_that_arrives_after_its_release_is_refused() {
-    let mut shard = shard_with(5);
+fn late_reservation_is_refused_after_release() {
+    let mut shard = shard_with_stock(5);
     settle(&mut shard, "o1", false);
     assert!(!reserve(&mut shard, "o1", 3));
     assert_eq!(shard.product("p").reserved, 0);
@@ -102,7 +102,7 @@ fn reservation_that_arrives_after_its_release_is_refused() {
 
 #[test]
 fn reserved_order_stays_open_until_it_is_settled() {
-    let mut shard = shard_with(5);
+    let mut shard = shard_with_stock(5);
     reserve(&mut shard, "o1", 3);
     assert!(shard.open_order("o1").is_some());
     settle(&mut shard, "o1", true);
@@ -111,9 +111,9 @@ fn reserved_order_stays_open_until_it_is_settled() {
 }
 
 #[test]
-fn single_shard_order_is_sold_immediately_and_stays_open_until_settled() {
-    let mut shard = shard_with(2);
-    let order = form("o1", 0, &[(1, 2)]);
+fn single_shard_order_sells_before_it_is_settled() {
+    let mut shard = shard_with_stock(2);
+    let order = order_form("o1", 0, &[(1, 2)]);
     for _ in 0..2 {
         let output = shard.apply(&Command::Reserve(Rc::clone(&order)));
         assert_eq!(output, Output::Reserved(true));
@@ -126,10 +126,10 @@ fn single_shard_order_is_sold_immediately_and_stays_open_until_settled() {
 }
 
 #[test]
-fn order_within_its_home_shard_is_decided_by_one_command() {
-    let mut shard = shard_with(2);
+fn home_shard_decides_local_order_in_one_command() {
+    let mut shard = shard_with_stock(2);
     for (order, accepted) in [("o1", true), ("o2", false), ("o1", true)] {
-        let output = shard.apply(&Command::Begin(form(order, 1, &[(1, 2)])));
+        let output = shard.apply(&Command::Begin(order_form(order, 1, &[(1, 2)])));
         assert_eq!(output, Output::Decided(accepted));
     }
     assert_eq!(shard.product("p").stock, 0);
@@ -138,8 +138,8 @@ fn order_within_its_home_shard_is_decided_by_one_command() {
 
 #[test]
 fn home_shard_keeps_order_open_until_it_is_decided() {
-    let mut shard = shard_with(5);
-    let order = form("o", 1, &[(1, 3), (2, 1)]);
+    let mut shard = shard_with_stock(5);
+    let order = order_form("o", 1, &[(1, 3), (2, 1)]);
     let begin = Command::Begin(order);
     assert_eq!(shard.apply(&begin), Output::Reserved(true));
     settle(&mut shard, "o", true);
@@ -153,11 +153,11 @@ fn home_shard_keeps_order_open_until_it_is_decided() {
 }
 
 #[test]
-fn first_held_payment_pays_order_once_it_is_accepted() {
+fn first_held_payment_is_applied_after_acceptance() {
     let mut shard = Shard::new(1);
     assert_eq!(pay(&mut shard, "y1"), Output::Payment(PaymentStatus::Held));
     assert_eq!(pay(&mut shard, "y2"), Output::Payment(PaymentStatus::Held));
-    shard.apply(&Command::Begin(form("o", 1, &[(2, 1)])));
+    shard.apply(&Command::Begin(order_form("o", 1, &[(2, 1)])));
     assert_eq!(pay(&mut shard, "y1"), Output::Undecided);
     decide(&mut shard, "o", true);
     decide(&mut shard, "o", false);
@@ -166,7 +166,7 @@ fn first_held_payment_pays_order_once_it_is_accepted() {
     assert_eq!(pay(&mut shard, "y2"), refunded);
 }
 
-/// Generates a random command, which need not follow the protocol, from a small set of IDs.
+/// Generates a random command with IDs from a small set. The resulting sequence need not follow the commit protocol.
 fn random_command(rng: &mut impl rand::Rng) -> Command {
     let mut id = |kind: char, count: u32| format!("{kind}{}", rng.random_range(0..count));
     let (order, payment, restock) = (id('o', 12), id('y', 3), id('r', 12));
@@ -185,8 +185,8 @@ fn random_command(rng: &mut impl rand::Rng) -> Command {
             product: "p".into(),
             quantity: 1,
         },
-        1 => Command::Begin(form(&order, home, &parts)),
-        2 => Command::Reserve(form(&order, home, &parts)),
+        1 => Command::Begin(order_form(&order, home, &parts)),
+        2 => Command::Reserve(order_form(&order, home, &parts)),
         3 => Command::Settle { order, accepted },
         4 => Command::Decide { order, accepted },
         _ => Command::Pay { order, payment },
@@ -194,33 +194,33 @@ fn random_command(rng: &mut impl rand::Rng) -> Command {
 }
 
 #[test]
-fn evicting_and_restoring_records_changes_no_outcome() {
+fn eviction_does_not_change_outcomes() {
     for seed in 0..50 {
         let mut rng = Seed(seed).stream("commands");
-        let (mut reference, mut evicting) = (shard_with(3), shard_with(3));
+        let (mut reference_shard, mut evicting_shard) = (shard_with_stock(3), shard_with_stock(3));
         let mut evicted: BTreeMap<String, Record> = BTreeMap::new();
         for _ in 0..300 {
             let command = random_command(&mut rng);
             let key = command.key();
             if let Some(record) = evicted.remove(&key) {
-                evicting.restore(key, record);
+                evicting_shard.restore(key, record);
             }
             assert_eq!(
-                reference.apply(&command),
-                evicting.apply(&command),
+                reference_shard.apply(&command),
+                evicting_shard.apply(&command),
                 "{command:?}"
             );
-            let closed = evicting.closed_records().map(|(key, _)| key.clone());
-            let to_evict: Vec<String> = closed.filter(|_| rng.random_bool(0.3)).collect();
-            for key in to_evict {
-                let record = evicting.evict(&key).expect("it is in memory");
+            let closed_keys = evicting_shard.closed_records().map(|(key, _)| key.clone());
+            let keys_to_evict: Vec<String> = closed_keys.filter(|_| rng.random_bool(0.3)).collect();
+            for key in keys_to_evict {
+                let record = evicting_shard.evict(&key).expect("it is in memory");
                 evicted.insert(key, record);
             }
         }
         assert!(!evicted.is_empty());
         for (key, record) in evicted {
-            evicting.restore(key, record);
+            evicting_shard.restore(key, record);
         }
-        assert_eq!(reference, evicting);
+        assert_eq!(reference_shard, evicting_shard);
     }
 }

@@ -1,5 +1,5 @@
-//! Primary-backup replication without consensus. One replica of a shard, the primary, executes all commands, and the
-//! backups follow.
+//! Primary-backup replication without consensus. One replica of a shard, the primary, executes all commands and
+//! forwards them to the backups.
 //!
 //! A [`Step`] chooses the primary, and decides when the client gets its reply. Both implementations assume that a
 //! silent node has crashed. A partition can therefore cause split brain, in which two primaries sell the same
@@ -26,7 +26,7 @@ use crate::hardened::shop::{Command, OrderForm, Output, Shard, ShardId};
 /// The interval at which every node sends heartbeats to every other node.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// A node that is silent for this time is suspected. It has then missed two heartbeats.
+/// A node is suspected of having crashed after this much silence, which means two missed heartbeats.
 const SUSPECT_AFTER: Duration = Duration::from_secs(1);
 
 /// How long the primary waits for a backup to acknowledge a command before it suspects that backup.
@@ -57,7 +57,7 @@ pub enum Message {
     },
 }
 
-/// The answer to a [`Message`].
+/// The reply to a [`Message`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
@@ -69,7 +69,7 @@ pub enum Answer {
 
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-enum Outgoing {
+enum OutgoingMessage {
     Primary(Message),
 }
 
@@ -86,22 +86,27 @@ pub(crate) trait Step: 'static {
     -> Option<NodeId>;
 
     /// Sends a command to the other replicas, and its output to the client.
-    fn finish(&self, replicas: &PrimaryBackup, executed: Executed, cx: &Context);
+    fn replicate_and_reply(
+        &self,
+        replicas: &PrimaryBackup,
+        executed: ExecutedCommand,
+        cx: &Context,
+    );
 
     /// Joins the cluster, which may have been running for some time.
-    fn join(&self, replicas: &PrimaryBackup, cx: &Context);
+    fn join_cluster(&self, replicas: &PrimaryBackup, cx: &Context);
 
     /// Handles a message of the Bully algorithm.
     fn receive_bully(&self, _cx: &Context, _message: bully::Message) {}
 }
 
 /// A command that the primary has executed but not yet replicated.
-pub(crate) struct Executed {
+pub(crate) struct ExecutedCommand {
     command: Message,
     shard: ShardId,
     pub output: Output,
-    /// Receives the output for the client.
-    pub client: oneshot::Sender<Output>,
+    /// The channel that delivers the output to the client.
+    pub reply_sender: oneshot::Sender<Output>,
 }
 
 /// The replicas of a node.
@@ -112,7 +117,7 @@ struct Inner {
     step: Box<dyn Step>,
     members: BTreeMap<ShardId, Vec<NodeId>>,
     replicas: RefCell<BTreeMap<ShardId, Replica>>,
-    /// The time at which each other node was last heard from.
+    /// The arrival time of the latest message from each peer.
     last_heard: RefCell<BTreeMap<NodeId, Instant>>,
     /// True once the node has joined the cluster.
     is_ready: Cell<bool>,
@@ -127,7 +132,7 @@ impl PrimaryBackup {
     ) -> Self {
         let own_shards = members
             .iter()
-            .filter(|(_, it)| it.iter().any(|node| **node == *cx.id()));
+            .filter(|(_, nodes)| nodes.iter().any(|node| **node == *cx.id()));
         let replicas = own_shards
             .map(|(shard, _)| (*shard, Replica::new(*shard)))
             .collect();
@@ -154,7 +159,7 @@ impl PrimaryBackup {
         self.record_heartbeat(&sender);
         match message {
             Message::Alive => None,
-            Message::Copy { shard } => Some(Answer::State(self.state(cx, shard))),
+            Message::Copy { shard } => Some(Answer::State(self.state_for_backup(cx, shard))),
             Message::Execute {
                 shard,
                 version,
@@ -163,8 +168,8 @@ impl PrimaryBackup {
                 if self.is_primary_of(cx, shard) {
                     return None;
                 }
-                if !self.follow(shard, version, command) {
-                    self.copy_from(cx, &sender, shard).await;
+                if !self.apply_from_primary(shard, version, command) {
+                    self.fetch_state(cx, &sender, shard).await;
                 }
                 Some(Answer::Executed)
             }
@@ -181,7 +186,7 @@ impl PrimaryBackup {
             .is_some_and(|leader| *leader == *cx.id())
     }
 
-    /// Returns whether another node was heard from recently.
+    /// Returns whether a message from `node` has arrived recently.
     pub(crate) fn is_live(&self, node: &NodeId) -> bool {
         let last_heard = self.0.last_heard.borrow();
         last_heard
@@ -189,8 +194,8 @@ impl PrimaryBackup {
             .is_some_and(|at| at.elapsed() < SUSPECT_AFTER)
     }
 
-    /// Returns the state of a shard for another replica; `None` if this node is not primary.
-    fn state(&self, cx: &Context, shard: ShardId) -> Option<(Version, Shard)> {
+    /// Returns a copy of a shard's state to send to a backup, or `None` if this node is not the primary.
+    fn state_for_backup(&self, cx: &Context, shard: ShardId) -> Option<(Version, Shard)> {
         if !self.is_primary_of(cx, shard) {
             return None;
         }
@@ -202,21 +207,21 @@ impl PrimaryBackup {
 
     /// Executes a command from the primary, in the primary's order. Returns false if this replica is out of sync
     /// and needs a copy of the primary's state.
-    fn follow(&self, shard: ShardId, version: Version, command: Command) -> bool {
+    fn apply_from_primary(&self, shard: ShardId, version: Version, command: Command) -> bool {
         let mut replicas = self.0.replicas.borrow_mut();
         let Some(replica) = replicas.get_mut(&shard) else {
             return true;
         };
-        replica.follow(version, command)
+        replica.apply_from_primary(version, command)
     }
 
     /// Replaces the local replica with a copy of the primary's state.
-    async fn copy_from(&self, cx: &Context, primary: &NodeId, shard: ShardId) {
+    async fn fetch_state(&self, cx: &Context, primary: &NodeId, shard: ShardId) {
         let Some(version_at_request) = self.0.replicas.borrow().get(&shard).map(Replica::version)
         else {
             return;
         };
-        let request = Outgoing::Primary(Message::Copy { shard });
+        let request = OutgoingMessage::Primary(Message::Copy { shard });
         let reply = cx.call_within(COPY_TIMEOUT, primary, &request).await;
         let Ok(PrimaryOk {
             answer: Answer::State(Some((version, state))),
@@ -225,48 +230,53 @@ impl PrimaryBackup {
             return;
         };
         if let Some(replica) = self.0.replicas.borrow_mut().get_mut(&shard) {
-            replica.replace(version_at_request, version, state);
+            replica.install_state(version_at_request, version, state);
         }
     }
 
-    /// Marks this node as having joined the cluster. Until then, it recognizes no primary.
+    /// Marks this node as having joined the cluster. Before this call, the node does not recognize any primary.
     pub(crate) fn set_ready(&self) {
         self.0.is_ready.set(true);
     }
 
     /// Replaces each local replica with a copy of its primary's state, if the primary replies.
-    pub(crate) async fn copy_all(&self, cx: &Context) {
+    pub(crate) async fn fetch_all_states(&self, cx: &Context) {
         for shard in self.0.members.keys() {
             for peer in cx.peers() {
-                self.copy_from(cx, peer, *shard).await;
+                self.fetch_state(cx, peer, *shard).await;
             }
         }
     }
 
-    /// Sends a command to the other replicas.
-    pub(crate) fn send(&self, cx: &Context, executed: &Executed) {
-        for node in self.others(cx, executed.shard) {
-            cx.send(node, &Outgoing::Primary(executed.command.clone()));
+    /// Sends a command to the backups without waiting for acknowledgements.
+    pub(crate) fn send_to_backups(&self, cx: &Context, executed: &ExecutedCommand) {
+        for node in self.other_members(cx, executed.shard) {
+            cx.send(node, &OutgoingMessage::Primary(executed.command.clone()));
         }
     }
 
     /// Sends a command to the other live replicas, and waits until they have executed it. A replica that does not
-    /// reply in time is suspected.
-    pub(crate) async fn replicate(&self, cx: &Context, executed: &Executed) {
-        let request = Outgoing::Primary(executed.command.clone());
-        let live = self.others(cx, executed.shard);
-        let live = live.filter(|node| self.is_live(node));
-        let calls = live.map(|node| (node, cx.call_within(REPLICATION_TIMEOUT, node, &request)));
+    /// reply in time is suspected of having crashed.
+    pub(crate) async fn replicate(&self, cx: &Context, executed: &ExecutedCommand) {
+        let request = OutgoingMessage::Primary(executed.command.clone());
+        let live_backups = self.other_members(cx, executed.shard);
+        let live_backups = live_backups.filter(|node| self.is_live(node));
+        let calls =
+            live_backups.map(|node| (node, cx.call_within(REPLICATION_TIMEOUT, node, &request)));
         let calls: Vec<_> = calls.collect();
         for (node, call) in calls {
-            let acknowledged: Result<PrimaryOk> = call.await;
-            if acknowledged.is_err() {
+            let reply: Result<PrimaryOk> = call.await;
+            if reply.is_err() {
                 self.0.last_heard.borrow_mut().remove(node);
             }
         }
     }
 
-    fn others<'a>(&'a self, cx: &'a Context, shard: ShardId) -> impl Iterator<Item = &'a NodeId> {
+    fn other_members<'a>(
+        &'a self,
+        cx: &'a Context,
+        shard: ShardId,
+    ) -> impl Iterator<Item = &'a NodeId> {
         let members = self.0.members[&shard].iter();
         members.filter(|node| ***node != *cx.id())
     }
@@ -288,8 +298,8 @@ impl Replicas for PrimaryBackup {
             replica.become_primary(cx.rng().random());
             (replica.execute(&command), replica.version())
         };
-        let (client, outcome) = oneshot::channel();
-        let executed = Executed {
+        let (reply_sender, outcome) = oneshot::channel();
+        let executed = ExecutedCommand {
             command: Message::Execute {
                 shard,
                 version,
@@ -297,9 +307,9 @@ impl Replicas for PrimaryBackup {
             },
             shard,
             output,
-            client,
+            reply_sender,
         };
-        self.0.step.finish(self, executed, cx);
+        self.0.step.replicate_and_reply(self, executed, cx);
         Some(outcome)
     }
 
@@ -335,10 +345,10 @@ impl Replicas for PrimaryBackup {
     }
 
     async fn run(&self, cx: &Context) {
-        self.0.step.join(self, cx);
+        self.0.step.join_cluster(self, cx);
         loop {
             for peer in cx.peers() {
-                cx.send(peer, &Outgoing::Primary(Message::Alive));
+                cx.send(peer, &OutgoingMessage::Primary(Message::Alive));
             }
             cx.sleep(HEARTBEAT_INTERVAL).await;
         }

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::hardened::shop::{Command, Output, Shard, ShardId};
 
-/// The limit on buffered out-of-order commands. At this limit, the replica assumes that the missing commands were lost.
+/// The maximum number of buffered out-of-order commands. When the buffer is full, the replica assumes that the
+/// missing commands were lost.
 const MAX_OUT_OF_ORDER: usize = 20;
 
 /// The version of a shard's state: a random epoch that identifies one uninterrupted tenure of a primary, and the
@@ -62,7 +63,7 @@ impl Replica {
 
     /// Executes a command from the primary once its predecessors have been executed. Returns false if this replica
     /// is in another epoch or has missed commands.
-    pub(super) fn follow(&mut self, version: Version, command: Command) -> bool {
+    pub(super) fn apply_from_primary(&mut self, version: Version, command: Command) -> bool {
         self.is_primary = false;
         if self.version.epoch != version.epoch {
             return false;
@@ -70,13 +71,18 @@ impl Replica {
         if version.commands > self.version.commands {
             self.out_of_order.insert(version.commands, command);
         }
-        self.catch_up();
+        self.execute_buffered_commands();
         self.out_of_order.len() < MAX_OUT_OF_ORDER
     }
 
-    /// Replaces the state with the primary's `state`, unless that is stale. `version_at_request` is the version
-    /// that this replica had when it requested the state.
-    pub(super) fn replace(&mut self, version_at_request: Version, version: Version, state: Shard) {
+    /// Replaces the local state with `state` from the primary, unless `state` is stale. `version_at_request` is the
+    /// version that this replica had when it requested the state.
+    pub(super) fn install_state(
+        &mut self,
+        version_at_request: Version,
+        version: Version,
+        state: Shard,
+    ) {
         let is_same_epoch = self.version.epoch == version.epoch;
         let is_stale = if is_same_epoch {
             self.version.commands >= version.commands
@@ -95,10 +101,10 @@ impl Replica {
         self.out_of_order = self.out_of_order.split_off(&(version.commands + 1));
         self.version = version;
         self.shard = state;
-        self.catch_up();
+        self.execute_buffered_commands();
     }
 
-    fn catch_up(&mut self) {
+    fn execute_buffered_commands(&mut self) {
         while let Some(command) = self.out_of_order.remove(&(self.version.commands + 1)) {
             self.execute(&command);
         }
