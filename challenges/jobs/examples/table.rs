@@ -1,4 +1,4 @@
-//! Measures the policies side by side, in simulation: `make jobs`.
+//! Compares the policies in simulation. Run it with `make jobs`.
 
 #[allow(dead_code, reason = "the table has no column for pauses")]
 #[path = "../tests/jobs/cluster.rs"]
@@ -19,7 +19,7 @@ const SCENARIOS: [Scenario; 5] = [
     Scenario::Partition,
 ];
 
-const LOADS: [f64; 3] = [0.3, 0.7, 0.9];
+const UTILIZATIONS: [f64; 3] = [0.3, 0.7, 0.9];
 
 /// Measures the policies side by side.
 #[derive(Parser)]
@@ -39,22 +39,23 @@ struct Arguments {
 
 /// The worst value of each metric over several runs.
 #[derive(Default)]
-struct Worst {
-    /// The 99th percentile of the slowdown. With kills or partitions, only answered jobs count. Otherwise, jobs sent to
-    /// an unavailable node would dominate the tail under every policy.
+struct WorstMetrics {
+    /// The 99th percentile of the slowdown, which is a job's response time divided by its service time. With kills or
+    /// partitions, only answered jobs count, because jobs sent to an unavailable node would dominate the tail under
+    /// every policy.
     p99: f64,
-    /// The p99 relative to the ideal scheduler, and relative to the best non-preemptive central scheduler. Both
-    /// reference schedulers run without faults.
-    ratio: f64,
+    /// The p99 relative to that of an ideal preemptive scheduler, which runs without faults.
+    ratio_to_ideal: f64,
+    /// The p99 relative to that of the best non-preemptive central scheduler, which also runs without faults.
     ratio_to_central: f64,
-    unanswered: f64,
-    invalid: usize,
+    unanswered_jobs: f64,
+    invalid_runs: usize,
 }
 
-fn measure(policy: Kind, scenario: Scenario, share: f64, seeds: u64) -> Worst {
-    let mut worst = Worst::default();
+fn measure(policy: Kind, scenario: Scenario, utilization: f64, seeds: u64) -> WorstMetrics {
+    let mut worst = WorstMetrics::default();
     for seed in 0..seeds {
-        let run = cluster(seed.into(), policy, scenario).run(load(scenario, share));
+        let run = cluster(seed.into(), policy, scenario).run(load(scenario, utilization));
         assert!(run.failure().is_none(), "{:?}", run.failure());
         let analysis = analysis(&run);
         let p99 = match scenario {
@@ -62,14 +63,18 @@ fn measure(policy: Kind, scenario: Scenario, share: f64, seeds: u64) -> Worst {
             _ => analysis.slowdown(0.99),
         };
         let p99 = p99.unwrap_or(f64::INFINITY);
-        let ratio = |to: Option<f64>| to.map_or(f64::INFINITY, |to| p99 / to);
+        let ratio = |reference_p99: Option<f64>| {
+            reference_p99.map_or(f64::INFINITY, |reference_p99| p99 / reference_p99)
+        };
         worst.p99 = worst.p99.max(p99);
-        worst.ratio = worst.ratio.max(ratio(analysis.ideal_slowdown(0.99)));
+        worst.ratio_to_ideal = worst
+            .ratio_to_ideal
+            .max(ratio(analysis.ideal_slowdown(0.99)));
         worst.ratio_to_central = worst
             .ratio_to_central
             .max(ratio(analysis.central_slowdown()));
-        worst.unanswered = worst.unanswered.max(analysis.unanswered() as f64);
-        worst.invalid += usize::from(run.verdict() != eddy_bench::check::Verdict::Valid);
+        worst.unanswered_jobs = worst.unanswered_jobs.max(analysis.unanswered() as f64);
+        worst.invalid_runs += usize::from(run.verdict() != eddy_bench::check::Verdict::Valid);
     }
     worst
 }
@@ -80,7 +85,7 @@ fn main() -> io::Result<()> {
         arguments.policies = Kind::ALL.to_vec();
     }
     let mut out = stdout();
-    let loads = LOADS.map(|share| format!(" {:.0} % |", share * 100.0));
+    let loads = UTILIZATIONS.map(|utilization| format!(" {:.0} % |", utilization * 100.0));
     writeln!(
         out,
         "| | policy |{} unanswered | invalid runs |",
@@ -88,24 +93,24 @@ fn main() -> io::Result<()> {
     )?;
     writeln!(out, "|---|---|---|---|---|---|---|")?;
     let names = &arguments.scenarios;
-    let is_chosen =
+    let is_selected =
         |scenario: &Scenario| names.is_empty() || names.contains(&format!("{scenario:?}"));
-    for scenario in SCENARIOS.into_iter().filter(is_chosen) {
+    for scenario in SCENARIOS.into_iter().filter(is_selected) {
         for &policy in &arguments.policies {
             write!(out, "| {scenario:?} | {policy:?} |")?;
-            let (mut invalid, mut unanswered) = (0, 0.0_f64);
-            for share in LOADS {
-                let worst = measure(policy, scenario, share, arguments.seeds);
+            let (mut invalid_runs, mut unanswered_jobs) = (0, 0.0_f64);
+            for utilization in UTILIZATIONS {
+                let worst = measure(policy, scenario, utilization, arguments.seeds);
                 write!(
                     out,
                     " {:.2} ({:.2}, {:.2}) |",
-                    worst.p99, worst.ratio, worst.ratio_to_central
+                    worst.p99, worst.ratio_to_ideal, worst.ratio_to_central
                 )?;
                 out.flush()?;
-                invalid += worst.invalid;
-                unanswered = unanswered.max(worst.unanswered);
+                invalid_runs += worst.invalid_runs;
+                unanswered_jobs = unanswered_jobs.max(worst.unanswered_jobs);
             }
-            writeln!(out, " {unanswered} | {invalid} |")?;
+            writeln!(out, " {unanswered_jobs} | {invalid_runs} |")?;
         }
     }
     Ok(())

@@ -1,11 +1,11 @@
-//! Load balancing: every node takes jobs from clients, and any node can run them.
+//! Load balancing: every node accepts jobs from clients, and any node can run any job.
 //!
 //! Each node is both a worker with a number of slots and a balancer, which sends each job to a worker that a [`policy`]
 //! chooses. There is no central balancer, and an idle cluster sends nothing, because load reports are piggybacked on
 //! other messages.
 //!
-//! Under every policy, a job runs once. If a reply is overdue, the node queries the worker about the job. It reassigns
-//! the job only if the job definitely did not start, or if the worker is unreachable.
+//! Under every policy, a job runs once. If a reply is overdue, the node queries the worker about the job. The node
+//! reassigns the job only if the job definitely did not start, or if the worker is unreachable.
 
 mod hardened;
 pub mod steps;
@@ -22,7 +22,7 @@ use self::steps::Kind;
 pub use hardened::message;
 pub use steps as policy;
 
-/// The requests of Eddy and of clients, and the messages between nodes.
+/// A request from the test harness, a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
@@ -39,7 +39,7 @@ pub enum Request {
     Executed,
     /// Runs a job for another node.
     Run(Run),
-    /// Queries the status of a job for another node.
+    /// Queries the status of a job that another node has sent here.
     Ask(Ask),
     /// Checks whether this node is alive.
     Probe(Report),
@@ -50,14 +50,14 @@ pub enum Request {
 /// The requests that nodes send to each other.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub(crate) enum Outgoing {
+pub(crate) enum PeerRequest {
     Run(Run),
     Ask(Ask),
     Probe(Report),
     Report(Report),
 }
 
-/// The replies.
+/// A reply to the test harness, a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
@@ -107,37 +107,37 @@ impl Node for Jobs {
                 return Ok(Some(Reply::CapacityOk {}));
             }
             Request::Job { job, units } => {
-                let answer = balancer.submit(&job, units);
-                chase::probe(balancer);
-                let worker = answer.await;
+                let completion = balancer.submit(&job, units);
+                chase::probe_peers(balancer);
+                let worker = completion.await;
                 let worker =
                     worker.map_err(|_| Error::crash("the job was handed over to another node"))?;
                 let worker = cx.nodes()[worker].clone();
                 return Ok(Some(Reply::JobOk { worker }));
             }
             Request::Executed => {
-                let jobs = balancer.executed();
+                let jobs = balancer.executed_jobs();
                 return Ok(Some(Reply::ExecutedOk { jobs }));
             }
             Request::Report(report) => {
-                balancer.receive(sender()?, &report, None);
+                balancer.record_report(sender()?, &report, None);
                 return Ok(None);
             }
             Request::Run(run) => {
                 let from = sender()?;
-                (from, balancer.run(from, run).await)
+                (from, balancer.handle_run_request(from, run).await)
             }
-            Request::Ask(ask) => {
+            Request::Ask(query) => {
                 let from = sender()?;
-                (from, balancer.handle_ask(from, &ask))
+                (from, balancer.handle_status_query(from, &query))
             }
             Request::Probe(report) => {
                 let from = sender()?;
-                balancer.receive(from, &report, None);
+                balancer.record_report(from, &report, None);
                 (from, Outcome::Alive)
             }
         };
-        let answer = balancer.answer(from, outcome);
+        let answer = balancer.build_answer(from, outcome);
         Ok(Some(Reply::Answer(answer)))
     }
 

@@ -5,20 +5,20 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use crate::Outgoing;
+use crate::PeerRequest;
 use crate::hardened::balancer::Balancer;
-use crate::hardened::health::MISSED_ANSWERS_MAX;
+use crate::hardened::health::MAX_MISSED_REPLIES;
 use crate::hardened::message::{Answer, Ask, Attempt, JobId, Outcome};
 use crate::hardened::peer::Peer;
 
 /// A reply is overdue this long after its expected time.
-pub(crate) const LATE_AFTER: Duration = Duration::from_millis(50);
+pub(crate) const OVERDUE_AFTER: Duration = Duration::from_millis(50);
 
-/// A timer that fires this late shows that this process was paused. Replies that it missed during the pause are no
-/// evidence that other nodes have failed.
-const STALLED_AFTER: Duration = Duration::from_millis(50);
+/// If a timer fires this late, this process is assumed to have been paused. Replies that were missed during a pause
+/// are not evidence that other nodes have failed.
+const PAUSE_THRESHOLD: Duration = Duration::from_millis(50);
 
-/// The result of an attempt.
+/// The result of an attempt to run a job on another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AttemptResult {
     /// The job has run on this worker.
@@ -54,7 +54,7 @@ impl Balancer {
 struct OverdueGuard<'a>(&'a Balancer, usize);
 
 impl<'a> OverdueGuard<'a> {
-    fn begin(balancer: &'a Balancer, node: usize) -> Self {
+    fn new(balancer: &'a Balancer, node: usize) -> Self {
         balancer.peers.borrow_mut()[node].health.set_overdue(true);
         Self(balancer, node)
     }
@@ -66,25 +66,26 @@ impl Drop for OverdueGuard<'_> {
     }
 }
 
-/// Queries a node about a job at `ask_at`, and repeats the query for as long as the node holds the job.
-pub(crate) async fn chase(
+/// Queries a node about a job at `query_at`, and repeats the query for as long as the node holds the job.
+pub(crate) async fn poll_job_status(
     balancer: &Rc<Balancer>,
     job: &JobId,
     attempt: Attempt,
     node: usize,
-    mut ask_at: Instant,
+    mut query_at: Instant,
 ) -> AttemptResult {
     loop {
-        sleep_until(ask_at).await;
-        if Instant::now() > ask_at + STALLED_AFTER {
-            // This process was paused. Postpone the query, because the answer may be among its unread messages.
-            ask_at = Instant::now() + STALLED_AFTER;
+        sleep_until(query_at).await;
+        if Instant::now() > query_at + PAUSE_THRESHOLD {
+            // This process was paused. Postpone the query, because the answer may already have arrived and be waiting
+            // to be read.
+            query_at = Instant::now() + PAUSE_THRESHOLD;
             continue;
         }
-        let _overdue = OverdueGuard::begin(balancer, node);
+        let _guard = OverdueGuard::new(balancer, node);
         let mut timeout_count = 0;
         let time_left = loop {
-            match ask(balancer, job, attempt, node, timeout_count > 0).await {
+            match query_job_status(balancer, job, attempt, node, timeout_count > 0).await {
                 Some(Outcome::Held { left_ms }) => break Duration::from_millis(left_ms),
                 Some(Outcome::Refused { .. }) => return AttemptResult::Absent,
                 Some(outcome) => {
@@ -94,16 +95,16 @@ pub(crate) async fn chase(
                 }
                 None => timeout_count += 1,
             }
-            if timeout_count >= MISSED_ANSWERS_MAX {
+            if timeout_count >= MAX_MISSED_REPLIES {
                 return AttemptResult::Unreachable;
             }
         };
-        ask_at = Instant::now() + time_left + LATE_AFTER;
+        query_at = Instant::now() + time_left + OVERDUE_AFTER;
     }
 }
 
 /// Queries a node about a job once. Returns `None` on a timeout.
-async fn ask(
+async fn query_job_status(
     balancer: &Rc<Balancer>,
     job: &JobId,
     attempt: Attempt,
@@ -111,15 +112,15 @@ async fn ask(
     withdraw: bool,
 ) -> Option<Outcome> {
     loop {
-        let ask = Ask {
+        let query = Ask {
             job: job.clone(),
             attempt,
             withdraw,
-            report: balancer.report_to(node),
+            report: balancer.load_report_for(node),
         };
-        match call_peer(balancer, node, &Outgoing::Ask(ask)).await {
+        match call_peer(balancer, node, &PeerRequest::Ask(query)).await {
             Ok(answer) => return Some(answer.outcome),
-            Err(NoReply::Stalled) => {}
+            Err(NoReply::LocalPause) => {}
             Err(NoReply::TimedOut) => return None,
         }
     }
@@ -128,7 +129,7 @@ async fn ask(
 /// The reason why a request got no reply.
 enum NoReply {
     /// This process was paused while it waited.
-    Stalled,
+    LocalPause,
     /// The other node did not reply in time.
     TimedOut,
 }
@@ -136,20 +137,23 @@ enum NoReply {
 async fn call_peer(
     balancer: &Rc<Balancer>,
     node: usize,
-    body: &Outgoing,
+    body: &PeerRequest,
 ) -> std::result::Result<Answer, NoReply> {
     let timeout = balancer.peers.borrow()[node].reply_timeout();
-    let name = &balancer.cx.nodes()[node];
+    let node_id = &balancer.cx.nodes()[node];
     let sent_at = Instant::now();
-    let answer = balancer.cx.call_within::<Answer>(timeout, name, body).await;
+    let answer = balancer
+        .cx
+        .call_within::<Answer>(timeout, node_id, body)
+        .await;
     let elapsed = sent_at.elapsed();
     match answer {
         Ok(answer) => {
             balancer.peers.borrow_mut()[node].record_round_trip(elapsed);
-            balancer.receive(node, &answer.report, None);
+            balancer.record_report(node, &answer.report, None);
             Ok(answer)
         }
-        Err(_) if elapsed > timeout + STALLED_AFTER => Err(NoReply::Stalled),
+        Err(_) if elapsed > timeout + PAUSE_THRESHOLD => Err(NoReply::LocalPause),
         Err(_) => {
             balancer.peers.borrow_mut()[node].health.record_timeout();
             Err(NoReply::TimedOut)
@@ -157,24 +161,25 @@ async fn call_peer(
     }
 }
 
-/// Probes nodes that are suspected or whose capacity is unknown. It is called when a job arrives, so an idle cluster
-/// sends nothing.
-pub fn probe(balancer: &Rc<Balancer>) {
+/// Probes peers that are suspected of having crashed or have not reported their capacity. This function is called
+/// only when a job arrives, so an idle cluster sends nothing.
+pub fn probe_peers(balancer: &Rc<Balancer>) {
     let now = Instant::now();
     let is_due = |peer: &mut Peer| {
-        (peer.health.is_suspected() || !peer.is_known()) && peer.health.take_probe(now)
+        (peer.health.is_suspected() || !peer.has_reported_capacity())
+            && peer.health.try_start_probe(now)
     };
-    let due: Vec<usize> = {
+    let due_peers: Vec<usize> = {
         let peers = &mut *balancer.peers.borrow_mut();
         let peers = peers.iter_mut().enumerate();
-        let others = peers.filter(|(position, _)| *position != balancer.me);
-        let due = others.filter_map(|(position, peer)| is_due(peer).then_some(position));
-        due.collect()
+        let others = peers.filter(|(position, _)| *position != balancer.own_index);
+        let due_peers = others.filter_map(|(position, peer)| is_due(peer).then_some(position));
+        due_peers.collect()
     };
-    for node in due {
+    for node in due_peers {
         let this = Rc::clone(balancer);
         balancer.cx.spawn(async move {
-            let probe = Outgoing::Probe(this.report_to(node));
+            let probe = PeerRequest::Probe(this.load_report_for(node));
             // Ignore a timeout: the node is probed again when a later job arrives.
             let _ = call_peer(&this, node, &probe).await;
         });

@@ -1,5 +1,5 @@
-//! Tracks a job that was sent to another node until the job has run, is certain not to run there, or the node is
-//! unreachable.
+//! Sends jobs to workers and tracks each attempt. An attempt ends when the job has run, when the job is certain not
+//! to run on that worker, or when the worker is unreachable.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -7,17 +7,19 @@ use std::time::Duration;
 use glomers::Result;
 use tokio::time::Instant;
 
-use crate::Outgoing;
+use crate::PeerRequest;
 use crate::hardened::balancer::{Assignment, Balancer};
-use crate::hardened::chase::{AttemptResult, LATE_AFTER, chase};
+use crate::hardened::chase::{AttemptResult, OVERDUE_AFTER, poll_job_status};
 use crate::hardened::message::{Answer, Ask, Attempt, Mode, Outcome, Run};
 use crate::hardened::worker::{JobStatus, Refusal};
 use crate::steps::Job;
 
-/// The interval between status queries for a job that was forwarded to a dispatcher.
-const FORWARDED_ASK_INTERVAL: Duration = Duration::from_millis(500);
+/// The interval between status queries for a job that was forwarded to a dispatcher, which is a node that chooses the
+/// worker on this node's behalf.
+const FORWARDED_QUERY_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Effectively infinite, because [`chase`] decides when to give up on a call.
+/// The timeout of a `run` request. It is effectively infinite, because [`poll_job_status`] decides when to give up on
+/// a call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3600);
 
 impl Refusal {
@@ -31,8 +33,8 @@ impl Refusal {
 /// Sends jobs to the workers that the policy chooses. Never returns.
 pub async fn run(balancer: &Rc<Balancer>) {
     loop {
-        balancer.wait_for_offer().await;
-        for assignment in balancer.assign() {
+        balancer.wait_for_next_pass().await;
+        for assignment in balancer.assign_waiting_jobs() {
             dispatch(balancer, assignment);
         }
     }
@@ -44,47 +46,50 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
     let Some(attempt) = balancer.intake.borrow().attempt(&job.id) else {
         return;
     };
-    if to == balancer.me {
-        run_here(balancer, job, attempt);
+    if to == balancer.own_index {
+        run_locally(balancer, job, attempt);
         return;
     }
     let now = Instant::now();
     let expected_wait = match mode {
-        Mode::Anywhere => FORWARDED_ASK_INTERVAL,
+        Mode::Anywhere => FORWARDED_QUERY_INTERVAL,
         _ => expected_reply_time(balancer, &job, to, now),
     };
-    let number = balancer.peers.borrow_mut()[to].send(job.units, mode, now);
+    let number = balancer.peers.borrow_mut()[to].record_sent_job(job.units, mode, now);
     let run = Run {
         job: job.id.clone(),
         units: job.units,
         attempt,
         mode,
         number,
-        report: balancer.report_to(to),
+        report: balancer.load_report_for(to),
     };
     let node = &balancer.cx.nodes()[to];
     let call = balancer
         .cx
-        .call_within::<Answer>(CALL_TIMEOUT, node, &Outgoing::Run(run));
+        .call_within::<Answer>(CALL_TIMEOUT, node, &PeerRequest::Run(run));
     let this = Rc::clone(balancer);
     balancer.cx.spawn(async move {
         let queried_attempt = match mode {
-            Mode::Anywhere => end_of_round(attempt),
+            Mode::Anywhere => last_attempt_in_round(attempt),
             _ => attempt,
         };
+        let query_at = now + expected_wait + OVERDUE_AFTER;
         let attempt_result = tokio::select! {
             biased;
             answer = call => this.handle_run_reply(to, answer, now, mode),
-            attempt_result = chase(&this, &job.id, queried_attempt, to, now + expected_wait + LATE_AFTER) => attempt_result,
+            result = poll_job_status(&this, &job.id, queried_attempt, to, query_at) => result,
         };
         this.peers.borrow_mut()[to].remove_outstanding(number);
-        this.apply_attempt_result(job, attempt, to, mode, attempt_result).await;
-        this.offer();
+        this.apply_attempt_result(job, attempt, to, mode, attempt_result)
+            .await;
+        this.request_pass();
     });
 }
 
-/// Returns an attempt that is ordered after all turns of the same round.
-fn end_of_round(attempt: Attempt) -> Attempt {
+/// Returns the highest possible attempt with the same `round`. Canceling it also cancels every retry that a
+/// dispatcher makes in that round.
+fn last_attempt_in_round(attempt: Attempt) -> Attempt {
     Attempt {
         turn: u32::MAX,
         ..attempt
@@ -100,34 +105,34 @@ fn expected_reply_time(balancer: &Balancer, job: &Job, to: usize, now: Instant) 
     })
 }
 
-fn run_here(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
+fn run_locally(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
     let sent_at = Instant::now();
-    let me = balancer.me;
+    let own_index = balancer.own_index;
     let acceptance = balancer
         .worker
-        .take(&job.id, job.units, attempt, Mode::Queue);
+        .accept_job(&job.id, job.units, attempt, Mode::Queue);
     let Ok(receiver) = acceptance else {
         // Only the node that forwarded the job can have canceled the attempt, and that node is now responsible for the
         // job.
-        balancer.intake.borrow_mut().forget(&job.id);
+        balancer.intake.borrow_mut().remove_job(&job.id);
         return;
     };
-    balancer.peers.borrow_mut()[me].outstanding += 1;
-    balancer.begin_jobs();
+    balancer.peers.borrow_mut()[own_index].outstanding += 1;
+    balancer.start_queued_jobs();
     let this = Rc::clone(balancer);
     balancer.cx.spawn(async move {
         let result = receiver.await;
         let now = Instant::now();
         {
-            let own = &mut this.peers.borrow_mut()[me];
-            own.outstanding -= 1;
-            own.record_response_time(now - sent_at, now);
+            let own_state = &mut this.peers.borrow_mut()[own_index];
+            own_state.outstanding -= 1;
+            own_state.record_response_time(now - sent_at, now);
         }
         match result {
-            Ok(()) => this.intake.borrow_mut().finish(&job.id, me),
-            Err(_) => drop(this.intake.borrow_mut().forget(&job.id)),
+            Ok(()) => this.intake.borrow_mut().complete_job(&job.id, own_index),
+            Err(_) => drop(this.intake.borrow_mut().remove_job(&job.id)),
         }
-        this.offer();
+        this.request_pass();
     });
 }
 
@@ -148,18 +153,18 @@ impl Balancer {
         let attempt_result = self.attempt_result(&outcome);
         if let Outcome::Ran { held_us, .. } = outcome {
             let peer = &mut self.peers.borrow_mut()[from];
-            let held = Duration::from_micros(held_us);
+            let time_at_worker = Duration::from_micros(held_us);
             match mode {
                 Mode::Anywhere => peer.health.record_reply(),
-                _ => peer.record_reply(now - sent_at, held, now),
+                _ => peer.record_reply(now - sent_at, time_at_worker, now),
             }
         }
         if attempt_result == Some(AttemptResult::Busy) {
-            // A worker refuses immediately, so this is one round trip. If the estimate was too high, the job was sent
-            // too early, and would be sent too early again.
+            // A worker refuses immediately, so the elapsed time is one round trip. Record it: an overestimated
+            // latency makes this node send jobs too early, and would otherwise never be corrected.
             self.peers.borrow_mut()[from].record_round_trip(now - sent_at);
         }
-        self.receive(from, &report, None);
+        self.record_report(from, &report, None);
         attempt_result.unwrap_or(AttemptResult::Absent)
     }
 
@@ -173,12 +178,12 @@ impl Balancer {
         attempt_result: AttemptResult,
     ) {
         match attempt_result {
-            AttemptResult::Ran(worker) => self.intake.borrow_mut().finish(&job.id, worker),
+            AttemptResult::Ran(worker) => self.intake.borrow_mut().complete_job(&job.id, worker),
             AttemptResult::Withdrawn if job.is_passed => {
-                drop(self.intake.borrow_mut().forget(&job.id));
+                drop(self.intake.borrow_mut().remove_job(&job.id));
             }
-            _ if mode == Mode::Anywhere => match self.find(&job, attempt, from).await {
-                Some(worker) => self.intake.borrow_mut().finish(&job.id, worker),
+            _ if mode == Mode::Anywhere => match self.locate_job(&job, attempt, from).await {
+                Some(worker) => self.intake.borrow_mut().complete_job(&job.id, worker),
                 None => self.intake.borrow_mut().requeue(job),
             },
             _ => self.intake.borrow_mut().requeue(job),
@@ -187,29 +192,31 @@ impl Balancer {
 
     /// Looks for a job that `unreachable_node` may have assigned to any other node, and cancels the attempt on
     /// each node that does not have the job.
-    async fn find(
+    async fn locate_job(
         self: &Rc<Self>,
         job: &Job,
         attempt: Attempt,
         unreachable_node: usize,
     ) -> Option<usize> {
-        let attempt = end_of_round(attempt);
+        let attempt = last_attempt_in_round(attempt);
         match self.worker.status(&job.id) {
             JobStatus::Absent => self.worker.cancel_attempt(&job.id, attempt),
             JobStatus::Ran | JobStatus::Held(_) => {
-                let acceptance = self.worker.take(&job.id, job.units, attempt, Mode::Queue);
+                let acceptance = self
+                    .worker
+                    .accept_job(&job.id, job.units, attempt, Mode::Queue);
                 if let Ok(receiver) = acceptance
                     && receiver.await.is_ok()
                 {
-                    return Some(self.me);
+                    return Some(self.own_index);
                 }
             }
         }
         for position in 0..self.cx.nodes().len() {
-            if position != self.me
+            if position != self.own_index
                 && position != unreachable_node
                 && let AttemptResult::Ran(worker) =
-                    chase(self, &job.id, attempt, position, Instant::now()).await
+                    poll_job_status(self, &job.id, attempt, position, Instant::now()).await
             {
                 return Some(worker);
             }
@@ -218,29 +225,29 @@ impl Balancer {
     }
 
     /// Answers a status query about a job.
-    pub fn handle_ask(self: &Rc<Self>, from: usize, ask: &Ask) -> Outcome {
-        self.receive(from, &ask.report, None);
+    pub fn handle_status_query(self: &Rc<Self>, from: usize, query: &Ask) -> Outcome {
+        self.record_report(from, &query.report, None);
         let now = Instant::now();
         let intake = &mut *self.intake.borrow_mut();
-        if ask.withdraw {
-            self.worker.withdraw(&ask.job);
-            intake.give_back(&ask.job);
+        if query.withdraw {
+            self.worker.withdraw(&query.job);
+            intake.withdraw_forwarded(&query.job);
         }
-        let ran_on = |worker: usize| Outcome::Ran {
+        let ran_outcome = |worker: usize| Outcome::Ran {
             worker: self.cx.nodes()[worker].clone(),
             held_us: 0,
         };
-        match (self.worker.status(&ask.job), intake.worker_of(&ask.job)) {
-            (JobStatus::Ran, _) => ran_on(self.me),
-            (_, Some(worker)) => ran_on(worker),
+        match (self.worker.status(&query.job), intake.worker_of(&query.job)) {
+            (JobStatus::Ran, _) => ran_outcome(self.own_index),
+            (_, Some(worker)) => ran_outcome(worker),
             (JobStatus::Held(end), _) => Outcome::Held {
                 left_ms: end.saturating_duration_since(now).as_millis() as u64,
             },
-            (JobStatus::Absent, None) if intake.holds_forwarded(&ask.job) => Outcome::Held {
-                left_ms: FORWARDED_ASK_INTERVAL.as_millis() as u64,
+            (JobStatus::Absent, None) if intake.has_forwarded_job(&query.job) => Outcome::Held {
+                left_ms: FORWARDED_QUERY_INTERVAL.as_millis() as u64,
             },
             (JobStatus::Absent, None) => {
-                self.worker.cancel_attempt(&ask.job, ask.attempt);
+                self.worker.cancel_attempt(&query.job, query.attempt);
                 Outcome::Refused { withdrawn: true }
             }
         }

@@ -1,4 +1,5 @@
-//! A map with expiring entries. A node must remember a finished job only while messages about it can arrive.
+//! A map with expiring entries. A node needs to remember a finished job only as long as messages about the job can
+//! still arrive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,19 +8,19 @@ use tokio::time::Instant;
 
 use crate::hardened::message::JobId;
 
-/// How long a node remembers a finished job or a canceled attempt. A `run` message that is delayed for longer can make
-/// its job run twice. A longer retention costs memory.
+/// How long a node remembers a finished job or a canceled attempt. If a `run` message is delayed beyond this time,
+/// its job can run twice. Increasing the retention costs memory.
 const RETENTION: Duration = Duration::from_secs(300);
 
 /// A value for each job, kept for at least [`RETENTION`] after it was inserted.
 #[derive(Default)]
-pub struct Expiring<V> {
+pub struct ExpiringMap<V> {
     values: BTreeMap<JobId, (V, Instant)>,
-    /// The same jobs, in the order in which they expire.
+    /// The keys of `values`, sorted by expiry time.
     expiries: BTreeSet<(Instant, JobId)>,
 }
 
-impl<V: Copy> Expiring<V> {
+impl<V: Copy> ExpiringMap<V> {
     pub fn get(&self, job: &JobId) -> Option<V> {
         self.values.get(job).map(|(value, _)| *value)
     }
@@ -27,14 +28,14 @@ impl<V: Copy> Expiring<V> {
     /// Sets the value of a job, and removes the values that have expired.
     pub fn insert(&mut self, job: &JobId, value: V, now: Instant) {
         let expires_at = now + RETENTION;
-        if let Some((_, earlier)) = self.values.insert(job.clone(), (value, expires_at)) {
-            self.expiries.remove(&(earlier, job.clone()));
+        if let Some((_, old_expiry)) = self.values.insert(job.clone(), (value, expires_at)) {
+            self.expiries.remove(&(old_expiry, job.clone()));
         }
         self.expiries.insert((expires_at, job.clone()));
-        while let Some((at, expired)) = self.expiries.first()
-            && *at < now
+        while let Some((expiry, job_id)) = self.expiries.first()
+            && *expiry < now
         {
-            self.values.remove(expired);
+            self.values.remove(job_id);
             self.expiries.pop_first();
         }
     }
@@ -45,8 +46,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn steady_stream_of_jobs_takes_bounded_memory() {
-        let (mut jobs, start) = (Expiring::default(), Instant::now());
+    fn expiry_bounds_memory_use() {
+        let (mut jobs, start) = (ExpiringMap::default(), Instant::now());
         for number in 0..1000 {
             let now = start + RETENTION / 10 * number;
             jobs.insert(&format!("j{number}").into(), number, now);
@@ -57,8 +58,8 @@ mod tests {
     }
 
     #[test]
-    fn second_insert_renews_the_retention() {
-        let (mut jobs, start) = (Expiring::default(), Instant::now());
+    fn reinsertion_extends_retention() {
+        let (mut jobs, start) = (ExpiringMap::default(), Instant::now());
         jobs.insert(&"a".into(), 1, start);
         jobs.insert(&"a".into(), 2, start + RETENTION);
         jobs.insert(&"b".into(), 3, start + RETENTION * 2);

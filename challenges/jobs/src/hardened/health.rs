@@ -4,36 +4,36 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A worker that misses this many replies in a row is suspected, and gets no more jobs.
-pub const MISSED_ANSWERS_MAX: u32 = 2;
+/// A worker that misses this many replies in a row is suspected of having crashed, and gets no more jobs.
+pub const MAX_MISSED_REPLIES: u32 = 2;
 
-/// The interval between probes of a suspected worker. Probes are sent only while jobs arrive.
+/// The interval between probes of a suspected worker. Probes are sent only when a new job arrives.
 pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The initial limit on outstanding jobs for a worker that has recovered. Each reply raises it by one.
-const FIRST_WINDOW: usize = 1;
+/// The initial limit on outstanding jobs for a worker that has recovered. Each reply raises the limit by one.
+const RECOVERY_WINDOW: usize = 1;
 
-/// The highest limit on outstanding jobs, which is effectively unlimited.
-const WINDOW_MAX: usize = 1024;
+/// The upper bound of the limit on outstanding jobs. It is high enough never to matter in practice.
+const MAX_WINDOW: usize = 1024;
 
 /// The health of one worker.
 #[derive(Debug)]
 pub struct Health {
     missed_replies: u32,
     /// The number of overdue jobs with a status query in progress.
-    overdue: u32,
+    overdue_jobs: u32,
     /// The maximum number of outstanding jobs.
     window: usize,
-    probe_at: Option<Instant>,
+    next_probe_at: Option<Instant>,
 }
 
 impl Default for Health {
     fn default() -> Self {
         Self {
             missed_replies: 0,
-            overdue: 0,
-            window: WINDOW_MAX,
-            probe_at: None,
+            overdue_jobs: 0,
+            window: MAX_WINDOW,
+            next_probe_at: None,
         }
     }
 }
@@ -41,25 +41,25 @@ impl Default for Health {
 impl Health {
     /// Returns whether the worker may get another job.
     pub fn is_usable(&self, outstanding: usize) -> bool {
-        !self.is_suspected() && self.overdue == 0 && outstanding < self.window
+        !self.is_suspected() && self.overdue_jobs == 0 && outstanding < self.window
     }
 
     /// Returns whether the worker is suspected of having crashed.
     pub fn is_suspected(&self) -> bool {
-        self.missed_replies >= MISSED_ANSWERS_MAX
+        self.missed_replies >= MAX_MISSED_REPLIES
     }
 
     /// Records a message from the worker.
     pub fn record_message(&mut self) {
         if self.is_suspected() {
-            self.window = FIRST_WINDOW;
+            self.window = RECOVERY_WINDOW;
         }
         self.missed_replies = 0;
     }
 
-    /// Records that a job was answered.
+    /// Records the reply to a job, and raises the limit on outstanding jobs.
     pub fn record_reply(&mut self) {
-        self.window = (self.window + 1).min(WINDOW_MAX);
+        self.window = (self.window + 1).min(MAX_WINDOW);
     }
 
     /// Records that a request timed out.
@@ -69,17 +69,18 @@ impl Health {
 
     /// Records the start or the end of a status query about an overdue job.
     pub fn set_overdue(&mut self, is_overdue: bool) {
-        match is_overdue {
-            true => self.overdue += 1,
-            false => self.overdue -= 1,
+        if is_overdue {
+            self.overdue_jobs += 1;
+        } else {
+            self.overdue_jobs -= 1;
         }
     }
 
-    /// Returns whether a probe is due. If so, the caller must send it.
-    pub fn take_probe(&mut self, now: Instant) -> bool {
-        let is_due = self.probe_at.is_none_or(|at| at <= now);
+    /// Returns whether a probe is due. If so, schedules the next probe, and the caller must send the current one.
+    pub fn try_start_probe(&mut self, now: Instant) -> bool {
+        let is_due = self.next_probe_at.is_none_or(|at| at <= now);
         if is_due {
-            self.probe_at = Some(now + PROBE_INTERVAL);
+            self.next_probe_at = Some(now + PROBE_INTERVAL);
         }
         is_due
     }
@@ -104,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn worker_with_an_overdue_answer_gets_no_jobs() {
+    fn overdue_worker_is_not_usable() {
         let mut health = Health::default();
         health.set_overdue(true);
         assert!(!health.is_usable(0));

@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 /// The ID of a job.
 pub type JobId = Rc<str>;
 
-/// The speed and the size of a worker.
+/// The speed and the slot count of a worker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Capacity {
     /// The number of jobs that can run concurrently.
     pub slots: usize,
-    /// Milliseconds that a unit of work takes.
+    /// Milliseconds per unit of work.
     pub ms_per_unit: u64,
 }
 
@@ -22,18 +22,18 @@ pub struct Capacity {
 const MAX_SERVICE_TIME: Duration = Duration::from_secs(1_000_000_000);
 
 impl Capacity {
-    /// Returns the time that a job of this many units takes.
+    /// Returns the running time of a job with the given number of work units.
     pub(crate) fn service_time(self, units: u64) -> Duration {
         Duration::from_millis(units.saturating_mul(self.ms_per_unit)).min(MAX_SERVICE_TIME)
     }
 }
 
-/// The load of a worker at the moment of sending.
+/// A worker's load at the time the report was sent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Report {
     /// A number that changes when the node restarts.
     pub incarnation: u64,
-    /// The worker's capacity, or `None` until Eddy has set it.
+    /// The worker's capacity, or `None` until Eddy, the test harness, has set it.
     pub capacity: Option<Capacity>,
     /// Microseconds until each slot is free, in ascending order, including the time for queued jobs.
     pub free_in_us: Vec<u64>,
@@ -47,9 +47,9 @@ pub struct Report {
 /// An attempt to run a job. The attempts of one job are totally ordered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Attempt {
-    /// Incremented by the node that received the job from the client.
+    /// The retry count at the node that received the job from the client.
     pub round: u32,
-    /// Incremented by the node that the job was forwarded to.
+    /// The attempt number within a round, counted by the node to which the job was forwarded.
     pub turn: u32,
 }
 
@@ -59,9 +59,9 @@ pub struct Attempt {
 pub enum Mode {
     /// Runs the job after the jobs that are already queued.
     Queue,
-    /// Runs the job if a slot is free now or in a moment, and refuses it otherwise.
+    /// Runs the job if a slot is free or about to become free, and refuses it otherwise.
     IfFree,
-    /// Takes the job as if a client had sent it, and chooses a worker.
+    /// Accepts the job as if a client had sent it, and chooses a worker for it.
     Anywhere,
 }
 
@@ -87,9 +87,10 @@ pub struct Run {
 pub struct Ask {
     /// The job.
     pub job: JobId,
-    /// The attempt. Unless the receiver holds the job, it refuses this and all earlier attempts from now on.
+    /// The attempt in question. If the receiver does not have the job, it promises to refuse this attempt and all
+    /// earlier attempts.
     pub attempt: Attempt,
-    /// Whether the receiver should give the job back if it is still queued.
+    /// Whether the receiver should drop the job if the job is still queued.
     pub withdraw: bool,
     /// The sender's load.
     pub report: Report,
@@ -125,7 +126,7 @@ pub enum Outcome {
         /// `true` if an [`Ask`] has canceled the attempt, and `false` if no slot is free.
         withdrawn: bool,
     },
-    /// The node is alive: the answer to a probe.
+    /// The node is alive. This is the reply to a probe.
     Alive,
 }
 
@@ -134,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn service_time_of_a_huge_job_does_not_wrap() {
+    fn service_time_saturates_for_huge_jobs() {
         let capacity = Capacity {
             slots: 1,
             ms_per_unit: 2,

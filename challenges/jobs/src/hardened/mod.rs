@@ -1,4 +1,5 @@
-//! The balancer and the worker, which run each job once, whichever policy chooses its worker.
+//! The balancer and the worker. Together they ensure that each job runs once, regardless of the policy that assigns
+//! jobs to workers.
 
 pub(crate) mod balancer;
 pub(crate) mod chase;

@@ -9,50 +9,50 @@ use crate::hardened::health::Health;
 use crate::hardened::message::{Capacity, Mode, Report};
 use crate::steps::Candidate;
 
-/// The half-life of recent counts and of response time peaks.
+/// The half-life of the exponential decay that is applied to job counts and to peak response times.
 const HALF_LIFE: Duration = Duration::from_secs(1);
 
-/// The minimum reply timeout, because a process on a busy machine may not be scheduled for a while. Above it, the
-/// timeout is the mean round trip plus four mean deviations, as in TCP.
-const REPLY_TIMEOUT_MIN: Duration = Duration::from_millis(250);
+/// The minimum reply timeout. A minimum is needed because a process on a busy machine may not be scheduled for a
+/// while. Above this minimum, the timeout is the mean round trip plus four mean deviations, as in TCP.
+const MIN_REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The round-trip time that is assumed before the first measurement.
-const FIRST_ROUND_TRIP: Duration = Duration::from_millis(100);
+const INITIAL_ROUND_TRIP: Duration = Duration::from_millis(100);
 
 /// A counter with exponential decay.
 #[derive(Debug, Default)]
 pub struct DecayingCount {
     count: f64,
-    at: Option<Instant>,
+    updated_at: Option<Instant>,
 }
 
 impl DecayingCount {
     /// Returns the count. The weight of an event halves every second.
     pub fn count(&self, now: Instant) -> f64 {
-        let age = self.at.map_or(Duration::ZERO, |at| now - at);
-        self.count * decay(age)
+        let age = self.updated_at.map_or(Duration::ZERO, |at| now - at);
+        self.count * decay_factor(age)
     }
 
     /// Counts an event.
     pub fn add(&mut self, now: Instant) {
         self.count = self.count(now) + 1.0;
-        self.at = Some(now);
+        self.updated_at = Some(now);
     }
 }
 
-fn decay(age: Duration) -> f64 {
+fn decay_factor(age: Duration) -> f64 {
     0.5_f64.powf(age.as_secs_f64() / HALF_LIFE.as_secs_f64())
 }
 
 /// An estimate of the network round-trip time.
 #[derive(Debug, Default)]
-struct RoundTrip {
+struct RoundTripEstimate {
     mean: Option<Duration>,
     deviation: Duration,
     minimum: Option<Duration>,
 }
 
-impl RoundTrip {
+impl RoundTripEstimate {
     fn record_round_trip(&mut self, sample: Duration) {
         let mean = self.mean.unwrap_or(sample);
         self.deviation = (self.deviation * 3 + mean.abs_diff(sample)) / 4;
@@ -63,72 +63,74 @@ impl RoundTrip {
     }
 }
 
-/// Another node.
+/// This node's view of another node.
 #[derive(Debug, Default)]
 pub struct Peer {
     pub health: Health,
-    /// The number of jobs sent to the peer that it has not answered.
+    /// The number of jobs that were sent to the peer and still await a reply.
     pub outstanding: usize,
-    /// The recent number of jobs that the peer assigned to this node.
-    pub received: DecayingCount,
+    /// A decaying count of the jobs that the peer has assigned to this node.
+    pub received_jobs: DecayingCount,
     incarnation: Option<u64>,
     capacity: Option<Capacity>,
     free_at: Vec<Instant>,
     jobs: usize,
-    seen: u64,
+    /// The highest sequence number that the peer has reported receiving.
+    last_acked_number: u64,
     /// The sequence number of the last job sent to the peer.
-    sent: u64,
+    last_sent_number: u64,
     /// The sequence number and expected end of each job in flight to the peer.
     in_flight: VecDeque<(u64, Instant)>,
-    trip: RoundTrip,
-    response: Duration,
-    response_at: Option<Instant>,
+    round_trip: RoundTripEstimate,
+    peak_response_time: Duration,
+    last_response_at: Option<Instant>,
 }
 
 impl Peer {
     /// Returns whether the node has reported its capacity.
-    pub fn is_known(&self) -> bool {
+    pub fn has_reported_capacity(&self) -> bool {
         self.capacity.is_some()
     }
 
-    /// Returns half of the shortest recent round trip.
-    pub fn one_way(&self) -> Duration {
-        self.trip.minimum.unwrap_or_default() / 2
+    /// Returns the estimated one-way latency, which is half of the shortest recent round trip.
+    pub fn one_way_latency(&self) -> Duration {
+        self.round_trip.minimum.unwrap_or_default() / 2
     }
 
     /// Returns the timeout for a request to this peer.
     pub fn reply_timeout(&self) -> Duration {
-        let mean = self.trip.mean.unwrap_or(FIRST_ROUND_TRIP);
-        REPLY_TIMEOUT_MIN.max(mean + self.trip.deviation * 4)
+        let mean = self.round_trip.mean.unwrap_or(INITIAL_ROUND_TRIP);
+        MIN_REPLY_TIMEOUT.max(mean + self.round_trip.deviation * 4)
     }
 
     /// Applies a report, unless it is older than the latest one.
     pub fn apply_report(&mut self, report: &Report, now: Instant) {
         self.health.record_message();
-        // Sequence numbers start over when this node restarts. A number that this node has not used yet belongs to its
-        // previous incarnation, and would make all later reports look stale.
-        let seen = if report.seen <= self.sent {
+        // Sequence numbers start over when this node restarts. If the report acknowledges a number that this node has
+        // not used yet, the number is from before the restart. Ignore it, or all later reports would look stale.
+        let acked_number = if report.seen <= self.last_sent_number {
             report.seen
         } else {
             0
         };
         if self.incarnation != Some(report.incarnation) {
             self.incarnation = Some(report.incarnation);
-            self.seen = 0;
-            // Forget the jobs in flight. They went to the old incarnation, so they occupy no slots of the new one.
+            self.last_acked_number = 0;
+            // Forget the jobs in flight. They were sent before the peer restarted, so they no longer occupy its
+            // slots.
             self.in_flight.clear();
-        } else if seen < self.seen {
+        } else if acked_number < self.last_acked_number {
             return;
         }
-        self.seen = seen;
+        self.last_acked_number = acked_number;
         self.capacity = report.capacity;
         self.jobs = report.jobs;
-        let sent_at = now.checked_sub(self.one_way()).unwrap_or(now);
+        let sent_at = now.checked_sub(self.one_way_latency()).unwrap_or(now);
         let free_in = report.free_in_us.iter();
         self.free_at = free_in
-            .map(|&us| sent_at + Duration::from_micros(us))
+            .map(|&micros| sent_at + Duration::from_micros(micros))
             .collect();
-        self.in_flight.retain(|&(number, _)| number > seen);
+        self.in_flight.retain(|&(number, _)| number > acked_number);
     }
 
     /// Returns the policies' view of the worker, or `None` if its capacity is unknown.
@@ -140,7 +142,7 @@ impl Peer {
             outstanding: self.outstanding,
             jobs: self.jobs + self.in_flight.len(),
             response: self.decayed_response_time(now),
-            one_way: self.one_way(),
+            one_way: self.one_way_latency(),
         };
         for &(_, end) in &self.in_flight {
             candidate.occupy(end);
@@ -148,19 +150,19 @@ impl Peer {
         Some(candidate)
     }
 
-    /// Records that a job is sent, and returns its sequence number. A job that may run anywhere does not occupy a slot
-    /// of the peer.
-    pub fn send(&mut self, units: u64, mode: Mode, now: Instant) -> u64 {
-        self.sent += 1;
+    /// Records that a job is sent, and returns its sequence number. A job sent with `Mode::Anywhere` is not counted
+    /// against the peer's slots.
+    pub fn record_sent_job(&mut self, units: u64, mode: Mode, now: Instant) -> u64 {
+        self.last_sent_number += 1;
         self.outstanding += 1;
         // The candidate's position is not used here, so 0 is a placeholder.
         if mode != Mode::Anywhere
             && let Some(worker) = self.candidate(0, now)
         {
             let end = worker.start(now) + worker.service_time(units);
-            self.in_flight.push_back((self.sent, end));
+            self.in_flight.push_back((self.last_sent_number, end));
         }
-        self.sent
+        self.last_sent_number
     }
 
     /// Records that a job is no longer outstanding.
@@ -170,36 +172,37 @@ impl Peer {
             .retain(|&(sent_number, _)| sent_number != number);
     }
 
-    /// Records the reply to a job. `elapsed` is the time since the job was sent, of which it spent `held` at the
-    /// worker.
-    pub fn record_reply(&mut self, elapsed: Duration, held: Duration, now: Instant) {
+    /// Records the reply to a job. `elapsed` is the time since the job was sent, and `time_at_worker` is how much of
+    /// that time the job spent at the worker.
+    pub fn record_reply(&mut self, elapsed: Duration, time_at_worker: Duration, now: Instant) {
         self.health.record_reply();
-        self.trip.record_round_trip(elapsed.saturating_sub(held));
+        self.round_trip
+            .record_round_trip(elapsed.saturating_sub(time_at_worker));
         self.record_response_time(elapsed, now);
     }
 
     /// Records a round trip.
     pub fn record_round_trip(&mut self, round_trip: Duration) {
-        self.trip.record_round_trip(round_trip);
+        self.round_trip.record_round_trip(round_trip);
     }
 
     /// Records a response time. A peak takes effect immediately and then decays.
     pub fn record_response_time(&mut self, elapsed: Duration, now: Instant) {
-        self.response = match elapsed > self.response {
-            true => elapsed,
-            false => {
-                let age = self.response_at.map_or(Duration::ZERO, |at| now - at);
-                let weight = decay(age);
-                self.response.mul_f64(weight) + elapsed.mul_f64(1.0 - weight)
-            }
+        self.peak_response_time = if elapsed > self.peak_response_time {
+            elapsed
+        } else {
+            let age = self.last_response_at.map_or(Duration::ZERO, |at| now - at);
+            let weight = decay_factor(age);
+            self.peak_response_time.mul_f64(weight) + elapsed.mul_f64(1.0 - weight)
         };
-        self.response_at = Some(now);
+        self.last_response_at = Some(now);
     }
 
-    /// Returns the current peak EWMA of the response times. It decays, so an unused worker is eventually tried again.
+    /// Returns the peak EWMA of the response times: a moving average that jumps to each new peak. The value decays
+    /// over time, so an unused worker is eventually tried again.
     pub fn decayed_response_time(&self, now: Instant) -> Duration {
-        let age = self.response_at.map_or(Duration::ZERO, |at| now - at);
-        self.response.mul_f64(decay(age))
+        let age = self.last_response_at.map_or(Duration::ZERO, |at| now - at);
+        self.peak_response_time.mul_f64(decay_factor(age))
     }
 }
 
@@ -221,10 +224,10 @@ mod tests {
     }
 
     #[test]
-    fn late_report_for_an_earlier_incarnation_does_not_block_later_reports() {
+    fn stale_report_after_restart_does_not_block_new_reports() {
         let (mut peer, now) = (Peer::default(), Instant::now());
         peer.apply_report(&report(500, 9), now);
-        let number = peer.send(1, Mode::Queue, now);
+        let number = peer.record_sent_job(1, Mode::Queue, now);
         peer.apply_report(&report(number, 1), now);
         assert_eq!(peer.jobs, 1);
         peer.apply_report(&report(500, 9), now);

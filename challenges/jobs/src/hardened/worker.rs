@@ -1,4 +1,4 @@
-//! The worker: slots, a queue, and a record of what has run.
+//! The worker, which runs jobs in a fixed number of slots, queues the rest, and records which jobs have run.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -7,16 +7,16 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use crate::hardened::expiring::Expiring;
+use crate::hardened::expiring::ExpiringMap;
 use crate::hardened::message::{Attempt, Capacity, JobId, Mode};
 
-/// A job that must not be queued is accepted if a slot becomes free within this time. The sender knows only to the
-/// millisecond when slots become free.
+/// A job sent with `Mode::IfFree` is accepted if a slot becomes free within this time. The tolerance is needed
+/// because the sender's predictions are accurate only to a millisecond.
 const ARRIVAL_TOLERANCE: Duration = Duration::from_millis(2);
 
-/// The furthest that the start of a job is backdated to compensate for a late timer. A longer delay may mean that the
-/// process was paused.
-const TIMER_DELAY_MAX: Duration = Duration::from_millis(2);
+/// The maximum amount by which a job's start time is backdated to compensate for a late timer. A longer delay may
+/// mean that the process was paused.
+const MAX_TIMER_DELAY: Duration = Duration::from_millis(2);
 
 /// The status of a job on this worker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ pub enum Refusal {
     Withdrawn,
 }
 
-/// The slots of a node.
+/// The part of a node that runs jobs. Each of its slots runs one job at a time.
 #[derive(Default)]
 pub struct Worker {
     capacity: Cell<Option<Capacity>>,
@@ -49,26 +49,27 @@ pub struct Worker {
 struct State {
     /// The running jobs, with their end times.
     running: BTreeMap<JobId, Instant>,
-    queue: VecDeque<Queued>,
-    /// When each free slot became free. Slots that never ran a job are not listed.
+    queue: VecDeque<QueuedJob>,
+    /// The time at which each idle slot finished its last job. Slots that never ran a job are not listed.
     freed_at: VecDeque<Instant>,
-    /// Resolved when the job has run; dropped if it is withdrawn.
+    /// Channels that are notified when a job has run, and dropped if the job is withdrawn.
     waiters: BTreeMap<JobId, Vec<oneshot::Sender<()>>>,
-    /// How often each job has run. The workload's `executed` request lists them all, so none expires.
+    /// How often each job has run. The workload's `executed` request must list every job, so these entries never
+    /// expire.
     run_counts: BTreeMap<JobId, u64>,
-    /// The latest canceled attempt of each job. Neither it nor any earlier attempt may start.
-    canceled: Expiring<Attempt>,
+    /// The latest canceled attempt of each job. That attempt and all earlier attempts must not start.
+    canceled_attempts: ExpiringMap<Attempt>,
 }
 
-/// A job that waits for a slot.
-struct Queued {
+/// A job that is waiting for a slot.
+struct QueuedJob {
     job: JobId,
     units: u64,
-    at: Instant,
+    queued_at: Instant,
 }
 
 impl Worker {
-    /// Returns the capacity, once Eddy has set it.
+    /// Returns the capacity, or `None` if the test harness has not set it yet.
     pub fn capacity(&self) -> Option<Capacity> {
         self.capacity.get()
     }
@@ -79,7 +80,7 @@ impl Worker {
     }
 
     /// Returns every job that has run, with its number of executions.
-    pub fn executed(&self) -> Vec<(JobId, u64)> {
+    pub fn executed_jobs(&self) -> Vec<(JobId, u64)> {
         let state = self.state.borrow();
         let run_counts = state.run_counts.iter();
         run_counts
@@ -88,19 +89,19 @@ impl Worker {
     }
 
     /// Returns the number of running and queued jobs.
-    pub fn jobs(&self) -> usize {
+    pub fn job_count(&self) -> usize {
         let state = self.state.borrow();
         state.running.len() + state.queue.len()
     }
 
-    /// Returns the running jobs and the queued jobs, for display in the player and the book.
+    /// Returns the running jobs and the queued jobs, for display in the run visualizations.
     pub fn running_and_queued(&self) -> (Vec<JobId>, Vec<JobId>) {
         let state = self.state.borrow();
         let queued = state.queue.iter().map(|queued| queued.job.clone());
         (state.running.keys().cloned().collect(), queued.collect())
     }
 
-    /// Returns when each slot will be free, in ascending order, including the time for queued jobs.
+    /// Returns the time at which each slot will be free, in ascending order. The times account for queued jobs.
     pub fn free_at(&self, now: Instant) -> Vec<Instant> {
         let Some(capacity) = self.capacity.get() else {
             return Vec::new();
@@ -124,7 +125,7 @@ impl Worker {
     /// # Errors
     ///
     /// Returns an error if the attempt was canceled, or if `mode` requires a free slot and there is none.
-    pub fn take(
+    pub fn accept_job(
         &self,
         job: &JobId,
         units: u64,
@@ -143,15 +144,15 @@ impl Worker {
             JobStatus::Absent if self.is_canceled(job, attempt) => return Err(Refusal::Withdrawn),
             JobStatus::Absent => {
                 let free_at = self.free_at(now).first().copied();
-                let is_free = free_at.is_some_and(|free| free <= now + ARRIVAL_TOLERANCE);
+                let is_free = free_at.is_some_and(|free_at| free_at <= now + ARRIVAL_TOLERANCE);
                 if mode == Mode::IfFree && !is_free {
                     return Err(Refusal::Busy);
                 }
                 let queue = &mut self.state.borrow_mut().queue;
-                queue.push_back(Queued {
+                queue.push_back(QueuedJob {
                     job: job.clone(),
                     units,
-                    at: now,
+                    queued_at: now,
                 });
             }
         }
@@ -164,31 +165,35 @@ impl Worker {
     pub fn is_canceled(&self, job: &JobId, attempt: Attempt) -> bool {
         let state = self.state.borrow();
         state
-            .canceled
+            .canceled_attempts
             .get(job)
             .is_some_and(|canceled| attempt <= canceled)
     }
 
     /// Starts the next queued job if a slot is free. Returns the job and its end time, at which the caller must call
-    /// [`end`](Self::end).
-    pub fn begin(&self, now: Instant) -> Option<(JobId, Instant)> {
+    /// [`finish_job`](Self::finish_job).
+    pub fn start_next_job(&self, now: Instant) -> Option<(JobId, Instant)> {
         let capacity = self.capacity.get()?;
         let state = &mut *self.state.borrow_mut();
         if state.running.len() >= capacity.slots {
             return None;
         }
-        let Queued { job, units, at } = state.queue.pop_front()?;
+        let QueuedJob {
+            job,
+            units,
+            queued_at,
+        } = state.queue.pop_front()?;
         // Tokio's timers fire 1 ms late, so count a slot as free from the scheduled end of its last job.
         let freed_at = state.freed_at.pop_front().unwrap_or(now);
-        let earliest = now.checked_sub(TIMER_DELAY_MAX).unwrap_or(now);
-        let begin = freed_at.max(at).max(earliest).min(now);
-        let end = begin + capacity.service_time(units);
+        let earliest = now.checked_sub(MAX_TIMER_DELAY).unwrap_or(now);
+        let start = freed_at.max(queued_at).max(earliest).min(now);
+        let end = start + capacity.service_time(units);
         state.running.insert(job.clone(), end);
         Some((job, end))
     }
 
     /// Records that a job has run, and notifies its waiters.
-    pub fn end(&self, job: &JobId) {
+    pub fn finish_job(&self, job: &JobId) {
         let state = &mut *self.state.borrow_mut();
         state.freed_at.extend(state.running.remove(job));
         *state.run_counts.entry(job.clone()).or_default() += 1;
@@ -228,7 +233,7 @@ impl Worker {
 
     /// Cancels an attempt and all earlier attempts, so that none of them can start here.
     pub fn cancel_attempt(&self, job: &JobId, attempt: Attempt) {
-        let canceled = &mut self.state.borrow_mut().canceled;
+        let canceled = &mut self.state.borrow_mut().canceled_attempts;
         let latest = attempt.max(canceled.get(job).unwrap_or_default());
         canceled.insert(job, latest, Instant::now());
     }

@@ -1,8 +1,8 @@
-//! `least-response-time`: the worker that answered fastest recently.
+//! The `least-response-time` policy, which chooses the worker with the lowest recent response time.
 //!
-//! The cost of a worker is the peak EWMA of its response times, as in Finagle and Linkerd, multiplied by its
-//! outstanding jobs plus one. A slow response takes effect immediately and decays slowly. When job sizes differ by a
-//! factor of 100, one long job makes its worker look slow.
+//! The cost of a worker is `response * (outstanding + 1)`, where `response` is the peak EWMA of its response times,
+//! as in Finagle and Linkerd. A slow response raises this moving average immediately, and the average then decays
+//! slowly. When job sizes differ by a factor of 100, one long job makes its worker look slow.
 
 use glomers::Random;
 

@@ -1,6 +1,6 @@
 //! The policies that choose a worker for each job.
 //!
-//! A policy uses only its node's local view, decides on one job at a time, and sends no messages. To add a policy,
+//! A policy uses only its node's local view, handles one job at a time, and sends no messages. To add a policy,
 //! implement [`Policy`] in a new file and add it to [`Kind`].
 
 mod best;
@@ -25,8 +25,8 @@ pub use weighted_round_robin::WeightedRoundRobin;
 
 use crate::hardened::message::{Capacity, JobId, Mode};
 
-/// A job is sent so that it arrives this long before its slot is free. Timers are accurate to 1 ms, and a waiting job
-/// costs less than an idle slot.
+/// A job is sent so that it arrives this long before its slot is free. Timers are accurate only to 1 ms, and it is
+/// cheaper to keep a job waiting than to leave a slot idle.
 pub const ARRIVE_EARLY: Duration = Duration::from_millis(1);
 
 /// A job that is not yet assigned to a worker.
@@ -36,26 +36,29 @@ pub struct Job {
     pub id: JobId,
     /// Units of work.
     pub units: u64,
-    /// When it arrived at this node.
+    /// The time at which the job arrived at this node.
     pub arrived_at: Instant,
     /// Whether another node forwarded the job. A job is forwarded only once.
     pub is_passed: bool,
 }
 
-/// This node's view of a worker. Suspected and unknown workers are not candidates.
+/// This node's view of a worker. A worker is not a candidate if it is suspected of having crashed or has not reported
+/// its capacity.
 #[derive(Clone, Debug)]
 pub struct Candidate {
-    /// Position in the list of nodes.
+    /// The worker's index in the list of nodes.
     pub position: usize,
-    /// Slots and speed.
+    /// The worker's slot count and speed.
     pub capacity: Capacity,
-    /// When each slot will be free, in ascending order. The time is in the past for a slot that is free now.
+    /// The time at which each slot will be free, in ascending order. The time is in the past for a slot that is free
+    /// now.
     pub free_at: Vec<Instant>,
-    /// The number of jobs from this node that the worker has not answered.
+    /// The number of jobs that this node has sent to the worker and that still await a reply.
     pub outstanding: usize,
     /// The number of running and queued jobs from all nodes, according to the worker's latest report.
     pub jobs: usize,
-    /// Peak EWMA of the time from sending a job to its answer; zero before the first answer.
+    /// The worker's response time as a peak EWMA, a moving average that jumps to each new peak. It is zero before the
+    /// first reply.
     pub response: Duration,
     /// The one-way latency to the worker, which is zero for this node.
     pub one_way: Duration,
@@ -67,15 +70,15 @@ impl Candidate {
         self.capacity.service_time(units)
     }
 
-    /// Returns when a job that is sent now could start.
+    /// Returns the earliest start time of a job sent at `now`.
     pub fn start(&self, now: Instant) -> Instant {
         let arrival = now + self.one_way;
         self.free_at
             .first()
-            .map_or(arrival, |&free| free.max(arrival))
+            .map_or(arrival, |&free_at| free_at.max(arrival))
     }
 
-    /// Reserves the earliest free slot for a job that is sent now.
+    /// Reserves the earliest free slot for a job sent at `now`.
     pub fn book(&mut self, now: Instant, units: u64) {
         self.occupy(self.start(now) + self.service_time(units));
     }
@@ -88,7 +91,7 @@ impl Candidate {
         self.free_at.sort_unstable();
     }
 
-    /// Counts a job that is sent now.
+    /// Records a job sent at `now`: reserves a slot and increments the job counts.
     pub fn assign(&mut self, now: Instant, units: u64) {
         self.book(now, units);
         self.outstanding += 1;
@@ -104,18 +107,18 @@ pub struct Situation<'a> {
     pub me: usize,
     /// The usable workers, in the order of their positions; there is at least one.
     pub workers: &'a [Candidate],
-    /// Another node that places more jobs than this one, if there is one.
+    /// The peer that assigns the most jobs, if it assigns more than this node does.
     pub dispatcher: Option<usize>,
 }
 
 impl Situation<'_> {
     /// Chooses the worker with the lowest key, breaking ties at random.
     pub fn least<K: Ord>(&self, rng: &mut Random<'_>, key: impl Fn(&Candidate) -> K) -> Choice {
-        let least = self
+        let worker = self
             .workers
             .iter()
             .min_by_key(|worker| (key(worker), rng.random::<u32>()));
-        Choice::Run(least.expect("there is at least one worker").position)
+        Choice::Run(worker.expect("there is at least one worker").position)
     }
 }
 
@@ -124,20 +127,21 @@ impl Situation<'_> {
 pub enum Choice {
     /// Sends the job to the worker at this position.
     Run(usize),
-    /// Keeps the job here for the next free slot of the worker at this position.
+    /// Keeps the job on this node, and reserves the next free slot of the worker at this position.
     Later(usize),
-    /// Keeps the job here until the situation changes.
+    /// Keeps the job on this node without reserving a slot.
     Wait,
-    /// Forwards the job to a node with fresher information.
+    /// Forwards the job to the node at this position, which has fresher load information.
     Pass(usize),
 }
 
-/// A way to choose workers.
+/// A strategy for assigning jobs to workers.
 pub trait Policy {
-    /// Decides on a job. Jobs are offered in the order of their [due times](Self::due).
+    /// Decides where a job runs. This method is called for each waiting job, in the order of the jobs'
+    /// [deadlines](Self::due).
     fn place(&mut self, job: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice;
 
-    /// Returns the time by which waiting jobs are ordered. The default is the arrival time.
+    /// Returns the job's deadline, which is the sort key for waiting jobs. The default is the arrival time.
     fn due(&self, job: &Job) -> Instant {
         job.arrived_at
     }

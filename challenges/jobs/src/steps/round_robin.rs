@@ -1,15 +1,16 @@
-//! Step 2, `round-robin`: each worker in turn.
+//! Step 2, `round-robin`: choose each worker in turn.
 //!
-//! It spreads the *number* of jobs evenly, which is enough if jobs and workers are all alike. Every node keeps its own
-//! position in the rotation, and ignores sizes and capacities.
+//! This policy spreads the *number* of jobs evenly, which is enough if jobs and workers are all alike. Every node
+//! keeps its own position in the rotation, and ignores job sizes and worker capacities.
 
 use glomers::Random;
 
 use super::{Choice, Job, Policy, Situation};
 
-/// Chooses the next worker in the order of nodes.
+/// Chooses the next worker in the node list.
 #[derive(Default)]
 pub struct RoundRobin {
+    /// The position of the most recently chosen worker.
     last: Option<usize>,
 }
 

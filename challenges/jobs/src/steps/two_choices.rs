@@ -1,8 +1,8 @@
-//! Step 3, `two-choices`: the less loaded of two random workers.
+//! Step 3, `two-choices`: choose the less loaded of two random workers.
 //!
-//! With *n* queues, the longest grows as log log *n*, compared with log *n* / log log *n* for one random choice
-//! (Mitzenmacher). It tolerates stale load reports, because nodes with the same information still sample different
-//! workers. Load is the number of jobs per slot in the worker's latest report.
+//! With *n* queues, the length of the longest queue grows as log log *n*, compared with log *n* / log log *n* for one
+//! random choice (Mitzenmacher). This policy tolerates stale load reports, because nodes with the same information
+//! still sample different workers. Load is the number of jobs per slot in the worker's latest report.
 
 use glomers::Random;
 use glomers::prelude::*;

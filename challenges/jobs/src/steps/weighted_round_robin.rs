@@ -1,9 +1,9 @@
-//! `weighted-round-robin`: each worker in turn, in proportion to its slots.
+//! The `weighted-round-robin` policy, which chooses each worker in turn, in proportion to its slot count.
 //!
 //! This is nginx's smooth variant. In each step, every worker's credit grows by its weight. The worker with the most
-//! credit is chosen, and the sum of all weights is subtracted from its credit. A large worker's jobs are therefore
-//! spread out rather than consecutive. The policy uses only nominal capacities, so it ignores queue lengths and does
-//! not notice a slow worker.
+//! credit is chosen, and the sum of all weights is subtracted from its credit. A worker with many slots is therefore
+//! chosen at even intervals rather than in bursts. The policy uses only nominal capacities, so it ignores queue
+//! lengths and does not notice a slow worker.
 
 use std::collections::BTreeMap;
 
@@ -20,18 +20,19 @@ pub struct WeightedRoundRobin {
 
 impl Policy for WeightedRoundRobin {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, _: &mut Random<'_>) -> Choice {
-        let mut sum = 0;
-        let mut highest = (i64::MIN, 0);
+        let mut total_weight = 0;
+        let (mut max_credit, mut chosen_worker) = (i64::MIN, 0);
         for worker in situation.workers {
             let weight = worker.capacity.slots as i64;
             let credit = self.credit.entry(worker.position).or_default();
             *credit += weight;
-            sum += weight;
-            if *credit > highest.0 {
-                highest = (*credit, worker.position);
+            total_weight += weight;
+            if *credit > max_credit {
+                max_credit = *credit;
+                chosen_worker = worker.position;
             }
         }
-        *self.credit.entry(highest.1).or_default() -= sum;
-        Choice::Run(highest.1)
+        *self.credit.entry(chosen_worker).or_default() -= total_weight;
+        Choice::Run(chosen_worker)
     }
 }

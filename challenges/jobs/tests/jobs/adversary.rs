@@ -1,4 +1,4 @@
-//! Runs every policy against the adversary.
+//! Runs every policy against the adversary, a fault injector that watches the run to choose its targets.
 
 use eddy_bench::simulation::{FaultKind, secs};
 use jobs::policy::Kind;
@@ -6,7 +6,8 @@ use jobs::policy::Kind;
 use crate::attack::{Traffic, assert_survives};
 use crate::swarm::{run, swarm};
 
-/// Few clients and short runs keep the tests cheap. Kills are excluded, because nodes do not persist their state.
+/// Asserts that a policy survives the adversary. The runs are short and have few clients, to keep the tests fast.
+/// Kills are excluded, because nodes do not persist their state.
 fn assert_policy_survives(policy: Kind) {
     let swarm = swarm()
         .clients_per_node(2..=6)
@@ -16,36 +17,36 @@ fn assert_policy_survives(policy: Kind) {
 }
 
 #[test]
-fn best_loses_no_job() {
+fn best_policy_loses_no_jobs() {
     assert_policy_survives(Kind::Best);
 }
 
 #[test]
-fn two_choices_loses_no_job() {
+fn two_choices_policy_loses_no_jobs() {
     assert_policy_survives(Kind::TwoChoices);
 }
 
 #[test]
-fn least_response_time_loses_no_job() {
+fn least_response_time_policy_loses_no_jobs() {
     assert_policy_survives(Kind::LeastResponseTime);
 }
 
 #[test]
-fn least_connections_loses_no_job() {
+fn least_connections_policy_loses_no_jobs() {
     assert_policy_survives(Kind::LeastConnections);
 }
 
 #[test]
-fn weighted_round_robin_loses_no_job() {
+fn weighted_round_robin_policy_loses_no_jobs() {
     assert_policy_survives(Kind::WeightedRoundRobin);
 }
 
 #[test]
-fn round_robin_loses_no_job() {
+fn round_robin_policy_loses_no_jobs() {
     assert_policy_survives(Kind::RoundRobin);
 }
 
 #[test]
-fn random_loses_no_job() {
+fn random_policy_loses_no_jobs() {
     assert_policy_survives(Kind::Random);
 }

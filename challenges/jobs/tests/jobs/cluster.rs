@@ -17,7 +17,8 @@ pub const NODES: usize = 5;
 /// The one-way latency between two nodes in a data center.
 pub const LATENCY: Duration = Duration::from_micros(500);
 
-/// Enough clients that no job waits for a free client, so only the policy determines the order of jobs.
+/// The number of clients per node. It is high enough that no job waits for a free client, so only the policy
+/// determines the order of jobs.
 const CLIENTS_PER_NODE: usize = 400;
 
 /// The capacities and faults of a cluster.
@@ -27,13 +28,13 @@ pub enum Scenario {
     Equal,
     /// Nodes alternate between one slot and four slots.
     Unequal,
-    /// Equal nodes, of which one at a time is five times slower.
+    /// Identical nodes. One node at a time runs five times slower.
     Slow,
-    /// Equal nodes, of which one at a time is killed.
+    /// Identical nodes. One node at a time is killed.
     Kill,
-    /// Equal nodes with network partitions.
+    /// Identical nodes, with network partitions.
     Partition,
-    /// Equal nodes, of which a minority is paused.
+    /// Identical nodes. A minority of them is paused.
     Pause,
 }
 
@@ -73,10 +74,10 @@ pub fn cluster(seed: Seed, policy: Kind, scenario: Scenario) -> Simulation {
     }
 }
 
-/// Returns a 20 s load that uses this share of the cluster's capacity. The last 4 s have no faults.
-pub fn load(scenario: Scenario, load: f64) -> Load {
+/// Returns a 20 s load that uses the fraction `utilization` of the cluster's capacity. The last 4 s have no faults.
+pub fn load(scenario: Scenario, utilization: f64) -> Load {
     Load::of(workload::Jobs)
-        .option("load", load)
+        .option("load", utilization)
         .option("capacities", scenario.capacities())
         .concurrency(CLIENTS_PER_NODE * NODES)
         .time_limit(secs(20))

@@ -1,4 +1,4 @@
-//! The message cost of load balancing.
+//! Tests how many messages load balancing needs.
 
 use eddy_bench::simulation::{Load, for_seeds, secs};
 use eddy_bench::workload;
@@ -7,7 +7,7 @@ use jobs::policy::Kind;
 use crate::cluster::{NODES, Scenario, cluster, load};
 
 #[test]
-fn quiet_cluster_sends_only_its_capacities() {
+fn idle_cluster_sends_only_capacity_reports() {
     for_seeds(1, |seed| {
         // At a rate of 0 no jobs arrive.
         let load = Load::of(workload::Jobs).rate(0.0).time_limit(secs(20));
@@ -17,7 +17,7 @@ fn quiet_cluster_sends_only_its_capacities() {
 }
 
 #[test]
-fn job_costs_about_two_messages() {
+fn each_job_needs_about_two_messages() {
     for_seeds(1, |seed| {
         let run = cluster(seed, Kind::Best, Scenario::Equal).run(load(Scenario::Equal, 0.7));
         let messages = run.messages_per_op();

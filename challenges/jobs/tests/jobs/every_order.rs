@@ -9,15 +9,19 @@ use jobs::policy::Kind;
 
 /// Two nodes get two jobs, which they may forward to each other.
 #[test]
-fn each_job_is_executed_once_in_every_order() {
+fn each_job_runs_once_in_every_schedule() {
     let scope = Scope::new().shared_clock().timeouts(2);
     let scope = scope.or_in_sim(|scope| scope.timeouts(3));
-    let explored = explore(&scope, |order| {
+    let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::Jobs)
             .client(0, [r#"job {:job "j0" :units 2 :node "n0"}"#])
             .client(0, [r#"job {:job "j1" :units 3 :node "n0"}"#]);
-        let make = |cx: &Context| Jobs::new(cx, Kind::Best);
-        order.simulation().nodes(2, make).run(load).assert_safe();
+        let make_node = |cx: &Context| Jobs::new(cx, Kind::Best);
+        schedule
+            .simulation()
+            .nodes(2, make_node)
+            .run(load)
+            .assert_safe();
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }

@@ -1,11 +1,11 @@
-//! The options of the binary.
+//! Tests the command-line options.
 
 use std::process::Command;
 
 use eddy_bench::time_limit;
 
 #[test]
-fn option_names_of_other_challenges_are_accepted() {
+fn option_aliases_are_accepted() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_jobs"));
     command.args(["--strategy", "round-robin"]);
     // Without input the node exits at once.

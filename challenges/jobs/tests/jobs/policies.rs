@@ -18,7 +18,7 @@ fn assert_all_policies_survive(scenario: Scenario, fault_occurred: fn(&Run) -> b
 }
 
 #[test]
-fn fault_free_cluster_runs_every_job_once_under_every_policy() {
+fn every_job_runs_once_without_faults() {
     assert_all_policies_survive(Scenario::Equal, |run| run.ok_fraction() == 1.0);
     assert_all_policies_survive(Scenario::Unequal, |run| run.ok_fraction() == 1.0);
 }
@@ -44,28 +44,38 @@ fn pause_duplicates_only_affected_jobs() {
 }
 
 #[test]
-fn best_is_near_the_reference_schedulers_without_kills() {
-    let cases_for =
-        |scenario, loads: &[f64]| loads.iter().map(|share| (scenario, *share)).collect();
-    let columns: [Vec<(Scenario, f64)>; 3] = [
+fn best_policy_is_close_to_reference_schedulers() {
+    let cases_for = |scenario, loads: &[f64]| {
+        loads
+            .iter()
+            .map(|utilization| (scenario, *utilization))
+            .collect()
+    };
+    let cases: [Vec<(Scenario, f64)>; 3] = [
         cases_for(Scenario::Equal, &[0.3, 0.7, 0.9]),
         cases_for(Scenario::Unequal, &[0.3, 0.7, 0.9]),
         // Skip 90% load, at which a slow node would overload the cluster.
         cases_for(Scenario::Slow, &[0.3, 0.7]),
     ];
     for_seeds(1, |seed| {
-        for (scenario, share) in columns.iter().flatten().copied() {
-            let run =
-                cluster(seed, Kind::Best, scenario).run(load(scenario, share).time_limit(secs(12)));
+        for (scenario, utilization) in cases.iter().flatten().copied() {
+            let run = cluster(seed, Kind::Best, scenario)
+                .run(load(scenario, utilization).time_limit(secs(12)));
             run.assert_valid();
             let analysis = analysis(&run);
-            let to_ideal = analysis.ratio_to_ideal().expect("jobs ran");
-            let to_central = analysis.ratio_to_central().expect("jobs ran");
-            if share == 0.3 {
-                assert!(to_ideal <= 1.5, "{scenario:?}, load {share}: {to_ideal}");
+            let ratio_to_ideal = analysis.ratio_to_ideal().expect("jobs ran");
+            let ratio_to_central = analysis.ratio_to_central().expect("jobs ran");
+            if utilization == 0.3 {
+                assert!(
+                    ratio_to_ideal <= 1.5,
+                    "{scenario:?}, load {utilization}: {ratio_to_ideal}"
+                );
             }
-            let is_near = to_central <= 1.5;
-            assert!(is_near, "{scenario:?}, load {share}: {to_central}");
+            let is_within_bound = ratio_to_central <= 1.5;
+            assert!(
+                is_within_bound,
+                "{scenario:?}, load {utilization}: {ratio_to_central}"
+            );
         }
     });
 }

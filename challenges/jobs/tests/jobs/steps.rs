@@ -1,4 +1,4 @@
-//! Tests what each step of the lesson achieves and how it fails. The tests under faults are in `policies`.
+//! Tests what each step of the lesson achieves and how it fails. The tests under faults are in module `policies`.
 
 use eddy_bench::simulation::secs;
 use eddy_bench::workload::JobsAnalysis;
@@ -22,22 +22,23 @@ fn slowdown(policy: Kind, scenario: Scenario) -> f64 {
     slowdown.expect("jobs ran")
 }
 
-/// `two-choices` binds a job to a queue early. `best` is nearly as good as a single queue for all slots.
+/// The `two-choices` policy commits each job to one worker's queue on arrival, so it stays well behind a central
+/// scheduler. The `best` policy is nearly as good as a single queue for all slots.
 #[test]
-fn each_step_lowers_p99_and_best_approaches_a_central_queue() {
+fn each_step_lowers_p99_slowdown() {
     let steps = [Kind::Random, Kind::RoundRobin, Kind::TwoChoices, Kind::Best];
-    let to_central = steps.map(|policy| {
+    let ratios_to_central = steps.map(|policy| {
         let ratio = analyze(policy, Scenario::Equal).ratio_to_central();
         ratio.expect("jobs ran")
     });
-    let is_decreasing = to_central.windows(2).all(|pair| pair[1] < pair[0]);
-    assert!(is_decreasing, "{to_central:?}");
-    let [.., two_choices, best] = to_central;
-    assert!(two_choices > 2.0 && best < 1.2, "{to_central:?}");
+    let is_decreasing = ratios_to_central.windows(2).all(|pair| pair[1] < pair[0]);
+    assert!(is_decreasing, "{ratios_to_central:?}");
+    let [.., two_choices, best] = ratios_to_central;
+    assert!(two_choices > 2.0 && best < 1.2, "{ratios_to_central:?}");
 }
 
 #[test]
-fn round_robin_overloads_small_workers_and_two_choices_does_not() {
+fn two_choices_handles_unequal_workers_better_than_round_robin() {
     let round_robin = slowdown(Kind::RoundRobin, Scenario::Unequal);
     let two_choices = slowdown(Kind::TwoChoices, Scenario::Unequal);
     assert!(round_robin > 100.0, "{round_robin}");

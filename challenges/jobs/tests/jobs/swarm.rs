@@ -17,18 +17,21 @@ pub fn swarm() -> Swarm {
 
 pub fn run(config: &Configuration, policy: Kind) -> Run {
     let mut rng = config.rng();
-    let share = rng.random_range(0.1..0.8);
+    let utilization = rng.random_range(0.1..0.8);
     let skew = rng.random_range(0.0..=1.0);
-    let load = config.load().option("load", share).option("skew", skew);
+    let load = config
+        .load()
+        .option("load", utilization)
+        .option("skew", skew);
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| Jobs::new(cx, policy))
-        .note(format_args!("load {share:.2}, skew {skew:.2}"))
+        .note(format_args!("load {utilization:.2}, skew {skew:.2}"))
         .run(load)
 }
 
 #[test]
-fn random_faults_lose_no_job_and_duplicate_only_affected_jobs() {
+fn best_policy_is_safe_under_random_faults() {
     swarm().for_each(10, |config| {
         let run = run(config, Kind::Best);
         // Accept an unknown verdict after a kill. A killed worker forgets which jobs it ran, and if every client was
@@ -41,6 +44,6 @@ fn random_faults_lose_no_job_and_duplicate_only_affected_jobs() {
 }
 
 #[test]
-fn equal_seeds_give_equal_runs() {
+fn same_seed_produces_identical_runs() {
     swarm().assert_repeatable(2, |config| run(config, Kind::Best));
 }
