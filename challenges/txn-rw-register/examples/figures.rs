@@ -16,7 +16,7 @@ struct Scenario {
     nodes: usize,
     round_ms: u64,
     latency_ms: u64,
-    partition: bool,
+    has_partition: bool,
 }
 
 fn run(scenario: &Scenario) -> Run {
@@ -24,12 +24,12 @@ fn run(scenario: &Scenario) -> Run {
         nodes,
         round_ms,
         latency_ms,
-        partition,
+        has_partition,
     } = scenario;
     let mut simulation = Simulation::new(Seed(0))
         .nodes(nodes, move |cx: &Context| Registers::new(cx, ms(round_ms)))
         .latency(Latency::constant(ms(latency_ms)));
-    if partition {
+    if has_partition {
         simulation = simulation.nemesis(Partition::halves().every(secs(10)));
     }
     let load = Load::of(workload::TxnRwRegister).consistency_model("monotonic-atomic-view");
@@ -44,12 +44,12 @@ fn main() {
     println!("|---|---|---|---|---|---|---|---|");
     for (nodes, latency_ms) in [(2, 0), (5, 10)] {
         for round_ms in [20, 50, 100, 500] {
-            for partition in [false, true] {
+            for has_partition in [false, true] {
                 let scenario = Scenario {
                     nodes,
                     round_ms,
                     latency_ms,
-                    partition,
+                    has_partition,
                 };
                 print_row(&scenario, &run(&scenario));
             }
@@ -58,14 +58,15 @@ fn main() {
 }
 
 fn print_row(scenario: &Scenario, run: &Run) {
-    let strict = rw_register::check(run.history(), &["serializable".to_owned()]);
-    let anomalies: Vec<String> = strict
+    let serializable_analysis = rw_register::check(run.history(), &["serializable".to_owned()]);
+    let anomalies: Vec<String> = serializable_analysis
         .anomalies()
         .into_iter()
         .map(|(name, count)| format!("{count} {name}"))
         .collect();
-    let requested = rw_register::check(run.history(), &["monotonic-atomic-view".to_owned()]);
-    let verdict = match requested.verdict() {
+    let atomic_view_analysis =
+        rw_register::check(run.history(), &["monotonic-atomic-view".to_owned()]);
+    let verdict = match atomic_view_analysis.verdict() {
         Verdict::Valid => "valid",
         Verdict::Invalid => "invalid",
         Verdict::Unknown => "unknown",
@@ -75,7 +76,7 @@ fn print_row(scenario: &Scenario, run: &Run) {
         scenario.nodes,
         scenario.latency_ms,
         scenario.round_ms,
-        if scenario.partition { "yes" } else { "no" },
+        if scenario.has_partition { "yes" } else { "no" },
         run.messages_per_op(),
         run.ok_fraction(),
         anomalies.join(", "),

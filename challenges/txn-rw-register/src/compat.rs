@@ -1,6 +1,6 @@
 //! Public items that other crates may depend on. Neither the lesson nor the binary uses them.
 //!
-//! Callers may match on [`Strategy`] exhaustively, so new strategies go into [`Variant`].
+//! Callers may match on [`Strategy`] exhaustively, so new strategies must be added to [`Variant`] instead.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};

@@ -1,9 +1,10 @@
 //! Challenges 6a to 6c: totally available transactions over registers.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has the other steps of the lesson: `local`, `writes`, `write_sets`, `counters` and `clocks`.
-//! - [`hardened`] has [`Registers`], the default solution, which builds on [`dissemination`]. The steps share its store
-//!   and its timestamps.
+//! - Module [`steps`] contains the other steps of the lesson: `local`, `writes`, `write_sets`, `counters` and
+//!   `clocks`.
+//! - Module [`hardened`] contains [`Registers`], the default solution, which builds on the [`dissemination`] crate.
+//!   The steps reuse the store and the timestamps from that module.
 
 pub mod hardened;
 pub mod steps;

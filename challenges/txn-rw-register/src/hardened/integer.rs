@@ -37,7 +37,7 @@ mod tests {
     use super::Integer;
 
     #[test]
-    fn integers_of_64_bits_keep_every_digit() {
+    fn extreme_values_round_trip_exactly() {
         for json in ["0", "-9223372036854775808", "18446744073709551615"] {
             let integer: Integer = from_str(json).unwrap();
             assert_eq!(to_string(&integer).unwrap(), json);
@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn larger_integers_and_other_values_are_refused() {
+    fn out_of_range_and_non_integer_values_are_rejected() {
         for json in ["18446744073709551616", "1.5", "\"1\"", "null"] {
             assert!(from_str::<Integer>(json).is_err(), "{json}");
         }

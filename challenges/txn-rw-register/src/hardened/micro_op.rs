@@ -42,7 +42,7 @@ impl TryFrom<Triple> for MicroOp {
         match (function, value) {
             (Function::Read, value) => Ok(Self::Read { key, value }),
             (Function::Write, Some(value)) => Ok(Self::Write { key, value }),
-            // Reject null, because a read could not distinguish it from a register that was never written.
+            // Reject null, because a read already returns null for a register that was never written.
             (Function::Write, None) => Err("cannot write null"),
         }
     }
@@ -57,14 +57,20 @@ impl From<MicroOp> for Triple {
     }
 }
 
-/// Fills in the reads of a transaction, which see its own earlier writes, and returns its writes in order.
+/// Fills in the values of a transaction's reads, and returns its writes in order. A read sees the transaction's own
+/// earlier writes.
 pub(crate) fn execute(txn: &mut [MicroOp], store: &Store) -> Vec<Write> {
     let mut writes: Vec<Write> = Vec::new();
     for micro_op in txn {
         match micro_op {
             MicroOp::Read { key, value } => {
-                let own = writes.iter().rev().find(|(written, _)| written == key);
-                *value = own.map(|(_, value)| *value).or_else(|| store.read(*key));
+                let own_write = writes
+                    .iter()
+                    .rev()
+                    .find(|(written_key, _)| written_key == key);
+                *value = own_write
+                    .map(|(_, value)| *value)
+                    .or_else(|| store.read(*key));
             }
             MicroOp::Write { key, value } => writes.push((*key, *value)),
         }
@@ -110,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_micro_ops_are_refused() {
+    fn malformed_micro_ops_are_rejected() {
         for json in [
             r#"["w",1,null]"#,
             r#"["append",1,2]"#,

@@ -4,13 +4,13 @@
 //! the value with the latest timestamp. Three properties follow:
 //!
 //! * Nodes with the same write sets have the same values, regardless of the order of arrival.
-//! * A transaction sees each write set entirely or not at all. If it reads one write of another transaction, it
-//!   reads nothing older than that transaction's other writes.
+//! * A transaction sees each write set entirely or not at all. If T2 reads one of T1's writes, then T2 also sees T1's
+//!   other writes, or newer values.
 //! * A transaction's timestamp is later than the timestamp of every value that it may have read, so transactions
 //!   cannot read from each other in a cycle.
 //!
-//! This is *read atomic* isolation, one level above monotonic atomic view. DESIGN.md explains which anomalies it
-//! permits, and why a system that stays available under a partition cannot do much better.
+//! This is *read atomic* isolation, one level above monotonic atomic view. DESIGN.md explains which anomalies this
+//! level permits, and why a system that stays available under a partition cannot do much better.
 
 pub(crate) mod integer;
 pub mod micro_op;
@@ -51,7 +51,7 @@ pub enum Request {
 pub enum Reply {
     /// The transaction has committed.
     TxnOk {
-        /// The same reads and writes, with the values of the reads.
+        /// The requested reads and writes, with the read values filled in.
         txn: Vec<MicroOp>,
     },
 }
@@ -59,7 +59,7 @@ pub enum Reply {
 /// The writes of a transaction: the unit that nodes exchange.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct WriteSet {
-    /// The clock reading in the transaction's timestamp.
+    /// The transaction's commit time, from its node's hybrid logical clock.
     at: u64,
     /// The last value written to each register.
     writes: Vec<Write>,
@@ -68,9 +68,9 @@ pub struct WriteSet {
 impl Item for WriteSet {
     type Key = Key;
 
-    /// Returns the keys of the written registers. A write set is no longer sent once later write sets from the same
-    /// origin, which have later timestamps, have overwritten all its registers. A node that misses it gets the
-    /// newer values instead, and still sees only complete write sets.
+    /// Returns the keys of the written registers. Once newer write sets from the same node have overwritten all of
+    /// these registers, this write set is no longer sent. A node that never received it gets the newer values
+    /// instead, and still sees only complete write sets.
     fn keys(&self) -> Vec<Key> {
         self.writes.iter().map(|(key, _)| *key).collect()
     }
@@ -93,8 +93,8 @@ impl Registers {
         }
     }
 
-    /// Executes a transaction: fills in its reads and commits its writes. Nothing is awaited, so no
-    /// other transaction runs in between.
+    /// Executes a transaction: fills in its reads and commits its writes. This method is synchronous, so transactions
+    /// cannot interleave.
     fn execute(&self, txn: &mut [MicroOp], wall_clock: Duration) {
         let mut store = self.store.borrow_mut();
         let writes = write_set(execute(txn, &store));
@@ -114,7 +114,7 @@ impl Registers {
     }
 
     /// Applies the write sets of other nodes.
-    fn apply(&self, sender: &str, gossip: Gossip<WriteSet>) {
+    fn apply_gossip(&self, sender: &str, gossip: Gossip<WriteSet>) {
         let mut store = self.store.borrow_mut();
         for (origin, WriteSet { at, writes }) in self.dissemination.handle(sender, gossip) {
             // Any transaction that can read these writes must get a later timestamp.
@@ -135,11 +135,11 @@ impl Node for Registers {
                 Some(Reply::TxnOk { txn })
             }
             Request::Gossip(gossip) => {
-                self.apply(cx.sender(), gossip);
+                self.apply_gossip(cx.sender(), gossip);
                 None
             }
         };
-        self.store.borrow().show(cx);
+        self.store.borrow().report_state(cx);
         Ok(reply)
     }
 

@@ -8,8 +8,8 @@ use serde::Serialize;
 use crate::hardened::timestamp::Timestamp;
 use crate::{Integer, Key, Write};
 
-/// The number of registers that a node reports to Eddy's live view and player.
-const SHOWN_MAX: usize = 12;
+/// The maximum number of registers that a node reports for display in the run visualizations.
+const MAX_DISPLAYED_REGISTERS: usize = 12;
 
 /// The latest value of each register, with its timestamp.
 #[derive(Debug, Default, PartialEq)]
@@ -22,10 +22,11 @@ impl Store {
     }
 
     /// Returns the `count` most recently written registers.
-    fn latest(&self, count: usize) -> BTreeMap<String, Integer> {
-        let mut all: Vec<_> = self.0.iter().collect();
-        all.sort_unstable_by_key(|(_, (timestamp, _))| std::cmp::Reverse(*timestamp));
-        all.into_iter()
+    fn most_recently_written(&self, count: usize) -> BTreeMap<String, Integer> {
+        let mut registers: Vec<_> = self.0.iter().collect();
+        registers.sort_unstable_by_key(|(_, (timestamp, _))| std::cmp::Reverse(*timestamp));
+        registers
+            .into_iter()
             .take(count)
             .map(|(key, (_, value))| (i128::from(*key).to_string(), *value))
             .collect()
@@ -50,16 +51,16 @@ impl Store {
             .extend(writes.map(|&(key, value)| (key, (Timestamp::default(), value))));
     }
 
-    /// Reports the most recently written registers to Eddy's live view and player.
-    pub(crate) fn show(&self, cx: &Context) {
-        cx.show(|| State {
-            registers: self.latest(SHOWN_MAX),
+    /// Reports the most recently written registers for display in the run visualizations.
+    pub(crate) fn report_state(&self, cx: &Context) {
+        cx.show(|| DisplayState {
+            registers: self.most_recently_written(MAX_DISPLAYED_REGISTERS),
         });
     }
 }
 
 #[derive(Serialize)]
-struct State {
+struct DisplayState {
     registers: BTreeMap<String, Integer>,
 }
 
@@ -84,11 +85,11 @@ mod tests {
     }
 
     #[test]
-    fn register_without_a_write_has_no_value() {
+    fn unwritten_register_has_no_value() {
         assert_eq!(Store::default().read(1.into()), None);
     }
 
-    /// In particular, a tie between two nodes' timestamps is broken the same way on all nodes and for all
+    /// This also checks that a tie between two nodes' timestamps is broken the same way on all nodes and for all
     /// registers.
     #[test]
     fn reordered_and_duplicated_write_sets_yield_the_same_state() {

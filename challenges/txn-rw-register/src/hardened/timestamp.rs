@@ -9,9 +9,10 @@ use glomers::Context;
 /// The timestamp of a transaction. No two transactions have the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Timestamp {
-    /// A reading of the node's [`Clock`]. An origin never uses the same reading twice.
+    /// A reading of the node's [`Clock`]. A node incarnation never uses the same reading twice.
     pub(crate) at: u64,
-    /// The node incarnation that executed the transaction, which breaks ties.
+    /// The node that executed the transaction, and its incarnation (which changes on restart). This field breaks
+    /// ties.
     pub(crate) origin: Origin,
 }
 
@@ -30,8 +31,8 @@ impl Default for Timestamp {
 
 impl Timestamp {
     /// Returns the timestamp of a node's transaction, assuming that nodes never restart.
-    pub(crate) fn of_node(at: u64, node: &str, cx: &Context) -> Self {
-        let node = cx.nodes().iter().position(|it| **it == *node);
+    pub(crate) fn for_node(at: u64, node: &str, cx: &Context) -> Self {
+        let node = cx.nodes().iter().position(|id| **id == *node);
         let origin = Origin {
             node: node.unwrap_or(usize::MAX),
             incarnation: 0,
@@ -40,13 +41,13 @@ impl Timestamp {
     }
 }
 
-/// A hybrid logical clock: ahead of all times that this node has seen, and never behind its wall clock
-/// (Kulkarni et al., "Logical Physical Clocks", 2014).
+/// A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014). It is ahead of every timestamp that
+/// this node has seen, and it is never behind the wall clock.
 ///
-/// The first property makes it a Lamport clock, which is all that isolation needs. The second makes the order match
-/// what users expect. A purely logical clock counts transactions, so after a partition the busier side would win
-/// even against later writes. A restarted node would count from zero, and its writes would lose until it heard from
-/// another node.
+/// The first property makes it a Lamport clock, which is sufficient for isolation. The second property makes the
+/// transaction order follow real time, as users expect. A purely logical clock counts transactions, so after a
+/// partition the busier side would overwrite even later writes from the other side. A restarted node would count from
+/// zero, and its writes would lose until it heard from another node.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
     /// Microseconds since the Unix epoch. A node executes less than one transaction per microsecond, so the clock
@@ -72,32 +73,32 @@ impl Clock {
 mod tests {
     use super::*;
 
-    const fn us(count: u64) -> Duration {
+    const fn micros(count: u64) -> Duration {
         Duration::from_micros(count)
     }
 
     #[test]
-    fn times_increase_when_the_wall_clock_steps_back() {
+    fn ticks_increase_when_the_wall_clock_jumps_backward() {
         let clock = Clock::default();
-        let times = [5, 5, 9, 2, 0, 10, 30].map(|wall_clock| clock.tick(us(wall_clock)));
+        let times = [5, 5, 9, 2, 0, 10, 30].map(|wall_clock| clock.tick(micros(wall_clock)));
         assert_eq!(times, [5, 6, 9, 10, 11, 12, 30]);
     }
 
     #[test]
-    fn time_is_later_than_all_observed_times() {
+    fn tick_exceeds_all_observed_times() {
         let clock = Clock::default();
         clock.observe(100);
-        assert_eq!(clock.tick(us(50)), 101);
+        assert_eq!(clock.tick(micros(50)), 101);
         clock.observe(20);
-        assert_eq!(clock.tick(us(60)), 102);
-        assert_eq!(clock.tick(us(200)), 200);
+        assert_eq!(clock.tick(micros(60)), 102);
+        assert_eq!(clock.tick(micros(200)), 200);
     }
 
     #[test]
     fn restarted_clock_continues_from_the_wall_clock() {
-        let before = Clock::default();
-        let last = (0..1000).map(|_| before.tick(us(7))).max();
-        let after = Clock::default();
-        assert!(Some(after.tick(us(2000))) > last);
+        let old_clock = Clock::default();
+        let last = (0..1000).map(|_| old_clock.tick(micros(7))).max();
+        let restarted_clock = Clock::default();
+        assert!(Some(restarted_clock.tick(micros(2000))) > last);
     }
 }

@@ -1,6 +1,6 @@
 //! Step 5: order transactions with a hybrid logical clock, so that the later of two writes wins.
 //!
-//! Each transaction that writes still costs two messages for every other node.
+//! Each update transaction still costs two messages per peer.
 
 use glomers::prelude::*;
 
@@ -21,7 +21,7 @@ impl Step for Clocks {
         commit_at(|| self.clock.tick(cx.wall_clock()), writes, store, cx);
     }
 
-    fn install(&self, sent: &Install, store: &mut Store, cx: &Context) {
-        apply_remote(&self.clock, sent, store, cx);
+    fn install(&self, message: &Install, store: &mut Store, cx: &Context) {
+        apply_remote(&self.clock, message, store, cx);
     }
 }

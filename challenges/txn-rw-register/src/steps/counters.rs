@@ -1,7 +1,7 @@
 //! Step 4: order transactions with a Lamport clock, and let the greatest timestamp win.
 //!
-//! Replicas converge. But during a partition the busier side counts faster, so its early writes win
-//! over later writes of the other side.
+//! Replicas converge. But during a partition the clock advances faster on the busier side, so that side's earlier
+//! writes win over later writes from the other side.
 
 use glomers::prelude::*;
 
@@ -24,29 +24,30 @@ impl Step for Counters {
         commit_at(|| self.clock.tick(Duration::ZERO), writes, store, cx);
     }
 
-    fn install(&self, sent: &Install, store: &mut Store, cx: &Context) {
-        apply_remote(&self.clock, sent, store, cx);
+    fn install(&self, message: &Install, store: &mut Store, cx: &Context) {
+        apply_remote(&self.clock, message, store, cx);
     }
 }
 
-/// Commits a write set with the time that `next` returns.
+/// Commits a write set at the time that `next_time` returns.
 pub(super) fn commit_at(
-    next: impl FnOnce() -> u64,
+    next_time: impl FnOnce() -> u64,
     writes: Vec<Write>,
     store: &mut Store,
     cx: &Context,
 ) {
     let write_set = write_set(writes);
     if !write_set.is_empty() {
-        let at = next();
-        store.apply(Timestamp::of_node(at, cx.id(), cx), &write_set);
+        let at = next_time();
+        store.apply(Timestamp::for_node(at, cx.id(), cx), &write_set);
         deliver_to_all(Some(at), &write_set, cx);
     }
 }
 
-/// Applies another node's write set. Any transaction that reads from it gets a later timestamp.
-pub(super) fn apply_remote(clock: &Clock, sent: &Install, store: &mut Store, cx: &Context) {
-    let at = sent.at.unwrap_or_default();
+/// Applies another node's write set. Also advances the clock, so that any transaction that reads these writes gets a
+/// later timestamp.
+pub(super) fn apply_remote(clock: &Clock, message: &Install, store: &mut Store, cx: &Context) {
+    let at = message.at.unwrap_or_default();
     clock.observe(at);
-    store.apply(Timestamp::of_node(at, cx.sender(), cx), &sent.writes);
+    store.apply(Timestamp::for_node(at, cx.sender(), cx), &message.writes);
 }

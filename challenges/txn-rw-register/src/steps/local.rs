@@ -8,7 +8,7 @@ use crate::Write;
 use crate::hardened::store::Store;
 use crate::steps::node::Step;
 
-/// Does not replicate.
+/// Commits writes locally and does not replicate them.
 pub struct Local;
 
 impl Step for Local {

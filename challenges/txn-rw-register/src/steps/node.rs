@@ -10,13 +10,13 @@ use crate::{MicroOp, Write};
 
 /// The part of a node that differs between steps: how writes are replicated, and which write wins.
 pub trait Step: 'static {
-    /// Commits the writes of a transaction that this node has executed. They are in order, and may
+    /// Commits the writes of a transaction that this node has executed. The writes are in program order, and may
     /// include several writes to one register.
     fn commit(&self, writes: Vec<Write>, store: &mut Store, cx: &Context);
 
     /// Applies the writes that another node has sent.
-    fn install(&self, sent: &Install, store: &mut Store, _cx: &Context) {
-        store.overwrite(&sent.writes);
+    fn install(&self, message: &Install, store: &mut Store, _cx: &Context) {
+        store.overwrite(&message.writes);
     }
 }
 
@@ -24,14 +24,15 @@ pub trait Step: 'static {
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename = "install")]
 pub struct Install {
-    /// The clock reading in the transaction's timestamp. Steps 1 to 3 have none.
+    /// The transaction's commit time on its node's logical clock. This is `None` in steps 1 to 3, which have no
+    /// clock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<u64>,
     /// The writes.
     pub writes: Vec<Write>,
 }
 
-/// The requests of clients and nodes.
+/// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -40,7 +41,7 @@ pub enum Request {
     Install(Install),
 }
 
-/// The replies to clients and nodes.
+/// A reply to a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -56,7 +57,7 @@ pub struct StepNode<S> {
 }
 
 impl<S: Step> StepNode<S> {
-    /// Creates a node without values.
+    /// Creates a node whose registers are all empty.
     pub fn new(step: S) -> Self {
         Self {
             step,
@@ -69,7 +70,7 @@ impl<S: Step> Node for StepNode<S> {
     type Request = Request;
     type Reply = Reply;
 
-    /// Nothing is awaited, so no other transaction runs in between.
+    /// Handles a request. This method never awaits, so transactions cannot interleave.
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         let mut store = self.store.borrow_mut();
         let reply = match request {
@@ -78,12 +79,12 @@ impl<S: Step> Node for StepNode<S> {
                 self.step.commit(writes, &mut store, cx);
                 Reply::TxnOk { txn }
             }
-            Request::Install(sent) => {
-                self.step.install(&sent, &mut store, cx);
+            Request::Install(message) => {
+                self.step.install(&message, &mut store, cx);
                 Reply::InstallOk
             }
         };
-        store.show(cx);
+        store.report_state(cx);
         Ok(reply)
     }
 }

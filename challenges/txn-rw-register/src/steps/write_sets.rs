@@ -24,8 +24,8 @@ impl Step for WriteSets {
     }
 }
 
-/// Returns the last write to each register. Replicating any other would allow intermediate reads.
+/// Returns the last write to each register. Replicating an overwritten value would allow intermediate reads.
 pub(crate) fn write_set(writes: Vec<Write>) -> Vec<Write> {
-    let last: BTreeMap<Key, Integer> = writes.into_iter().collect();
-    last.into_iter().collect()
+    let last_writes: BTreeMap<Key, Integer> = writes.into_iter().collect();
+    last_writes.into_iter().collect()
 }

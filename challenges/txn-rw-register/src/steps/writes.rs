@@ -1,6 +1,7 @@
 //! Step 2: replicate each write in its own message.
 //!
-//! **Wrong**: other nodes see part of a transaction, and values that it went on to overwrite.
+//! **Wrong**: other nodes can see part of a transaction, including intermediate values that the transaction later
+//! overwrites.
 
 use glomers::prelude::*;
 
@@ -20,7 +21,7 @@ impl Step for Writes {
     }
 }
 
-/// Sends each other node one message with these writes, and retries until it is acknowledged.
+/// Sends these writes to every peer in one message, and retries until the peer acknowledges the message.
 pub(super) fn deliver_to_all(at: Option<u64>, writes: &[Write], cx: &Context) {
     for node in cx.peers() {
         let writes = writes.to_vec();

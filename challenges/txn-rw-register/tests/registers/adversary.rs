@@ -1,4 +1,5 @@
-//! Runs the solutions and the steps of the lesson against the adversary.
+//! Runs the solutions and the steps of the lesson against the adversary, a fault injector that watches the run to
+//! choose its targets.
 
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
@@ -6,10 +7,10 @@ use txn_rw_register::Variant;
 
 use crate::attack::{Traffic, assert_finds, assert_survives};
 use crate::checks::final_state;
-use crate::load::{assert_no_partial_transactions, transactions};
+use crate::load::{assert_no_partial_transactions, txn_load};
 use crate::transaction::Transactions;
 
-/// Returns a swarm with short runs, which are enough because the protocol has no elections to wait for. Kills are
+/// Returns a swarm with short runs, which are sufficient because the protocol has no elections to wait for. Kills are
 /// excluded, because nodes do not persist their state.
 fn swarm() -> Swarm {
     crate::swarm::swarm()
@@ -22,7 +23,7 @@ fn run_step(config: &Configuration, step: Variant) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| step.node(cx))
-        .run(config.load_like(transactions("read-committed")))
+        .run(config.load_like(txn_load("read-committed")))
 }
 
 fn assert_stays_read_atomic(scenario: impl Fn(&Configuration) -> Run + Sync) {
@@ -34,30 +35,30 @@ fn assert_stays_read_atomic(scenario: impl Fn(&Configuration) -> Run + Sync) {
 }
 
 #[test]
-fn rounds_show_no_partial_transaction() {
+fn rounds_strategy_is_read_atomic() {
     assert_stays_read_atomic(crate::swarm::run);
 }
 
 #[test]
-fn simple_shows_no_partial_transaction() {
+fn simple_strategy_is_read_atomic() {
     assert_stays_read_atomic(|config| run_step(config, Variant::Simple));
 }
 
 #[test]
-fn clocks_show_no_partial_transaction() {
+fn clocks_strategy_is_read_atomic() {
     assert_stays_read_atomic(|config| run_step(config, Variant::Clocks));
 }
 
 #[test]
-fn counters_show_no_partial_transaction() {
+fn counters_strategy_is_read_atomic() {
     assert_stays_read_atomic(|config| run_step(config, Variant::Counters));
 }
 
 #[test]
-fn diverging_replicas_of_write_sets_are_found() {
+fn adversary_finds_divergence_in_write_sets_strategy() {
     assert_finds(swarm(), |config| {
         let run = run_step(config, Variant::WriteSets);
         assert!(run.failure().is_none(), "{:?}", run.failure());
-        final_state(&Transactions::of(run.history())).is_err()
+        final_state(&Transactions::from_history(run.history())).is_err()
     });
 }

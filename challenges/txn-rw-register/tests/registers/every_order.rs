@@ -8,16 +8,20 @@ use txn_rw_register::Registers;
 
 /// A transaction writes two registers, and another one reads them.
 #[test]
-fn reads_see_all_of_a_transaction_or_nothing_in_every_schedule() {
+fn reads_are_atomic_in_every_schedule() {
     let scope = Scope::new().timeouts(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
-    let explored = explore(&scope, |order| {
-        let make = |cx: &Context| Registers::new(cx, ms(100));
+    let exploration = explore(&scope, |schedule| {
+        let make_node = |cx: &Context| Registers::new(cx, ms(100));
         let load = Load::of(workload::TxnRwRegister)
             .consistency_model("monotonic-atomic-view")
             .client(0, ["txn [[:w 0 1] [:w 1 1]]", "txn [[:w 1 2] [:w 0 2]]"])
             .client(1, ["txn [[:r 0 nil] [:r 1 nil]]"; 2]);
-        order.simulation().nodes(2, make).run(load).assert_safe();
+        schedule
+            .simulation()
+            .nodes(2, make_node)
+            .run(load)
+            .assert_safe();
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }

@@ -13,8 +13,8 @@ use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
 use rand::seq::SliceRandom;
 use tokio::time::sleep;
 
-use crate::checks::writes_lost_to_older;
-use crate::load::{TOLERANCE, assert_read_atomic, node, transactions};
+use crate::checks::find_lost_writes;
+use crate::load::{CLOCK_TOLERANCE, assert_read_atomic, node, txn_load};
 
 /// A predicate that checks whether the faults of a run really happened.
 type FaultCheck = fn(&Run) -> bool;
@@ -27,7 +27,7 @@ fn run_with_faults(
     for_each_seed(|seed| {
         let simulation = schedules()
             .into_iter()
-            .fold(five_nodes(seed), Simulation::nemesis);
+            .fold(five_node_cluster(seed), Simulation::nemesis);
         let run = simulation.run(load().time_limit(secs(15)));
         assert!(
             faults_occurred(&run),
@@ -38,14 +38,14 @@ fn run_with_faults(
     });
 }
 
-fn five_nodes(seed: Seed) -> Simulation {
+fn five_node_cluster(seed: Seed) -> Simulation {
     Simulation::new(seed)
         .nodes(5, node)
         .latency(Latency::exponential(ms(20)))
 }
 
 fn load() -> Load {
-    transactions("monotonic-atomic-view")
+    txn_load("monotonic-atomic-view")
         .rate(150.0)
         .concurrency(10)
 }
@@ -55,7 +55,7 @@ fn assert_totally_available(run: &Run) {
     assert_eq!(run.ok_fraction(), 1.0);
     let (transactions, state) = assert_read_atomic(run);
     assert_eq!(
-        writes_lost_to_older(&transactions, &state, TOLERANCE),
+        find_lost_writes(&transactions, &state, CLOCK_TOLERANCE),
         [""; 0]
     );
 }
@@ -75,8 +75,8 @@ fn partition_does_not_affect_availability() {
     );
 }
 
-/// Gossip travels over a star, so a random link is seldom in use. This test therefore cuts every
-/// link in each direction, two at a time.
+/// Gossip uses a star topology, so a random link is seldom in use. This test therefore cuts every link in each
+/// direction, two links at a time.
 #[test]
 fn one_way_cuts_do_not_affect_availability() {
     for_each_seed(|seed| {
@@ -85,7 +85,7 @@ fn one_way_cuts_do_not_affect_availability() {
             .filter(|(receiver, sender)| receiver != sender)
             .collect();
         links.shuffle(&mut seed.stream("links"));
-        let simulation = five_nodes(seed).script(async move |world| {
+        let simulation = five_node_cluster(seed).script(async move |world| {
             let mut cuts = VecDeque::new();
             for (receiver, sender) in links {
                 cuts.push_back(world.cut_one_way(&[receiver], &[sender]));
@@ -102,7 +102,7 @@ fn one_way_cuts_do_not_affect_availability() {
 }
 
 #[test]
-fn lost_messages_are_repaired() {
+fn message_loss_is_tolerated() {
     let schedules = || vec![Loss::of(0.2).always()];
     run_with_faults(
         schedules,
@@ -129,7 +129,8 @@ fn pauses_do_not_affect_isolation() {
     run_with_faults(schedules, |run| run.pauses() > 2, assert_safe);
 }
 
-/// A killed node loses the write sets that it has not sent. No other node has seen any part of them.
+/// A killed node loses the write sets that it has not sent. No other node has seen any of those writes, so no partial
+/// transaction remains.
 #[test]
 fn restarted_node_receives_the_full_state() {
     let schedules = || vec![Kill::one().every(secs(2))];
@@ -156,7 +157,7 @@ fn clock_skew_does_not_affect_isolation() {
 }
 
 #[test]
-fn all_faults_at_once_do_not_affect_isolation() {
+fn combined_faults_do_not_affect_isolation() {
     let schedules = || {
         vec![
             Partition::any().every(secs(3)),
@@ -170,8 +171,8 @@ fn all_faults_at_once_do_not_affect_isolation() {
     };
     let faults_occurred: FaultCheck = |run| {
         let net = run.net();
-        let network = [net.dropped, net.lost, net.duplicated, net.delayed];
-        network.iter().all(|count| *count > 0) && run.kills() > 0 && run.pauses() > 0
+        let network_fault_counts = [net.dropped, net.lost, net.duplicated, net.delayed];
+        network_fault_counts.iter().all(|count| *count > 0) && run.kills() > 0 && run.pauses() > 0
     };
     run_with_faults(schedules, faults_occurred, assert_safe);
 }

@@ -10,15 +10,15 @@ use eddy_bench::workload;
 use glomers::Context;
 use txn_rw_register::{ROUND_INTERVAL, Registers};
 
-use crate::checks::{FinalState, final_state, fractured_reads, write_cycle};
-use crate::transaction::{Transactions, reads_of_all};
+use crate::checks::{FinalState, final_state, find_fractured_reads, find_write_cycle};
+use crate::transaction::{Transactions, read_all_txn};
 
-/// The number of registers that the final reads cover, which is more than any of these runs uses.
-const KEYS: i64 = 2500;
+/// The number of registers that the final reads cover. No test run uses this many registers.
+const KEY_COUNT: i64 = 2500;
 
 /// Returns the challenge's load, after which every client reads all registers.
-pub fn transactions(model: &str) -> Load {
-    let reads = Invocation::new("txn", reads_of_all(KEYS));
+pub fn txn_load(model: &str) -> Load {
+    let reads = Invocation::new("txn", read_all_txn(KEY_COUNT));
     Load::of(workload::TxnRwRegister)
         .consistency_model(model)
         .final_operation(reads.with("final?", true))
@@ -60,15 +60,21 @@ pub fn assert_read_atomic(run: &Run) -> (Transactions, FinalState) {
 pub fn assert_no_partial_transactions(run: &Run) -> (Transactions, FinalState) {
     run.assert_safe();
     assert_eq!(run.protocol_violations(), 0);
-    let atomic = analysis(run, "read-atomic");
-    let explanation = || atomic.explanation().unwrap_or_default();
-    assert_ne!(atomic.verdict(), Verdict::Invalid, "{}", explanation());
-    let transactions = Transactions::of(run.history());
+    let read_atomic_analysis = analysis(run, "read-atomic");
+    let explanation = || read_atomic_analysis.explanation().unwrap_or_default();
+    assert_ne!(
+        read_atomic_analysis.verdict(),
+        Verdict::Invalid,
+        "{}",
+        explanation()
+    );
+    let transactions = Transactions::from_history(run.history());
     let state = final_state(&transactions).expect("the final reads agree");
-    assert_eq!(write_cycle(&transactions, &state), None);
-    assert_eq!(fractured_reads(&transactions), [""; 0]);
+    assert_eq!(find_write_cycle(&transactions, &state), None);
+    assert_eq!(find_fractured_reads(&transactions), [""; 0]);
     (transactions, state)
 }
 
-/// Allows for the 1 ms resolution of each of three times: the wall clock, the invocation and the completion.
-pub const TOLERANCE: Duration = Duration::from_millis(3);
+/// The margin for comparing the times of two writes. It allows for a 1 ms resolution in each of three times: the wall
+/// clock, the invocation and the completion.
+pub const CLOCK_TOLERANCE: Duration = Duration::from_millis(3);

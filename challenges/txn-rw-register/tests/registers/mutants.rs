@@ -1,4 +1,4 @@
-//! A deliberately broken node whose anomalies the workload's checker cannot see.
+//! A deliberately broken node whose anomalies the workload's checker cannot detect.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -21,7 +21,7 @@ pub enum Reply {
     TxnOk { txn: MicroOps },
 }
 
-/// A single node whose transactions write in place while others run, which allows dirty writes.
+/// A single node that interleaves transactions and applies each write immediately, which allows dirty writes.
 #[derive(Default)]
 pub struct DirtyWrites(RefCell<BTreeMap<i64, i64>>);
 

@@ -1,20 +1,21 @@
-//! Tests challenges 6a to 6c with their official options, against this project's targets.
+//! Tests challenges 6a to 6c with their official options, and checks the results against this project's performance
+//! targets.
 
 use eddy_bench::nemesis::{Fault, Partition};
 use eddy_bench::seed::Seed;
 use eddy_bench::simulation::{Run, Simulation, for_seeds, secs};
 
-use crate::checks::writes_lost_to_older;
-use crate::load::{TOLERANCE, analysis, assert_model, assert_read_atomic, node, transactions};
+use crate::checks::find_lost_writes;
+use crate::load::{CLOCK_TOLERANCE, analysis, assert_model, assert_read_atomic, node, txn_load};
 
 /// Runs the official load: two clients per node, and a thousand transactions per second.
-fn official(seed: Seed, nodes: usize, partition: bool, model: &str) -> Run {
+fn run_official_load(seed: Seed, nodes: usize, has_partition: bool, model: &str) -> Run {
     let mut simulation = Simulation::new(seed).nodes(nodes, node);
-    if partition {
+    if has_partition {
         // Split the cluster into halves, the only kind of partition that separates two nodes.
         simulation = simulation.nemesis(Partition::halves().every(secs(5)));
     }
-    let load = transactions(model).rate(1000.0).concurrency(2 * nodes);
+    let load = txn_load(model).rate(1000.0).concurrency(2 * nodes);
     let run = simulation.run(load.time_limit(secs(20)));
     assert_eq!(run.ok_fraction(), 1.0);
     assert!(run.history().len() > 30_000, "too few transactions");
@@ -26,20 +27,20 @@ fn official(seed: Seed, nodes: usize, partition: bool, model: &str) -> Run {
 #[test]
 fn single_node_is_strictly_serializable() {
     for_seeds(1, |seed| {
-        let run = official(seed, 1, false, "strict-serializable");
+        let run = run_official_load(seed, 1, false, "strict-serializable");
         assert_read_atomic(&run);
         assert_eq!(run.messages_per_op(), 0.0);
     });
 }
 
-/// Challenge 6b, first part.
+/// Covers the first part of challenge 6b, which has no partitions.
 #[test]
-fn two_nodes_converge_within_the_message_target() {
+fn two_nodes_converge_within_the_message_budget() {
     for_seeds(1, |seed| {
-        let run = official(seed, 2, false, "read-uncommitted");
+        let run = run_official_load(seed, 2, false, "read-uncommitted");
         let (transactions, state) = assert_read_atomic(&run);
         assert_eq!(
-            writes_lost_to_older(&transactions, &state, TOLERANCE),
+            find_lost_writes(&transactions, &state, CLOCK_TOLERANCE),
             [""; 0]
         );
         assert!(run.messages_per_op() > 0.0);
@@ -56,14 +57,14 @@ fn partition_affects_neither_availability_nor_atomicity() {
         "monotonic-atomic-view",
     ] {
         for_seeds(1, |seed| {
-            let run = official(seed, 2, true, model);
+            let run = run_official_load(seed, 2, true, model);
             let (transactions, state) = assert_read_atomic(&run);
             assert!(run.net().dropped > 0, "the partition never cut anything");
             assert!(run.messages_per_op() <= 0.1, "{}", run.messages_per_op());
-            // Clients stay with their node here, so sessions are ordered as well.
+            // Each client always uses the same node in this test, so the session guarantees hold as well.
             assert_model(&run, "strong-session-read-committed");
             assert_eq!(
-                writes_lost_to_older(&transactions, &state, TOLERANCE),
+                find_lost_writes(&transactions, &state, CLOCK_TOLERANCE),
                 [""; 0]
             );
         });
@@ -75,9 +76,9 @@ fn partition_affects_neither_availability_nor_atomicity() {
 #[test]
 fn lost_updates_and_write_skew_are_possible() {
     for_seeds(1, |seed| {
-        let run = official(seed, 2, true, "monotonic-atomic-view");
-        let types = analysis(&run, "serializable").anomaly_types();
-        assert!(types.contains(&"lost-update"), "{types:?}");
-        assert!(types.contains(&"G2-item"), "{types:?}");
+        let run = run_official_load(seed, 2, true, "monotonic-atomic-view");
+        let anomaly_types = analysis(&run, "serializable").anomaly_types();
+        assert!(anomaly_types.contains(&"lost-update"), "{anomaly_types:?}");
+        assert!(anomaly_types.contains(&"G2-item"), "{anomaly_types:?}");
     });
 }

@@ -5,7 +5,7 @@ use std::process::Command;
 use eddy_bench::time_limit;
 
 #[test]
-fn option_names_of_other_challenges_are_accepted() {
+fn option_aliases_are_accepted() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_txn-rw-register"));
     command.args(["--policy", "rounds", "--round", "50"]);
     // Without input the node exits at once.

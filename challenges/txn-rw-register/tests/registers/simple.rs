@@ -6,9 +6,9 @@ use eddy_bench::workload;
 use glomers::{AnyNode, Context};
 use txn_rw_register::Variant;
 
-use crate::checks::writes_lost_to_older;
+use crate::checks::find_lost_writes;
 use crate::load::{
-    TOLERANCE, assert_model, assert_no_partial_transactions, assert_read_atomic, transactions,
+    CLOCK_TOLERANCE, assert_model, assert_no_partial_transactions, assert_read_atomic, txn_load,
 };
 
 fn node(cx: &Context) -> AnyNode {
@@ -19,7 +19,7 @@ fn node(cx: &Context) -> AnyNode {
 #[test]
 fn single_node_is_strictly_serializable() {
     for_seeds(1, |seed| {
-        let load = transactions("read-uncommitted").rate(200.0).concurrency(2);
+        let load = txn_load("read-uncommitted").rate(200.0).concurrency(2);
         let run = Simulation::new(seed)
             .nodes(1, node)
             .run(load.time_limit(secs(3)));
@@ -31,14 +31,14 @@ fn single_node_is_strictly_serializable() {
 #[test]
 fn replicas_converge_on_the_last_write_after_a_partition() {
     for_seeds(1, |seed| {
-        let load = transactions("read-committed").rate(1000.0).concurrency(4);
+        let load = txn_load("read-committed").rate(1000.0).concurrency(4);
         let run = Simulation::new(seed)
             .nodes(2, node)
             .nemesis(Partition::halves().between(secs(1), secs(3)))
             .run(load.time_limit(secs(4)));
         let (transactions, state) = assert_read_atomic(&run);
         assert_eq!(
-            writes_lost_to_older(&transactions, &state, TOLERANCE),
+            find_lost_writes(&transactions, &state, CLOCK_TOLERANCE),
             [""; 0]
         );
         assert!(run.net().dropped > 0, "the partition never cut anything");
@@ -48,13 +48,13 @@ fn replicas_converge_on_the_last_write_after_a_partition() {
 }
 
 #[test]
-fn random_faults_other_than_crashes_show_no_partial_transaction() {
+fn reads_are_atomic_under_random_non_crash_faults() {
     let swarm = Swarm::of(workload::TxnRwRegister)
         .rate(50.0..=150.0)
         .latency_up_to(ms(200))
         .without(&[FaultKind::Kill]);
     swarm.for_each(3, |config| {
-        let load = config.load_like(transactions("monotonic-atomic-view"));
+        let load = config.load_like(txn_load("monotonic-atomic-view"));
         let simulation = config.simulation().nodes(config.nodes, node);
         assert_no_partial_transactions(&simulation.run(load));
     });

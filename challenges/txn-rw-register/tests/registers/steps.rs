@@ -6,13 +6,13 @@ use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
 use glomers::Context;
 use txn_rw_register::Variant;
 
-use crate::checks::{final_state, fractured_reads, writes_lost_to_older};
-use crate::load::{TOLERANCE, analysis, assert_model, assert_read_atomic, transactions};
+use crate::checks::{final_state, find_fractured_reads, find_lost_writes};
+use crate::load::{CLOCK_TOLERANCE, analysis, assert_model, assert_read_atomic, txn_load};
 use crate::transaction::Transactions;
 
-/// Runs a strategy with reordered messages and long transactions, which have many writes.
+/// Runs a strategy with message reordering and with transactions of up to eight operations.
 fn run(seed: Seed, nodes: usize, strategy: Variant) -> Run {
-    let load = transactions("read-uncommitted").max_txn_length(8);
+    let load = txn_load("read-uncommitted").max_txn_length(8);
     let run = Simulation::new(seed)
         .nodes(nodes, move |cx: &Context| strategy.node(cx))
         .latency(Latency::exponential(ms(50)))
@@ -24,7 +24,7 @@ fn run(seed: Seed, nodes: usize, strategy: Variant) -> Run {
 
 /// Returns whether all nodes end with the same values.
 fn converges(run: &Run) -> bool {
-    final_state(&Transactions::of(run.history())).is_ok()
+    final_state(&Transactions::from_history(run.history())).is_ok()
 }
 
 #[test]
@@ -38,14 +38,17 @@ fn local_step_is_correct_on_one_node_and_diverges_on_two() {
 fn writes_step_exposes_partial_transactions() {
     for_seeds(1, |seed| {
         let run = run(seed, 3, Variant::Writes);
-        let types = analysis(&run, "read-committed").anomaly_types();
-        assert!(types.contains(&"G1b"), "{types:?}");
-        assert_ne!(fractured_reads(&Transactions::of(run.history())), [""; 0]);
+        let anomaly_types = analysis(&run, "read-committed").anomaly_types();
+        assert!(anomaly_types.contains(&"G1b"), "{anomaly_types:?}");
+        assert_ne!(
+            find_fractured_reads(&Transactions::from_history(run.history())),
+            [""; 0]
+        );
     });
 }
 
 #[test]
-fn write_sets_are_seen_whole_but_nodes_end_with_different_values() {
+fn write_sets_step_is_read_committed_but_diverges() {
     for_seeds(1, |seed| {
         let run = run(seed, 3, Variant::WriteSets);
         assert_model(&run, "read-committed");
@@ -54,26 +57,29 @@ fn write_sets_are_seen_whole_but_nodes_end_with_different_values() {
 }
 
 #[test]
-fn counters_let_earlier_writes_win_and_clocks_the_later_ones() {
+fn later_write_wins_with_hybrid_clocks_but_not_with_counters() {
     for_seeds(1, |seed| {
         for (step, later_write_wins) in [(Variant::Counters, false), (Variant::Clocks, true)] {
             let (transactions, state) = assert_read_atomic(&run(seed, 3, step));
-            let writes_lost_to_older = writes_lost_to_older(&transactions, &state, TOLERANCE);
+            let lost_writes = find_lost_writes(&transactions, &state, CLOCK_TOLERANCE);
             assert_eq!(
-                writes_lost_to_older.is_empty(),
+                lost_writes.is_empty(),
                 later_write_wins,
-                "{step:?}: {writes_lost_to_older:?}"
+                "{step:?}: {lost_writes:?}"
             );
         }
     });
 }
 
 #[test]
-fn rounds_send_less_than_a_third_of_the_messages_of_clocks() {
-    let [clocks, rounds] = [Variant::Clocks, Variant::Rounds].map(|step| {
+fn batching_cuts_message_count_by_two_thirds() {
+    let [clocks_msgs_per_op, rounds_msgs_per_op] = [Variant::Clocks, Variant::Rounds].map(|step| {
         let run = run(Seed(1), 2, step);
         assert_read_atomic(&run);
         run.messages_per_op()
     });
-    assert!(rounds < clocks / 3.0, "{rounds} and {clocks}");
+    assert!(
+        rounds_msgs_per_op < clocks_msgs_per_op / 3.0,
+        "{rounds_msgs_per_op} and {clocks_msgs_per_op}"
+    );
 }

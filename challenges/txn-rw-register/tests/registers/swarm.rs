@@ -5,7 +5,7 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use txn_rw_register::Registers;
 
-use crate::load::{assert_no_partial_transactions, transactions};
+use crate::load::{assert_no_partial_transactions, txn_load};
 
 pub fn swarm() -> Swarm {
     Swarm::of(workload::TxnRwRegister)
@@ -14,22 +14,24 @@ pub fn swarm() -> Swarm {
 }
 
 pub fn run(config: &Configuration) -> Run {
-    let round = ms(config.rng().random_range(1..500));
+    let round_interval = ms(config.rng().random_range(1..500));
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| Registers::new(cx, round))
-        .note(format_args!("rounds of {round:?}"))
-        .run(config.load_like(transactions("monotonic-atomic-view")))
+        .nodes(config.nodes, move |cx: &Context| {
+            Registers::new(cx, round_interval)
+        })
+        .note(format_args!("rounds of {round_interval:?}"))
+        .run(config.load_like(txn_load("monotonic-atomic-view")))
 }
 
 #[test]
-fn random_faults_show_no_partial_transaction() {
+fn reads_are_atomic_under_random_faults() {
     swarm().for_each(10, |config| {
         assert_no_partial_transactions(&run(config));
     });
 }
 
 #[test]
-fn same_seed_gives_same_messages() {
+fn same_seed_produces_identical_messages() {
     swarm().assert_repeatable(2, run);
 }

@@ -10,9 +10,9 @@ use eddy_bench::history::{History, Kind, Operation};
 #[derive(Clone, Debug, Default)]
 pub struct Transaction {
     /// Time of the invocation.
-    pub invoked: Duration,
+    pub invoked_at: Duration,
     /// Time of the reply; `None` if there was none.
-    pub completed: Option<Duration>,
+    pub completed_at: Option<Duration>,
     /// The values of its external reads: the first read of each register that the transaction has not yet written.
     pub reads: BTreeMap<i64, Option<i64>>,
     /// The last write to each register.
@@ -22,30 +22,31 @@ pub struct Transaction {
 }
 
 impl Transaction {
-    fn of(invocation: &Operation, completion: Option<&Operation>) -> Option<Self> {
-        let committed = completion.filter(|completion| completion.kind == Kind::Ok);
+    fn from_operations(invocation: &Operation, completion: Option<&Operation>) -> Option<Self> {
+        let ok_completion = completion.filter(|completion| completion.kind == Kind::Ok);
         if completion.is_some_and(|completion| completion.kind == Kind::Fail) {
             return None;
         }
         let mut transaction = Self {
-            invoked: invocation.time,
-            completed: committed.map(|completion| completion.time),
+            invoked_at: invocation.time,
+            completed_at: ok_completion.map(|completion| completion.time),
             is_final: invocation.is_final(),
             ..Self::default()
         };
-        let micro_ops = &committed.unwrap_or(invocation).value;
+        let micro_ops = &ok_completion.unwrap_or(invocation).value;
         for micro_op in micro_ops.as_seq().expect("a transaction is a list") {
-            let [f, key, value] = micro_op.as_seq().expect("a micro-operation is a list") else {
+            let [function, key, value] = micro_op.as_seq().expect("a micro-operation is a list")
+            else {
                 panic!("a micro-operation has three parts");
             };
             let key = key.as_int().expect("a key is an integer");
-            match (f.as_keyword(), value) {
+            match (function.as_keyword(), value) {
                 (Some("w"), value) => {
                     let value = value.as_int().expect("a value is an integer");
                     transaction.writes.insert(key, value);
                 }
                 // The reads of an unanswered transaction are unknown.
-                (_, value) if committed.is_some() && !transaction.writes.contains_key(&key) => {
+                (_, value) if ok_completion.is_some() && !transaction.writes.contains_key(&key) => {
                     transaction.reads.entry(key).or_insert(value.as_int());
                 }
                 _ => {}
@@ -59,7 +60,8 @@ impl Transaction {
 #[derive(Debug, Default)]
 pub struct Transactions {
     pub all: Vec<Transaction>,
-    /// Maps a register and a value to the transaction whose last write to that register was that value.
+    /// Maps each (register, value) pair to the index of the transaction that wrote it. Intermediate writes are
+    /// excluded.
     writers: BTreeMap<(i64, i64), usize>,
 }
 
@@ -74,19 +76,25 @@ impl Transactions {
         Self { all, writers }
     }
 
-    pub fn of(history: &History) -> Self {
+    pub fn from_history(history: &History) -> Self {
         let pairs = history.pairs();
-        Self::new(pairs.filter_map(|(i, c)| Transaction::of(i, c)).collect())
+        Self::new(
+            pairs
+                .filter_map(|(invocation, completion)| {
+                    Transaction::from_operations(invocation, completion)
+                })
+                .collect(),
+        )
     }
 
-    /// Returns the transaction whose last write to a register was this value.
-    pub fn writer(&self, key: i64, value: i64) -> Option<usize> {
+    /// Returns the index of the transaction whose last write to register `key` was `value`.
+    pub fn writer_index(&self, key: i64, value: i64) -> Option<usize> {
         self.writers.get(&(key, value)).copied()
     }
 }
 
-/// Returns a transaction that reads the registers from 0 up to `keys`.
-pub fn reads_of_all(keys: i64) -> Value {
+/// Returns a transaction that reads every register in `0..key_count`.
+pub fn read_all_txn(key_count: i64) -> Value {
     let read = |key: i64| Value::Vector([Value::keyword("r"), key.into(), Value::Nil].into());
-    Value::Vector((0..keys).map(read).collect())
+    Value::Vector((0..key_count).map(read).collect())
 }

@@ -1,5 +1,5 @@
-//! Tests that the additional checks catch broken nodes that the workload's checker accepts at the requested level.
-//! Some steps of the lesson also serve as broken nodes.
+//! Tests the additional checks in module `checks`. They must catch broken nodes even if the workload's checker
+//! accepts those nodes at the requested isolation level. Some steps of the lesson also serve as broken nodes.
 
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
@@ -7,15 +7,15 @@ use eddy_bench::workload;
 use glomers::Context;
 use txn_rw_register::Variant;
 
-use crate::checks::{final_state, fractured_reads, write_cycle};
-use crate::load::{assert_model, transactions};
+use crate::checks::{final_state, find_fractured_reads, find_write_cycle};
+use crate::load::{assert_model, txn_load};
 use crate::mutants::DirtyWrites;
 use crate::transaction::Transactions;
 
-/// For monotonic atomic view, the workload checks only the anomalies that read committed forbids. It therefore
-/// detects a partially visible transaction only if that transaction writes a register twice.
+/// For monotonic atomic view, the workload checks only the anomalies that read committed forbids. The checker
+/// therefore detects a partially visible transaction only if that transaction writes a register twice.
 #[test]
-fn partial_transactions_are_found() {
+fn partial_transactions_are_detected() {
     for_each_seed(|seed| {
         let write = |value| format!("txn [[:r 0 nil] [:r 1 nil] [:w 0 {value}] [:w 1 {value}]]");
         let load = Load::of(workload::TxnRwRegister)
@@ -29,22 +29,25 @@ fn partial_transactions_are_found() {
             .run(load);
         run.assert_valid();
         assert_model(&run, "read-atomic");
-        assert_ne!(fractured_reads(&Transactions::of(run.history())), [""; 0]);
+        assert_ne!(
+            find_fractured_reads(&Transactions::from_history(run.history())),
+            [""; 0]
+        );
     });
 }
 
 /// The workload's checker detects misordered writes only if a transaction read one of them before writing.
 #[test]
-fn dirty_writes_are_found() {
+fn dirty_writes_are_detected() {
     for_each_seed(|seed| {
         // Use few registers and few writes to each, so that many transactions overlap and many writes are final.
-        let load = transactions("read-uncommitted").key_count(3);
+        let load = txn_load("read-uncommitted").key_count(3);
         let load = load.max_writes_per_key(3).max_txn_length(6);
         let run = Simulation::new(seed)
             .nodes(1, |_: &Context| DirtyWrites::default())
             .run(load.rate(500.0).concurrency(10).time_limit(secs(8)));
-        let transactions = Transactions::of(run.history());
+        let transactions = Transactions::from_history(run.history());
         let state = final_state(&transactions).expect("all final reads of one node agree");
-        assert_ne!(write_cycle(&transactions, &state), None);
+        assert_ne!(find_write_cycle(&transactions, &state), None);
     });
 }
