@@ -1,4 +1,5 @@
-//! Analysis of a recorded run: explanations, traffic, pictures and the player's data.
+//! Analyzes a recorded run: explains anomalies, measures traffic, draws pictures and prepares data for replaying the
+//! run in a browser.
 
 pub mod drawing;
 pub mod explanation;

@@ -19,7 +19,7 @@ text.solution,text.own{font-weight:600}.range{stroke:var(--c);stroke-width:1.5}.
 const WIDTH: f64 = 880.0;
 const HEIGHT: f64 = 480.0;
 
-/// The top and the bottom of the panels.
+/// The y coordinates of the top and bottom edges of the panels.
 const TOP: f64 = 92.0;
 const BOTTOM: f64 = 404.0;
 
@@ -31,8 +31,8 @@ const MARGIN: f64 = 16.0;
 const CHAR_WIDTH: f64 = 7.0;
 const LINE_HEIGHT: f64 = 13.0;
 
-/// The distances from a point at which to try its label, in order. At every distance but the first, a line connects the
-/// label to its point.
+/// The candidate distances between a point and its label, in order of preference. At every distance except the first, a
+/// line connects the label to its point.
 const LABEL_DISTANCES: [f64; 4] = [8.0, 20.0, 34.0, 50.0];
 
 /// A chart with one panel for each kind of latency.
@@ -45,7 +45,7 @@ pub struct Frontier {
     pub panels: Vec<String>,
     /// The programs.
     pub points: Vec<Point>,
-    /// The limits.
+    /// The limits of the challenges, which are drawn as boxes.
     pub limits: Vec<Limit>,
 }
 
@@ -56,7 +56,7 @@ pub enum Kind {
     Own,
     /// Our final solution.
     Solution,
-    /// An earlier step of our lesson.
+    /// An intermediate solution from one of the steps of our lesson.
     Step,
     /// A solution that someone else has published.
     Published,
@@ -98,7 +98,7 @@ pub struct Limit {
 }
 
 impl Span {
-    /// Creates the span of a single value.
+    /// Creates a span whose minimum, median and maximum all equal `value`.
     pub fn at(value: f64) -> Span {
         Span {
             low: value,
@@ -150,13 +150,18 @@ impl Frontier {
         let width = (WIDTH - MARGIN) / self.panels.len() as f64;
         let start = MARGIN + width * panel as f64;
         let (left, right) = (start + AXIS_WIDTH, start + width - MARGIN);
-        let ends = |span: Span| [span.low, span.high];
+        let bounds = |span: Span| [span.low, span.high];
         let (points, limits) = (&self.points, &self.limits);
-        let xs = points.iter().flat_map(|point| ends(point.msgs_per_op));
+        let xs = points.iter().flat_map(|point| bounds(point.msgs_per_op));
         let xs = xs.chain(limits.iter().map(|limit| limit.msgs_per_op));
-        let ys = points.iter().flat_map(|point| ends(point.latencies[panel]));
+        let ys = points
+            .iter()
+            .flat_map(|point| bounds(point.latencies[panel]));
         let ys = ys.chain(limits.iter().map(|limit| limit.latencies[panel]));
-        let (x, y) = (Axis::around(xs, left, right), Axis::around(ys, BOTTOM, TOP));
+        let (x_axis, y_axis) = (
+            Axis::covering(xs, left, right),
+            Axis::covering(ys, BOTTOM, TOP),
+        );
 
         svg.text("heading", (start, TOP - 14.0), &self.panels[panel]);
         let caption = "messages per operation";
@@ -165,48 +170,60 @@ impl Frontier {
             ((left + right) / 2.0, BOTTOM + 36.0),
             caption,
         );
-        for tick in x.ticks() {
-            let at = x.position(tick);
-            svg.line("grid", (at, TOP), (at, BOTTOM));
-            svg.text("mid", (at, BOTTOM + 16.0), &rounded(tick, 4));
+        for tick in x_axis.ticks() {
+            let position = x_axis.position(tick);
+            svg.line("grid", (position, TOP), (position, BOTTOM));
+            svg.text("mid", (position, BOTTOM + 16.0), &rounded(tick, 4));
         }
-        for tick in y.ticks() {
-            let at = y.position(tick);
-            svg.line("grid", (left, at), (right, at));
-            svg.text("end", (left - 6.0, at + 4.0), &rounded(tick, 4));
+        for tick in y_axis.ticks() {
+            let position = y_axis.position(tick);
+            svg.line("grid", (left, position), (right, position));
+            svg.text("end", (left - 6.0, position + 4.0), &rounded(tick, 4));
         }
 
-        let mut labels = Labels {
-            frame: Area::between((left, TOP), (right + MARGIN, BOTTOM)),
-            occupied: Vec::new(),
+        let mut labels = LabelPlacer {
+            frame: Rect::from_corners((left, TOP), (right + MARGIN, BOTTOM)),
+            occupied_areas: Vec::new(),
         };
         for limit in limits {
             let corner = (
-                x.position(limit.msgs_per_op),
-                y.position(limit.latencies[panel]),
+                x_axis.position(limit.msgs_per_op),
+                y_axis.position(limit.latencies[panel]),
             );
             svg.rect("limit", (left, BOTTOM), corner).empty();
             // Points cluster near the box's top right corner, so its label goes at the top left.
-            let area = Area::of_text(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
+            let area = Rect::text_bounds(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
             svg.text("limit", (area.left, area.baseline()), &limit.name);
-            labels.occupied.push(area);
+            labels.occupied_areas.push(area);
         }
         let center = |point: &Point| {
             let latency = point.latencies[panel];
             (
-                x.position(point.msgs_per_op.median),
-                y.position(latency.median),
+                x_axis.position(point.msgs_per_op.median),
+                y_axis.position(latency.median),
             )
         };
         for point in points {
-            let (at, class) = (center(point), point.kind.class());
-            let [low_x, high_x] = ends(point.msgs_per_op).map(|value| x.position(value));
-            let [low_y, high_y] = ends(point.latencies[panel]).map(|value| y.position(value));
-            svg.line(&format!("range {class}"), (low_x, at.1), (high_x, at.1));
-            svg.line(&format!("range {class}"), (at.0, low_y), (at.0, high_y));
-            draw_mark(svg, point.kind, point.is_correct, at);
-            let mark = Area::between((at.0 - 5.0, at.1 - 5.0), (at.0 + 5.0, at.1 + 5.0));
-            labels.occupied.push(mark);
+            let (position, class) = (center(point), point.kind.class());
+            let [low_x, high_x] = bounds(point.msgs_per_op).map(|value| x_axis.position(value));
+            let [low_y, high_y] =
+                bounds(point.latencies[panel]).map(|value| y_axis.position(value));
+            svg.line(
+                &format!("range {class}"),
+                (low_x, position.1),
+                (high_x, position.1),
+            );
+            svg.line(
+                &format!("range {class}"),
+                (position.0, low_y),
+                (position.0, high_y),
+            );
+            draw_marker(svg, point.kind, point.is_correct, position);
+            let marker_area = Rect::from_corners(
+                (position.0 - 5.0, position.1 - 5.0),
+                (position.0 + 5.0, position.1 + 5.0),
+            );
+            labels.occupied_areas.push(marker_area);
         }
         for kind in Kind::ALL {
             for point in points.iter().filter(|point| point.kind == kind) {
@@ -224,7 +241,7 @@ impl Frontier {
         }
         let (mut x, y) = (MARGIN + 6.0, HEIGHT - 18.0);
         for (kind, is_correct, text) in entries {
-            draw_mark(svg, kind, is_correct, (x, y));
+            draw_marker(svg, kind, is_correct, (x, y));
             svg.text("legend", (x + 11.0, y + 4.0), text);
             x += 32.0 + CHAR_WIDTH * text.len() as f64;
         }
@@ -234,7 +251,7 @@ impl Frontier {
 }
 
 /// Draws a diamond, a square or a circle, so that kinds differ by more than their color.
-fn draw_mark(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) {
+fn draw_marker(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) {
     let wrong_class = if is_correct { "" } else { " wrong" };
     let shape = match kind {
         Kind::Own => "m0-6l6 6-6 6-6-6z",
@@ -252,28 +269,28 @@ struct Axis {
     is_logarithmic: bool,
     low: f64,
     high: f64,
-    /// The positions of `low` and `high`.
+    /// The pixel positions of `low` and `high`.
     pixels: (f64, f64),
 }
 
 impl Axis {
-    /// Creates an axis that covers these values with some padding.
-    fn around(values: impl Iterator<Item = f64>, from: f64, to: f64) -> Axis {
-        let (least, greatest) = values.fold((f64::INFINITY, 0.0f64), |(least, greatest), value| {
-            (least.min(value), greatest.max(value))
+    /// Creates an axis that covers `values` with some padding, and extends between the two pixel positions.
+    fn covering(values: impl Iterator<Item = f64>, start_px: f64, end_px: f64) -> Axis {
+        let (min, max) = values.fold((f64::INFINITY, 0.0f64), |(min, max), value| {
+            (min.min(value), max.max(value))
         });
-        let is_logarithmic = least > 0.0 && least.is_finite();
+        let is_logarithmic = min > 0.0 && min.is_finite();
         let (low, high) = if is_logarithmic {
-            (least / 1.6, greatest * 1.6)
+            (min / 1.6, max * 1.6)
         } else {
-            let high = if greatest > 0.0 { 1.15 * greatest } else { 1.0 };
+            let high = if max > 0.0 { 1.15 * max } else { 1.0 };
             (-0.05 * high, high)
         };
         Axis {
             is_logarithmic,
             low,
             high,
-            pixels: (from, to),
+            pixels: (start_px, end_px),
         }
     }
 
@@ -310,16 +327,16 @@ impl Axis {
 
 /// A rectangle in pixels.
 #[derive(Clone, Copy)]
-struct Area {
+struct Rect {
     left: f64,
     top: f64,
     right: f64,
     bottom: f64,
 }
 
-impl Area {
-    fn between((left, top): (f64, f64), (right, bottom): (f64, f64)) -> Area {
-        Area {
+impl Rect {
+    fn from_corners((left, top): (f64, f64), (right, bottom): (f64, f64)) -> Rect {
+        Rect {
             left,
             top,
             right,
@@ -329,32 +346,32 @@ impl Area {
 
     /// Returns the bounding box of a text that extends from `(x, y)` in the direction `(dx, dy)`. Each component of the
     /// direction is -1, 0 or 1.
-    fn of_text(text: &str, (x, y): (f64, f64), (dx, dy): (f64, f64)) -> Area {
+    fn text_bounds(text: &str, (x, y): (f64, f64), (dx, dy): (f64, f64)) -> Rect {
         let width = CHAR_WIDTH * text.chars().count() as f64;
         let left = x + (dx - 1.0) * width / 2.0;
         let top = y + (dy - 1.0) * LINE_HEIGHT / 2.0;
-        Area::between((left, top), (left + width, top + LINE_HEIGHT))
+        Rect::from_corners((left, top), (left + width, top + LINE_HEIGHT))
     }
 
     fn baseline(self) -> f64 {
         self.bottom - 2.5
     }
 
-    /// Returns the number of pixels that two areas share.
-    fn overlap(self, other: Area) -> f64 {
+    /// Returns the area of the intersection of two rectangles, in square pixels.
+    fn overlap(self, other: Rect) -> f64 {
         let width = self.right.min(other.right) - self.left.max(other.left);
         let height = self.bottom.min(other.bottom) - self.top.max(other.top);
         width.max(0.0) * height.max(0.0)
     }
 }
 
-/// Places labels where they cover neither marks nor each other.
-struct Labels {
-    frame: Area,
-    occupied: Vec<Area>,
+/// Places labels so that they overlap neither markers nor other labels.
+struct LabelPlacer {
+    frame: Rect,
+    occupied_areas: Vec<Rect>,
 }
 
-impl Labels {
+impl LabelPlacer {
     /// The directions in which a label is tried: right, left, above, below, then the diagonals.
     const DIRECTIONS: [(f64, f64); 8] = [
         (1.0, 0.0),
@@ -367,25 +384,30 @@ impl Labels {
         (-1.0, 1.0),
     ];
 
-    fn draw(&mut self, svg: &mut Svg, text: &str, class: &str, at: (f64, f64)) {
-        let anchor =
-            |distance: f64, (dx, dy): (f64, f64)| (at.0 + dx * distance, at.1 + dy * distance);
+    fn draw(&mut self, svg: &mut Svg, text: &str, class: &str, point: (f64, f64)) {
+        let anchor = |distance: f64, (dx, dy): (f64, f64)| {
+            (point.0 + dx * distance, point.1 + dy * distance)
+        };
         let area =
-            |distance, direction| Area::of_text(text, anchor(distance, direction), direction);
+            |distance, direction| Rect::text_bounds(text, anchor(distance, direction), direction);
         let hidden_pixels = |&(distance, direction): &(f64, (f64, f64))| {
             let area = area(distance, direction);
-            let outside = area.overlap(area) - area.overlap(self.frame);
-            let covered: f64 = self.occupied.iter().map(|&other| area.overlap(other)).sum();
-            (outside + covered).round() as u64
+            let pixels_outside_frame = area.overlap(area) - area.overlap(self.frame);
+            let overlapping_pixels: f64 = self
+                .occupied_areas
+                .iter()
+                .map(|&other| area.overlap(other))
+                .sum();
+            (pixels_outside_frame + overlapping_pixels).round() as u64
         };
         let (distance, direction) = LABEL_DISTANCES
             .into_iter()
-            .flat_map(|distance| Labels::DIRECTIONS.map(|direction| (distance, direction)))
+            .flat_map(|distance| LabelPlacer::DIRECTIONS.map(|direction| (distance, direction)))
             .min_by_key(hidden_pixels)
             .expect("there are places to try");
         let (anchor, area) = (anchor(distance, direction), area(distance, direction));
         if distance > LABEL_DISTANCES[0] {
-            svg.line(&format!("leader {class}"), at, anchor);
+            svg.line(&format!("leader {class}"), point, anchor);
         }
         let alignment = ["end ", "mid ", ""][(direction.0 + 1.0) as usize];
         svg.text(
@@ -393,7 +415,7 @@ impl Labels {
             (anchor.0, area.baseline()),
             text,
         );
-        self.occupied.push(area);
+        self.occupied_areas.push(area);
     }
 }
 
@@ -402,19 +424,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn labels_of_points_at_the_same_place_do_not_overlap() {
-        let mut labels = Labels {
-            frame: Area::between((0.0, 0.0), (300.0, 300.0)),
-            occupied: Vec::new(),
+    fn labels_of_coincident_points_do_not_overlap() {
+        let mut labels = LabelPlacer {
+            frame: Rect::from_corners((0.0, 0.0), (300.0, 300.0)),
+            occupied_areas: Vec::new(),
         };
         let mut svg = Svg::new(300.0, 300.0, &[], "");
         for _ in 0..4 {
             labels.draw(&mut svg, "write-sets", "step", (20.0, 150.0));
         }
-        for (index, &area) in labels.occupied.iter().enumerate() {
+        for (index, &area) in labels.occupied_areas.iter().enumerate() {
             assert_eq!(area.overlap(labels.frame), area.overlap(area));
             assert!(
-                labels.occupied[..index]
+                labels.occupied_areas[..index]
                     .iter()
                     .all(|&other| area.overlap(other) == 0.0)
             );
@@ -422,15 +444,15 @@ mod tests {
     }
 
     #[test]
-    fn axis_is_linear_if_it_has_to_show_zero() {
-        let ticks = |values: &[f64]| Axis::around(values.iter().copied(), 0.0, 1.0).ticks();
+    fn axis_is_linear_if_it_includes_zero() {
+        let ticks = |values: &[f64]| Axis::covering(values.iter().copied(), 0.0, 1.0).ticks();
         assert_eq!(
             ticks(&[90.0, 2000.0]),
             [100.0, 200.0, 500.0, 1000.0, 2000.0]
         );
         assert_eq!(ticks(&[0.0, 6.1]), [0.0, 2.0, 4.0, 6.0]);
         assert!(
-            Axis::around([0.0].into_iter(), 0.0, 1.0)
+            Axis::covering([0.0].into_iter(), 0.0, 1.0)
                 .position(0.0)
                 .is_finite()
         );

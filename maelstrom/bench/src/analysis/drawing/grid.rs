@@ -3,46 +3,55 @@
 use crate::explanation::{Grid, Tone};
 
 use super::Layout;
-use super::pen::{self, Pen, Point, width, wrap};
+use super::pen::{self, Pen, Point, text_width, wrap};
 
-/// Draws a log.
+/// Draws the grid as SVG.
 pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     let is_wide = layout == Layout::Wide;
-    let names = grid.rows.iter().map(|row| width(&row.name, 17.0));
+    let name_widths = grid.rows.iter().map(|row| text_width(&row.name, 17.0));
     // The narrow layout puts an operation's name above its cells.
-    let left = layout.pick(names.fold(150.0, f64::max) + 30.0, 6.0);
+    let left = layout.pick(name_widths.fold(150.0, f64::max) + 30.0, 6.0);
     let cells = grid.rows.iter().flat_map(|row| &row.cells);
     let texts = cells.map(|cell| &cell.text);
-    let texts = texts.chain(&grid.columns).map(|text| width(text, 17.0));
-    let widest = texts.fold(0.0, f64::max) + 20.0;
-    let columns = grid.columns.len().max(1) as f64;
-    let column = match layout {
-        Layout::Wide => ((1200.0 - left) / columns).clamp(widest, 120.0),
-        Layout::Narrow => (350.0 / columns).max(widest * 0.85),
+    let text_widths = texts
+        .chain(&grid.columns)
+        .map(|text| text_width(text, 17.0));
+    let min_column_width = text_widths.fold(0.0, f64::max) + 20.0;
+    let column_count = grid.columns.len().max(1) as f64;
+    let column_width = match layout {
+        Layout::Wide => ((1200.0 - left) / column_count).clamp(min_column_width, 120.0),
+        Layout::Narrow => (350.0 / column_count).max(min_column_width * 0.85),
     };
-    let row = if is_wide { 48.0 } else { 64.0 };
-    let width = left + column * columns + 8.0;
+    let row_height = if is_wide { 48.0 } else { 64.0 };
+    let width = left + column_width * column_count + 8.0;
     let width = width.max(layout.pick(1200.0, 360.0));
-    let size = (width, 58.0 + row * grid.rows.len() as f64 + 8.0);
+    let size = (width, 58.0 + row_height * grid.rows.len() as f64 + 8.0);
     pen::draw(size, title, layout, |pen| {
-        let at = |number: usize| left + column * (number as f64 + 0.5);
-        let (class, heading) = layout.pick(
+        let column_x = |column_index: usize| left + column_width * (column_index as f64 + 0.5);
+        let (class, heading_position) = layout.pick(
             ("small end", (left - 18.0, 36.0)),
             ("small start", (6.0, 12.0)),
         );
-        pen.text(class, heading, &grid.title);
-        for (number, offset) in grid.columns.iter().enumerate() {
-            pen.text("strong", (at(number), 36.0), offset);
+        pen.text(class, heading_position, &grid.title);
+        for (column_index, offset) in grid.columns.iter().enumerate() {
+            pen.text("strong", (column_x(column_index), 36.0), offset);
         }
-        for (number, cells) in grid.rows.iter().enumerate() {
-            let y = 58.0 + row * number as f64;
-            pen.event(cells.event, Tone::Plain, |pen| {
-                name(pen, &cells.name, left, y, layout);
-                let middle = if is_wide { y + row / 2.0 } else { y + 40.0 };
-                for (number, cell) in cells.cells.iter().enumerate() {
-                    let at = Point::new(at(number), middle);
+        for (row_index, grid_row) in grid.rows.iter().enumerate() {
+            let y = 58.0 + row_height * row_index as f64;
+            pen.event_group(grid_row.event, Tone::Plain, |pen| {
+                draw_row_name(pen, &grid_row.name, left, y, layout);
+                let center_y = if is_wide {
+                    y + row_height / 2.0
+                } else {
+                    y + 40.0
+                };
+                for (column_index, cell) in grid_row.cells.iter().enumerate() {
+                    let center = Point::new(column_x(column_index), center_y);
                     let [from, to] = [-1.0, 1.0].map(|sign| {
-                        Point::new(at.x + sign * (column / 2.0 - 3.0), at.y + sign * 17.0)
+                        Point::new(
+                            center.x + sign * (column_width / 2.0 - 3.0),
+                            center.y + sign * 17.0,
+                        )
                     });
                     let class = match (cell.text.is_empty(), cell.tone) {
                         (true, _) => "cell",
@@ -53,18 +62,18 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
                     };
                     pen.rect(class, from, to, 5.0);
                     let class = format!("{}-text", class.replace(' ', "-text "));
-                    pen.text(&class, at, &cell.text);
+                    pen.text(&class, center, &cell.text);
                 }
             });
         }
     })
 }
 
-fn name(pen: &mut Pen<'_>, name: &str, left: f64, y: f64, layout: Layout) {
+fn draw_row_name(pen: &mut Pen<'_>, name: &str, left: f64, y: f64, layout: Layout) {
     match layout {
         Layout::Wide => pen.text("end", (left - 18.0, y + 24.0), name),
         Layout::Narrow => {
-            let line = wrap(name, pen.size, 340.0).concat();
+            let line = wrap(name, pen.font_size, 340.0).concat();
             pen.text("small start", (6.0, y + 10.0), &line);
         }
     }

@@ -1,7 +1,7 @@
 //! Draws the explanation of an anomaly as SVG.
 //!
-//! The pictures rely on the pages' `explanation.css`. Each shape has a CSS class for its meaning, and a `data-event`
-//! attribute identifies the event that it belongs to.
+//! The pictures are styled by `explanation.css` in the page that embeds them. Each shape has a CSS class for its
+//! meaning, and a `data-event` attribute that identifies the shape's event.
 
 mod cycle;
 pub mod frontier;

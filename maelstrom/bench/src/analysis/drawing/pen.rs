@@ -1,4 +1,4 @@
-//! Text, labels and highlighting in the pictures of explanations.
+//! Drawing primitives for the pictures of explanations: text, labels and highlighting.
 
 use crate::explanation::Tone;
 
@@ -18,7 +18,7 @@ impl Point {
     }
 
     /// Returns the point at the given `fraction` of the way to `other`.
-    pub fn towards(self, other: Point, fraction: f64) -> Point {
+    pub fn interpolate(self, other: Point, fraction: f64) -> Point {
         Point {
             x: self.x + (other.x - self.x) * fraction,
             y: self.y + (other.y - self.y) * fraction,
@@ -32,31 +32,34 @@ impl From<(f64, f64)> for Point {
     }
 }
 
-/// Draws into a picture.
+/// Draws shapes and text into an SVG document.
 pub(super) struct Pen<'a> {
     pub svg: &'a mut Svg,
-    /// The default font size.
-    pub size: f64,
+    /// The default font size, in pixels.
+    pub font_size: f64,
 }
 
-/// Estimates the width of a text. The exact width depends on the reader's system font.
-pub(super) fn width(text: &str, size: f64) -> f64 {
-    let width = |c: char| match c {
+/// Estimates the width of `text` in pixels. The exact width depends on the reader's system font.
+pub(super) fn text_width(text: &str, font_size: f64) -> f64 {
+    let char_width = |c: char| match c {
         'i' | 'j' | 'l' | '.' | ',' | ':' | '\'' | '|' | ' ' => 0.36,
         'f' | 'r' | 't' | '(' | ')' | '[' | ']' | '"' | '-' => 0.46,
         'm' | 'w' | 'M' | 'W' | '…' => 0.98,
         c if c.is_uppercase() => 0.76,
         _ => 0.65,
     };
-    text.chars().map(width).sum::<f64>() * size
+    text.chars().map(char_width).sum::<f64>() * font_size
 }
 
-/// Breaks a text at spaces into lines of at most `width_max` pixels.
-pub(super) fn wrap(text: &str, size: f64, width_max: f64) -> Vec<String> {
+/// Breaks `text` at spaces into lines of at most `width_max` pixels.
+pub(super) fn wrap(text: &str, font_size: f64, width_max: f64) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ') {
         match lines.last_mut() {
-            Some(line) if width(line, size) + width(word, size) + size * 0.4 <= width_max => {
+            Some(line)
+                if text_width(line, font_size) + text_width(word, font_size) + font_size * 0.4
+                    <= width_max =>
+            {
                 line.push(' ');
                 line.push_str(word);
             }
@@ -66,7 +69,7 @@ pub(super) fn wrap(text: &str, size: f64, width_max: f64) -> Vec<String> {
     lines
 }
 
-fn class(tone: Tone) -> &'static str {
+fn css_class(tone: Tone) -> &'static str {
     match tone {
         Tone::Plain => "plain",
         Tone::Established => "holds",
@@ -76,36 +79,44 @@ fn class(tone: Tone) -> &'static str {
     }
 }
 
-/// Draws a picture of this size.
+/// Creates an SVG document of the given size, calls `draw_content` to fill it, and returns the markup.
 pub(super) fn draw(
     (width, height): (f64, f64),
     title: &str,
     layout: Layout,
-    draw: impl FnOnce(&mut Pen<'_>),
+    draw_content: impl FnOnce(&mut Pen<'_>),
 ) -> String {
     let attributes = [("role", "img".to_owned()), ("aria-label", title.to_owned())];
     let mut svg = Svg::new(width, height, &attributes, "");
-    draw(&mut Pen {
+    draw_content(&mut Pen {
         svg: &mut svg,
-        size: layout.pick(17.0, 14.0),
+        font_size: layout.pick(17.0, 14.0),
     });
     svg.finish()
 }
 
 impl Pen<'_> {
     /// Draws an event's shapes as a group, so that the page can highlight them together.
-    pub fn event(&mut self, event: usize, tone: Tone, draw: impl FnOnce(&mut Pen<'_>)) {
-        let (size, class) = (self.size, format!("mark {}", class(tone)));
+    pub fn event_group(
+        &mut self,
+        event: usize,
+        tone: Tone,
+        draw_shapes: impl FnOnce(&mut Pen<'_>),
+    ) {
+        let (font_size, class) = (self.font_size, format!("mark {}", css_class(tone)));
         let group = self.svg.element("g").with("class", class);
         let group = group.with("data-event", event);
-        group.holding(|svg| draw(&mut Pen { svg, size }));
+        group.holding(|svg| draw_shapes(&mut Pen { svg, font_size }));
     }
 
-    /// Draws a text centered on a point. The CSS classes `start` and `end` align its start or end with the point
-    /// instead.
-    pub fn text(&mut self, class: &str, at: impl Into<Point>, text: &str) {
-        let at = at.into();
-        self.svg.text(class, (at.x, at.y + self.size * 0.35), text);
+    /// Draws text centered on `position`. With the CSS class `start` or `end`, the text starts or ends there instead.
+    pub fn text(&mut self, class: &str, position: impl Into<Point>, text: &str) {
+        let position = position.into();
+        self.svg.text(
+            class,
+            (position.x, position.y + self.font_size * 0.35),
+            text,
+        );
     }
 
     pub fn line(&mut self, class: &str, from: impl Into<Point>, to: impl Into<Point>) {
@@ -120,32 +131,37 @@ impl Pen<'_> {
             .rounded_rect(class, (from.x, from.y), (to.x, to.y), radius);
     }
 
-    /// Draws lines of text in a box around a point.
-    pub fn pill(&mut self, class: &str, at: Point, lines: &[String]) {
+    /// Draws lines of text in a rounded box (a pill) centered on `center`.
+    pub fn pill(&mut self, class: &str, center: Point, lines: &[String]) {
         let (width, height) = self.pill_size(lines);
-        let corner = |sign: f64| Point::new(at.x + sign * width / 2.0, at.y + sign * height / 2.0);
+        let corner = |sign: f64| {
+            Point::new(
+                center.x + sign * width / 2.0,
+                center.y + sign * height / 2.0,
+            )
+        };
         self.rect(class, corner(-1.0), corner(1.0), 7.0);
-        let pitch = self.size + 3.0;
-        for (number, line) in lines.iter().enumerate() {
-            let y = at.y + (number as f64 - (lines.len() as f64 - 1.0) / 2.0) * pitch;
-            self.text(&format!("{class}-text"), Point::new(at.x, y), line);
+        let line_height = self.font_size + 3.0;
+        for (index, line) in lines.iter().enumerate() {
+            let y = center.y + (index as f64 - (lines.len() as f64 - 1.0) / 2.0) * line_height;
+            self.text(&format!("{class}-text"), Point::new(center.x, y), line);
         }
     }
 
     /// Draws a small label for a message's payload or for a missing value.
-    pub fn token(&mut self, at: Point, label: &str) {
-        self.pill("token", at, &[label.to_owned()]);
+    pub fn badge(&mut self, center: Point, label: &str) {
+        self.pill("token", center, &[label.to_owned()]);
     }
 
-    /// Returns the width and the height of a box with lines of text.
+    /// Returns the width and height of the pill that holds `lines`.
     pub fn pill_size(&self, lines: &[String]) -> (f64, f64) {
-        let widths = lines.iter().map(|line| width(line, self.size));
-        let width = widths.fold(0.0, f64::max) + self.size * 1.1;
-        (width, lines.len() as f64 * (self.size + 3.0) + 10.0)
+        let widths = lines.iter().map(|line| text_width(line, self.font_size));
+        let width = widths.fold(0.0, f64::max) + self.font_size * 1.1;
+        (width, lines.len() as f64 * (self.font_size + 3.0) + 10.0)
     }
 
     /// Draws a polyline through `points` that ends in an arrowhead.
-    pub fn path(&mut self, points: &[(f64, f64)]) {
+    pub fn arrow_path(&mut self, points: &[(f64, f64)]) {
         for pair in points.windows(2) {
             if pair[1] == points[points.len() - 1] {
                 self.svg.arrow("arrow", pair[0], pair[1]);
@@ -156,10 +172,10 @@ impl Pen<'_> {
     }
 
     /// Draws the "≠" symbol that marks a contradiction.
-    pub fn clash(&mut self, at: Point) {
-        let radius = self.size * 0.85;
-        let corner = |sign: f64| Point::new(at.x + sign * radius, at.y + sign * radius);
+    pub fn contradiction_symbol(&mut self, center: Point) {
+        let radius = self.font_size * 0.85;
+        let corner = |sign: f64| Point::new(center.x + sign * radius, center.y + sign * radius);
         self.rect("clash-sign", corner(-1.0), corner(1.0), radius);
-        self.text("clash-text", at, "≠");
+        self.text("clash-text", center, "≠");
     }
 }

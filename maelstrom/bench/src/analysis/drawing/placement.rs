@@ -1,186 +1,215 @@
-//! Computes the layout of a timeline: the positions of its moments along the time axis, and of its lanes across it.
+//! Computes the layout of a timeline, which has one lane per node and one column per point in time. A mark is a shape
+//! on the timeline, such as an operation or a message.
 //!
-//! Moments keep their order, but their spacing grows with the logarithm of the time between them, so that gaps of 0.3
-//! ms and 17 s fit in one picture.
+//! Columns are in time order, but their spacing grows only with the logarithm of the time between them. This lets gaps
+//! of 0.3 ms and 17 s fit in one picture.
 
 use std::time::Duration;
 
 use crate::explanation::{Mark, Shape, Timeline};
 
 use super::Layout;
-use super::pen::{Point, width, wrap};
+use super::pen::{Point, text_width, wrap};
 use super::space_time::{Lanes, TimeAxis};
 
-/// Moments closer than this share a column.
-const SAME_MOMENT: Duration = Duration::from_micros(500);
+/// Timestamps that are closer together than this share a column.
+const COLUMN_RESOLUTION: Duration = Duration::from_micros(500);
 
 /// The minimum length of a message along the time axis, in pixels.
-pub(super) const MESSAGE_LENGTH: f64 = 62.0;
+pub(super) const MIN_MESSAGE_LENGTH: f64 = 62.0;
 
-/// A mark with the columns of its beginning and its end.
+/// A mark, with the columns in which it starts and ends.
 pub(super) struct PlacedMark<'a> {
     pub mark: &'a Mark,
-    pub from: usize,
-    pub to: Option<usize>,
+    pub start_column: usize,
+    pub end_column: Option<usize>,
 }
 
 /// The layout of a timeline.
-pub(super) struct Plan<'a> {
+pub(super) struct Placement<'a> {
     pub timeline: &'a Timeline,
     pub layout: Layout,
     pub marks: Vec<PlacedMark<'a>>,
-    /// The distinct moments, in order: a column for each.
-    pub times: Vec<Duration>,
+    /// The time of each column, in ascending order.
+    pub column_times: Vec<Duration>,
     /// The position of each column along the time axis.
-    pub along: Vec<f64>,
+    pub column_positions: Vec<f64>,
     pub lanes: Lanes,
-    /// The end of the lanes along the time axis.
+    /// The position along the time axis at which the lanes end.
     pub end: f64,
 }
 
-impl<'a> Plan<'a> {
+impl<'a> Placement<'a> {
     /// Lays out a timeline.
-    pub fn new(timeline: &'a Timeline, layout: Layout) -> Plan<'a> {
-        let count = timeline.lanes.len().max(1) as f64;
-        let pitch = layout.pick(88.0, (300.0 / count).max(84.0));
+    pub fn new(timeline: &'a Timeline, layout: Layout) -> Placement<'a> {
+        let lane_count = timeline.lanes.len().max(1) as f64;
+        let lane_spacing = layout.pick(88.0, (300.0 / lane_count).max(84.0));
         let marks = timeline.marks.iter();
-        let mut plan = Plan {
+        let mut placement = Placement {
             timeline,
             layout,
             marks: marks
                 .map(|mark| PlacedMark {
                     mark,
-                    from: 0,
-                    to: None,
+                    start_column: 0,
+                    end_column: None,
                 })
                 .collect(),
-            times: Vec::new(),
-            along: Vec::new(),
+            column_times: Vec::new(),
+            column_positions: Vec::new(),
             lanes: Lanes {
                 time: layout.pick(TimeAxis::Right, TimeAxis::Down),
-                first: layout.pick(78.0, 62.0 + pitch / 2.0),
-                pitch,
+                first: layout.pick(78.0, 62.0 + lane_spacing / 2.0),
+                pitch: lane_spacing,
             },
             end: 0.0,
         };
-        plan.find_columns();
-        plan.place_columns();
-        plan
+        placement.assign_columns();
+        placement.place_columns();
+        placement
     }
 
     /// Returns the width and the height.
     pub fn size(&self) -> (f64, f64) {
-        let across = self.lanes.across(self.timeline.lanes.len().max(1)) - self.lanes.pitch / 2.0;
+        let lanes_extent =
+            self.lanes.across(self.timeline.lanes.len().max(1)) - self.lanes.pitch / 2.0;
         self.layout.pick(
-            (self.end + 8.0, across + 34.0),
-            (across + 6.0, self.end + 12.0),
+            (self.end + 8.0, lanes_extent + 34.0),
+            (lanes_extent + 6.0, self.end + 12.0),
         )
     }
 
-    fn find_columns(&mut self) {
-        let mut moments = Vec::new();
-        for (number, PlacedMark { mark, .. }) in self.marks.iter().enumerate() {
-            moments.push((mark.from, mark.event, false, number));
-            moments.extend(mark.to.map(|to| (to, mark.event, true, number)));
+    /// Assigns the start and end of each mark to a column.
+    fn assign_columns(&mut self) {
+        let mut boundaries = Vec::new();
+        for (index, PlacedMark { mark, .. }) in self.marks.iter().enumerate() {
+            boundaries.push((mark.from, mark.event, false, index));
+            boundaries.extend(mark.to.map(|to| (to, mark.event, true, index)));
         }
-        moments.sort();
+        boundaries.sort();
         // The lanes that already have an operation in the current column.
         let mut occupied_lanes: Vec<usize> = Vec::new();
-        for (at, _, is_end, number) in moments {
-            let PlacedMark { mark, from, .. } = self.marks[number];
+        for (time, _, is_end, index) in boundaries {
+            let PlacedMark {
+                mark, start_column, ..
+            } = self.marks[index];
             let is_operation = mark.shape == Shape::Operation;
-            let was_sent_in_this_column =
-                is_end && mark.shape == Shape::Message && from + 1 == self.times.len();
+            let was_sent_in_this_column = is_end
+                && mark.shape == Shape::Message
+                && start_column + 1 == self.column_times.len();
             let is_lane_occupied = is_operation && occupied_lanes.contains(&mark.lanes[0]);
-            let is_same_moment = self.times.last();
-            let is_same_moment =
-                is_same_moment.is_some_and(|last| at.saturating_sub(*last) < SAME_MOMENT);
-            if !is_same_moment || was_sent_in_this_column || is_lane_occupied {
-                self.times.push(at);
+            let is_same_time = self
+                .column_times
+                .last()
+                .is_some_and(|last| time.saturating_sub(*last) < COLUMN_RESOLUTION);
+            if !is_same_time || was_sent_in_this_column || is_lane_occupied {
+                self.column_times.push(time);
                 occupied_lanes.clear();
             }
             occupied_lanes.extend(is_operation.then_some(mark.lanes[0]));
-            let column = self.times.len() - 1;
-            match is_end {
-                true => self.marks[number].to = Some(column),
-                false => self.marks[number].from = column,
+            let column = self.column_times.len() - 1;
+            if is_end {
+                self.marks[index].end_column = Some(column);
+            } else {
+                self.marks[index].start_column = column;
             }
         }
     }
 
-    /// Places the columns so that no mark covers another, and stretches them to the width of the page.
+    /// Positions the columns so that no marks overlap, then spreads the columns across the width of the page.
     fn place_columns(&mut self) {
         let gap = |pair: &[Duration]| (1.0 + (pair[1] - pair[0]).as_secs_f64() * 1000.0).log10();
-        let gaps = self.times.windows(2).map(|pair| 1.0 + 0.5 * gap(pair));
+        let gaps = self
+            .column_times
+            .windows(2)
+            .map(|pair| 1.0 + 0.5 * gap(pair));
         let gaps: Vec<f64> = gaps.collect();
-        let name = |name: &String| self.layout.pick(14.0 + width(name, 20.0), 30.0);
-        // Where the free space on each lane starts: after the lane's name at first, and then after its last operation.
-        let mut free_from: Vec<f64> = self.timeline.lanes.iter().map(name).collect();
-        let at = free_from.iter().copied();
-        let mut at = at.fold(self.layout.pick(54.0, 30.0), f64::max);
-        at += self.layout.pick(64.0, 48.0);
-        for column in 0..self.times.len() {
-            at += column
+        let name_extent = |name: &String| self.layout.pick(14.0 + text_width(name, 20.0), 30.0);
+        // The position at which the free space on each lane starts. Initially this is the end of the lane's name, and
+        // later the end of the lane's last operation.
+        let mut free_space_starts: Vec<f64> = self.timeline.lanes.iter().map(name_extent).collect();
+        let mut position = free_space_starts
+            .iter()
+            .copied()
+            .fold(self.layout.pick(54.0, 30.0), f64::max);
+        position += self.layout.pick(64.0, 48.0);
+        for column in 0..self.column_times.len() {
+            position += column
                 .checked_sub(1)
                 .map_or(0.0, |gap| self.layout.pick(22.0, 18.0) * gaps[gap]);
-            for PlacedMark { mark, from, to } in &self.marks {
+            for PlacedMark {
+                mark,
+                start_column,
+                end_column,
+            } in &self.marks
+            {
                 match mark.shape {
-                    Shape::Operation if *from == column => {
-                        at = at.max(free_from[mark.lanes[0]] + self.half_length(mark) + 12.0);
+                    Shape::Operation if *start_column == column => {
+                        position = position
+                            .max(free_space_starts[mark.lanes[0]] + self.half_length(mark) + 12.0);
                     }
-                    Shape::Message if *to == Some(column) => {
-                        at = at.max(self.along[*from] + MESSAGE_LENGTH);
+                    Shape::Message if *end_column == Some(column) => {
+                        position =
+                            position.max(self.column_positions[*start_column] + MIN_MESSAGE_LENGTH);
                     }
                     _ => {}
                 }
             }
-            for PlacedMark { mark, .. } in self.marks.iter().filter(|placed| placed.from == column)
+            for PlacedMark { mark, .. } in self
+                .marks
+                .iter()
+                .filter(|placed_mark| placed_mark.start_column == column)
             {
                 if mark.shape == Shape::Operation {
-                    free_from[mark.lanes[0]] = at + self.half_length(mark);
+                    free_space_starts[mark.lanes[0]] = position + self.half_length(mark);
                 }
             }
-            self.along.push(at);
+            self.column_positions.push(position);
         }
-        let content_end = free_from.into_iter().fold(at, f64::max) + self.layout.pick(34.0, 22.0);
+        let content_end =
+            free_space_starts.into_iter().fold(position, f64::max) + self.layout.pick(34.0, 22.0);
         let spare_width = (self.layout.pick(1200.0, 0.0) - content_end).max(0.0);
-        let sum: f64 = gaps.iter().sum::<f64>().max(1.0);
+        let total_gap: f64 = gaps.iter().sum::<f64>().max(1.0);
         let mut shift = 0.0;
-        for (at, gap) in self.along.iter_mut().zip([0.0].iter().chain(&gaps)) {
-            shift += spare_width * gap / sum;
-            *at += shift;
+        for (position, gap) in self
+            .column_positions
+            .iter_mut()
+            .zip([0.0].iter().chain(&gaps))
+        {
+            shift += spare_width * gap / total_gap;
+            *position += shift;
         }
         self.end = (content_end + shift).max(self.layout.pick(1200.0, 0.0));
     }
 
     /// Returns half the length of an operation along the time axis.
     pub fn half_length(&self, mark: &Mark) -> f64 {
-        let lines = self.lines(&mark.label);
+        let lines = self.label_lines(&mark.label);
         // The narrow layout puts the client and the state above or below the operation.
-        let beside = if mark.beside.len() > 1 { 32.0 } else { 18.0 };
+        let annotation_height = if mark.beside.len() > 1 { 32.0 } else { 18.0 };
         self.layout.pick(
-            width(&lines[0], 17.0) / 2.0 + 10.0,
-            lines.len() as f64 * 8.5 + beside,
+            text_width(&lines[0], 17.0) / 2.0 + 10.0,
+            lines.len() as f64 * 8.5 + annotation_height,
         )
     }
 
-    /// Returns the lines of a label.
-    pub fn lines(&self, label: &str) -> Vec<String> {
+    /// Splits a label into lines that fit the layout.
+    pub fn label_lines(&self, label: &str) -> Vec<String> {
         match self.layout {
             Layout::Wide => vec![label.to_owned()],
             Layout::Narrow => wrap(label, 14.0, self.lanes.pitch - 20.0),
         }
     }
 
-    /// Returns the point at position `along` on the time axis, offset from `lane` by `across` pixels.
-    pub fn point(&self, along: f64, lane: usize, across: f64) -> Point {
+    /// Returns the point at `position` on the time axis, shifted sideways from `lane` by `offset` pixels.
+    pub fn point(&self, position: f64, lane: usize, offset: f64) -> Point {
         self.lanes
-            .point(along, self.lanes.across(lane) + across)
+            .point(position, self.lanes.across(lane) + offset)
             .into()
     }
 
     /// Returns the position of a column along the time axis, or the end of the lanes for `None`.
-    pub fn at(&self, column: Option<usize>) -> f64 {
-        column.map_or(self.end - 8.0, |column| self.along[column])
+    pub fn position_or_end(&self, column: Option<usize>) -> f64 {
+        column.map_or(self.end - 8.0, |column| self.column_positions[column])
     }
 }

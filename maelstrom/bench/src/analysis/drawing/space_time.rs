@@ -1,20 +1,20 @@
 //! Draws space-time diagrams: a lane for each node, time along the lanes, and messages between them.
 //!
-//! Explanations, `messages.svg` and the lessons' pictures all use this module. Each has its own time scale and style
-//! sheet, so times arrive here as positions in pixels, and every shape gets a CSS class.
+//! Explanations, `messages.svg` and the lessons' pictures all use this module. Each caller has its own time scale and
+//! style sheet, so callers pass times as pixel positions, and every shape gets a CSS class.
 
 use std::ops::Range;
 
 use crate::svg::Svg;
 
 /// The corner radius of bars and bands, in pixels.
-const RADIUS: f64 = 4.0;
+const CORNER_RADIUS: f64 = 4.0;
 
 /// The radius of a dot, and half the width of a cross, in pixels.
 const MARKER_RADIUS: f64 = 7.0;
 
 /// The distance between each end of a partition line and the edge of the fault's shaded band, in pixels.
-const WALL_INSET: f64 = 6.0;
+const PARTITION_LINE_INSET: f64 = 6.0;
 
 /// The direction in which time runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,19 +39,19 @@ pub struct OnLane {
 pub struct Lanes {
     /// The direction of the lanes.
     pub time: TimeAxis,
-    /// The position of the first lane across the time axis, in pixels.
+    /// The position of the first lane perpendicular to the time axis, in pixels.
     pub first: f64,
     /// The distance between neighboring lanes, in pixels.
     pub pitch: f64,
 }
 
 impl Lanes {
-    /// Returns the position of a lane across the time axis.
+    /// Returns the position of a lane perpendicular to the time axis, in pixels.
     pub fn across(&self, lane: usize) -> f64 {
         self.first + self.pitch * lane as f64
     }
 
-    /// Returns the coordinates of a point that is given along and across the time axis.
+    /// Converts a position along the time axis and a position perpendicular to it into `(x, y)` coordinates.
     pub fn point(&self, along: f64, across: f64) -> (f64, f64) {
         match self.time {
             TimeAxis::Right => (along, across),
@@ -81,22 +81,22 @@ impl Lanes {
         &self,
         svg: &mut Svg,
         class: &str,
-        [sent, received]: [OnLane; 2],
+        [source, destination]: [OnLane; 2],
         visible: Range<f64>,
     ) {
         let point_at = |along: f64| {
-            let fraction = (along - sent.along) / (received.along - sent.along);
-            self.between(sent, received, fraction)
+            let fraction = (along - source.along) / (destination.along - source.along);
+            self.between(source, destination, fraction)
         };
-        let from = if sent.along < visible.start {
+        let from = if source.along < visible.start {
             point_at(visible.start)
         } else {
-            self.locate(sent)
+            self.locate(source)
         };
-        if received.along > visible.end {
+        if destination.along > visible.end {
             svg.line(class, from, point_at(visible.end));
         } else {
-            svg.arrow(class, from, self.locate(received));
+            svg.arrow(class, from, self.locate(destination));
         }
     }
 
@@ -106,11 +106,11 @@ impl Lanes {
         &self,
         svg: &mut Svg,
         class: &str,
-        [sent, destination]: [OnLane; 2],
+        [source, destination]: [OnLane; 2],
         fraction: f64,
     ) -> (f64, f64) {
-        let end = self.between(sent, destination, fraction);
-        svg.line(class, self.locate(sent), end);
+        let end = self.between(source, destination, fraction);
+        svg.line(class, self.locate(source), end);
         end
     }
 
@@ -129,14 +129,18 @@ impl Lanes {
     pub fn band(&self, svg: &mut Svg, class: &str, along: Range<f64>, across: Range<f64>) {
         let from = self.point(along.start, across.start);
         let to = self.point(along.end.max(along.start), across.end);
-        svg.rounded_rect(class, from, to, RADIUS);
+        svg.rounded_rect(class, from, to, CORNER_RADIUS);
     }
 
-    /// Draws a partition between a lane and the next one.
+    /// Draws a line that represents a network partition between `lane` and the next lane.
     pub fn wall(&self, svg: &mut Svg, lane: usize, along: Range<f64>) {
         let across = self.across(lane) + self.pitch / 2.0;
-        let from = self.point(along.start + WALL_INSET, across);
-        svg.line("wall", from, self.point(along.end - WALL_INSET, across));
+        let from = self.point(along.start + PARTITION_LINE_INSET, across);
+        svg.line(
+            "wall",
+            from,
+            self.point(along.end - PARTITION_LINE_INSET, across),
+        );
     }
 
     /// Draws a client's request or its reply as a dot.
@@ -154,7 +158,7 @@ impl Lanes {
     }
 }
 
-/// Marks the point at which a message was lost.
+/// Draws a cross at the point where a message was lost.
 pub fn cross(svg: &mut Svg, (x, y): (f64, f64)) {
     for slope in [-1.0, 1.0] {
         let end = |sign: f64| (x + MARKER_RADIUS * sign, y + MARKER_RADIUS * sign * slope);

@@ -3,23 +3,24 @@
 use crate::explanation::{Mark, Shape, Timeline, Tone};
 
 use super::Layout;
-use super::pen::{self, Pen, Point, width};
-use super::placement::{MESSAGE_LENGTH, PlacedMark, Plan};
+use super::pen::{self, Pen, Point, text_width};
+use super::placement::{MIN_MESSAGE_LENGTH, PlacedMark, Placement};
 use super::space_time::{OnLane, cross};
 
-/// Draws a timeline.
+/// Draws a timeline as SVG.
 pub(super) fn draw(timeline: &Timeline, title: &str, layout: Layout) -> String {
-    let plan = Plan::new(timeline, layout);
-    pen::draw(plan.size(), title, layout, |pen| {
+    let placement = Placement::new(timeline, layout);
+    pen::draw(placement.size(), title, layout, |pen| {
         for layer in 0..4 {
-            let marks = plan.marks.iter();
-            for placed in marks.filter(|placed| layer_of(placed.mark.shape) == layer) {
-                let Mark { event, tone, .. } = *placed.mark;
-                pen.event(event, tone, |pen| plan.mark(pen, placed));
+            let marks = placement.marks.iter();
+            for placed_mark in marks.filter(|placed_mark| layer_of(placed_mark.mark.shape) == layer)
+            {
+                let Mark { event, tone, .. } = *placed_mark.mark;
+                pen.event_group(event, tone, |pen| placement.draw_mark(pen, placed_mark));
             }
             match layer {
-                0 => plan.lanes(pen),
-                2 => plan.clash(pen),
+                0 => placement.draw_lanes(pen),
+                2 => placement.draw_contradiction(pen),
                 _ => {}
             }
         }
@@ -36,51 +37,64 @@ fn layer_of(shape: Shape) -> usize {
     }
 }
 
-impl Plan<'_> {
-    /// Draws the lanes with their names, and the times.
-    fn lanes(&self, pen: &mut Pen<'_>) {
+impl Placement<'_> {
+    /// Draws the lanes, their names and the time labels.
+    fn draw_lanes(&self, pen: &mut Pen<'_>) {
         let (height, lanes) = (self.size().1, &self.timeline.lanes);
-        let (mut last_label_at, mut last) = (f64::MIN, String::new());
-        for (time, &along) in self.times.iter().zip(&self.along) {
+        let (mut last_label_position, mut last_label) = (f64::MIN, String::new());
+        for (time, &position) in self.column_times.iter().zip(&self.column_positions) {
             let start = self.lanes.across(0) - self.lanes.pitch * 0.36;
             let end = self.lanes.across(lanes.len() - 1) + self.lanes.pitch * 0.42;
-            self.lanes.tick(pen.svg, along, start..end);
+            self.lanes.tick(pen.svg, position, start..end);
             let seconds = format!("{:.3}", time.as_secs_f64());
-            if along - last_label_at >= self.layout.pick(74.0, 17.0) && seconds != last {
+            if position - last_label_position >= self.layout.pick(74.0, 17.0)
+                && seconds != last_label
+            {
                 let unit = self.layout.pick(" s", "");
-                let place = self.layout.pick((along, height - 14.0), (52.0, along));
+                let label_point = self
+                    .layout
+                    .pick((position, height - 14.0), (52.0, position));
                 let class = self.layout.pick("small", "small end");
-                pen.text(class, place, &format!("{seconds}{unit}"));
-                (last_label_at, last) = (along, seconds);
+                pen.text(class, label_point, &format!("{seconds}{unit}"));
+                (last_label_position, last_label) = (position, seconds);
             }
         }
         for (lane, name) in lanes.iter().enumerate() {
-            self.lanes
-                .lane(pen.svg, lane, self.along[0] - 34.0..self.at(None));
-            let place = self.point(self.layout.pick(14.0, 18.0), lane, 0.0);
-            pen.text(self.layout.pick("name start", "name"), place, name);
+            self.lanes.lane(
+                pen.svg,
+                lane,
+                self.column_positions[0] - 34.0..self.position_or_end(None),
+            );
+            let label_point = self.point(self.layout.pick(14.0, 18.0), lane, 0.0);
+            pen.text(self.layout.pick("name start", "name"), label_point, name);
         }
     }
 
-    fn mark(&self, pen: &mut Pen<'_>, placed: &PlacedMark<'_>) {
-        let (mark, [from, to]) = (placed.mark, placed.mark.lanes);
-        let (begin, end) = (self.along[placed.from], self.at(placed.to));
-        let at = |along: f64, across: f64| self.point(along, from, across);
+    fn draw_mark(&self, pen: &mut Pen<'_>, placed_mark: &PlacedMark<'_>) {
+        let (mark, [from_lane, to_lane]) = (placed_mark.mark, placed_mark.mark.lanes);
+        let (start, end) = (
+            self.column_positions[placed_mark.start_column],
+            self.position_or_end(placed_mark.end_column),
+        );
+        let point_on_lane = |along: f64, across: f64| self.point(along, from_lane, across);
         let on_lane = |lane: usize, along: f64| OnLane { lane, along };
         match mark.shape {
-            Shape::Operation => self.operation(pen, mark, at(begin, 0.0)),
-            Shape::Message if placed.to.is_some() => {
-                let ends = [on_lane(from, begin), on_lane(to, end)];
+            Shape::Operation => self.draw_operation(pen, mark, point_on_lane(start, 0.0)),
+            Shape::Message if placed_mark.end_column.is_some() => {
+                let ends = [on_lane(from_lane, start), on_lane(to_lane, end)];
                 self.lanes.message(pen.svg, "arrow", ends, 0.0..self.end);
-                pen.token(
+                pen.badge(
                     self.lanes.between(ends[0], ends[1], 0.5).into(),
                     &mark.label,
                 );
             }
             Shape::Message => {
-                let ends = [on_lane(from, begin), on_lane(to, begin + MESSAGE_LENGTH)];
+                let ends = [
+                    on_lane(from_lane, start),
+                    on_lane(to_lane, start + MIN_MESSAGE_LENGTH),
+                ];
                 let lost_at = self.lanes.lost_message(pen.svg, "arrow", ends, 0.62);
-                pen.token(
+                pen.badge(
                     self.lanes.between(ends[0], ends[1], 0.28).into(),
                     &mark.label,
                 );
@@ -90,114 +104,150 @@ impl Plan<'_> {
             }
             Shape::Span => {
                 let width = self.layout.pick(26.0, 16.0);
-                self.lanes.bar(pen.svg, "span", from, begin..end, width);
-                self.span_label(pen, mark, begin, end);
+                self.lanes
+                    .bar(pen.svg, "span", from_lane, start..end, width);
+                self.draw_span_label(pen, mark, start, end);
             }
             // A note describes something that did not happen, and is drawn next to the lane.
             Shape::Note if self.layout == Layout::Wide => {
-                let (class, side) = match width(&mark.label, 17.0) < self.end - begin - 20.0 {
-                    true => ("note-text start halo", 8.0),
-                    false => ("note-text end halo", -8.0),
-                };
-                pen.line("note", at(begin, 14.0), at(begin, 40.0));
-                pen.text(class, at(begin + side, 40.0), &mark.label);
+                let (class, label_offset) =
+                    if text_width(&mark.label, 17.0) < self.end - start - 20.0 {
+                        ("note-text start halo", 8.0)
+                    } else {
+                        ("note-text end halo", -8.0)
+                    };
+                pen.line(
+                    "note",
+                    point_on_lane(start, 14.0),
+                    point_on_lane(start, 40.0),
+                );
+                pen.text(
+                    class,
+                    point_on_lane(start + label_offset, 40.0),
+                    &mark.label,
+                );
             }
             Shape::Note => {
-                let place = (self.size().0 - 8.0, begin + 14.0);
-                pen.text("note-text end halo", place, &mark.label);
+                let label_point = (self.size().0 - 8.0, start + 14.0);
+                pen.text("note-text end halo", label_point, &mark.label);
             }
-            Shape::Band | Shape::Cut => self.band(pen, mark, [begin, end]),
+            Shape::Band | Shape::Cut => self.draw_band(pen, mark, [start, end]),
         }
     }
 
-    fn operation(&self, pen: &mut Pen<'_>, mark: &Mark, at: Point) {
-        let lines = self.lines(&mark.label);
-        pen.pill("pill", at, &lines);
-        let (joined, separate) = (vec![mark.beside.join(" · ")], mark.beside.clone());
-        let texts = self.layout.pick(joined, separate);
+    fn draw_operation(&self, pen: &mut Pen<'_>, mark: &Mark, center: Point) {
+        let lines = self.label_lines(&mark.label);
+        pen.pill("pill", center, &lines);
+        let (single_line, separate_lines) = (vec![mark.beside.join(" · ")], mark.beside.clone());
+        let texts = self.layout.pick(single_line, separate_lines);
         let side = if mark.tone == Tone::Wrong { 1.0 } else { -1.0 };
-        for (number, text) in texts.iter().enumerate() {
-            let distance = pen.pill_size(&lines).1 / 2.0 + 10.0 + 14.0 * number as f64;
-            pen.text("small halo", Point::new(at.x, at.y + side * distance), text);
+        for (index, text) in texts.iter().enumerate() {
+            let distance = pen.pill_size(&lines).1 / 2.0 + 10.0 + 14.0 * index as f64;
+            pen.text(
+                "small halo",
+                Point::new(center.x, center.y + side * distance),
+                text,
+            );
         }
     }
 
-    /// Labels a state's bar, if the label fits between the operations on its lane.
-    fn span_label(&self, pen: &mut Pen<'_>, mark: &Mark, begin: f64, end: f64) {
+    /// Labels the bar that shows a node's state, if the label fits between the operations on that node's lane.
+    fn draw_span_label(&self, pen: &mut Pen<'_>, mark: &Mark, start: f64, end: f64) {
         let lane = mark.lanes[0];
         let marks = self
             .marks
             .iter()
             .filter(|other| other.mark.lanes[0] == lane);
         let operations = marks.filter(|other| other.mark.shape == Shape::Operation);
-        let covered = operations.map(|PlacedMark { mark, from, .. }| {
-            let (at, half_length) = (self.along[*from], self.half_length(mark));
-            [at - half_length, at + half_length]
-        });
-        let covered: Vec<[f64; 2]> = covered.collect();
-        let covering = covered
+        let operation_extents = operations.map(
+            |PlacedMark {
+                 mark, start_column, ..
+             }| {
+                let (center, half_length) =
+                    (self.column_positions[*start_column], self.half_length(mark));
+                [center - half_length, center + half_length]
+            },
+        );
+        let operation_extents: Vec<[f64; 2]> = operation_extents.collect();
+        let extents_at_start = operation_extents
             .iter()
-            .filter(|[from, to]| *from <= begin && begin <= *to);
-        let left = covering.map(|[_, to]| *to).fold(begin + 26.0, f64::max) + 12.0;
-        let next = covered
+            .filter(|[from, to]| *from <= start && start <= *to);
+        let left = extents_at_start
+            .map(|[_, to]| *to)
+            .fold(start + 26.0, f64::max)
+            + 12.0;
+        let later_operation_starts = operation_extents
             .iter()
             .map(|[from, _]| *from)
             .filter(|from| *from > left);
-        let is_free = left + width(&mark.label, 15.0) < next.fold(end, f64::min);
-        if self.layout == Layout::Wide && is_free {
+        let label_fits =
+            left + text_width(&mark.label, 15.0) < later_operation_starts.fold(end, f64::min);
+        if self.layout == Layout::Wide && label_fits {
             pen.text("span-text start", self.point(left, lane, 0.0), &mark.label);
         }
     }
 
-    fn band(&self, pen: &mut Pen<'_>, mark: &Mark, [from, to]: [f64; 2]) {
-        let ([a, b], side) = (mark.lanes, self.lanes.pitch * 0.45);
-        let [first_lane, last_lane] = match a == b && mark.shape == Shape::Cut {
-            true => [a, a],
-            false => [0, self.timeline.lanes.len() - 1],
+    /// Shades the period of a fault. For a partition, also draws a line between the separated lanes.
+    fn draw_band(&self, pen: &mut Pen<'_>, mark: &Mark, [start, end]: [f64; 2]) {
+        let ([a, b], margin) = (mark.lanes, self.lanes.pitch * 0.45);
+        let [first_lane, last_lane] = if a == b && mark.shape == Shape::Cut {
+            [a, a]
+        } else {
+            [0, self.timeline.lanes.len() - 1]
         };
-        let begin = self.point(from, first_lane, -side);
-        let across = self.lanes.across(first_lane) - side..self.lanes.across(last_lane) + side;
+        let corner = self.point(start, first_lane, -margin);
+        let across = self.lanes.across(first_lane) - margin..self.lanes.across(last_lane) + margin;
         self.lanes
-            .band(pen.svg, "band", from..to.max(from + 3.0), across);
+            .band(pen.svg, "band", start..end.max(start + 3.0), across);
         if a != b {
             // Draw the partition line next to lane `b`, on the side that faces lane `a`.
             self.lanes
-                .wall(pen.svg, if a < b { b - 1 } else { b }, from..to);
+                .wall(pen.svg, if a < b { b - 1 } else { b }, start..end);
         }
-        let wide = (begin.x + 6.0, begin.y - 10.0);
-        let place = self.layout.pick(wide, (4.0, begin.y + 14.0));
-        pen.text("band-text start halo", place, &mark.label);
+        let wide_label_point = (corner.x + 6.0, corner.y - 10.0);
+        let label_point = self.layout.pick(wide_label_point, (4.0, corner.y + 14.0));
+        pen.text("band-text start halo", label_point, &mark.label);
     }
 
     /// Connects the two operations that contradict each other.
-    fn clash(&self, pen: &mut Pen<'_>) {
-        let Some((correct, wrong)) = self.timeline.clash else {
+    fn draw_contradiction(&self, pen: &mut Pen<'_>) {
+        let Some((correct_event, wrong_event)) = self.timeline.clash else {
             return;
         };
-        let place = |event: usize| {
+        let locate_operation = |event: usize| {
             let mut marks = self
                 .marks
                 .iter()
-                .filter(|placed| placed.mark.event == event);
-            let operation = marks.find(|placed| placed.mark.shape == Shape::Operation)?;
-            Some((self.along[operation.from], operation.mark.lanes[0]))
+                .filter(|placed_mark| placed_mark.mark.event == event);
+            let operation = marks.find(|placed_mark| placed_mark.mark.shape == Shape::Operation)?;
+            Some((
+                self.column_positions[operation.start_column],
+                operation.mark.lanes[0],
+            ))
         };
-        let (Some((from, a)), Some((to, b))) = (place(correct), place(wrong)) else {
+        let (Some((from, from_lane)), Some((to, to_lane))) = (
+            locate_operation(correct_event),
+            locate_operation(wrong_event),
+        ) else {
             return;
         };
-        pen.event(wrong, Tone::Wrong, |pen| {
+        pen.event_group(wrong_event, Tone::Wrong, |pen| {
             // If both operations are on the same lane, route the line alongside that lane.
-            let line_offset = if a == b { self.lanes.pitch * 0.4 } else { 0.0 };
-            let [begin, end] = [
-                self.point(from, a, line_offset),
-                self.point(to, b, line_offset),
+            let line_offset = if from_lane == to_lane {
+                self.lanes.pitch * 0.4
+            } else {
+                0.0
+            };
+            let [start, end] = [
+                self.point(from, from_lane, line_offset),
+                self.point(to, to_lane, line_offset),
             ];
-            if a == b {
-                pen.line("clash", self.point(from, a, 0.0), begin);
-                pen.line("clash", end, self.point(to, b, 0.0));
+            if from_lane == to_lane {
+                pen.line("clash", self.point(from, from_lane, 0.0), start);
+                pen.line("clash", end, self.point(to, to_lane, 0.0));
             }
-            pen.line("clash", begin, end);
-            pen.clash(begin.towards(end, 0.5));
+            pen.line("clash", start, end);
+            pen.contradiction_symbol(start.interpolate(end, 0.5));
         });
     }
 }

@@ -1,66 +1,69 @@
-//! Extracts the nodes' reads and writes of the key-value services from the messages of a run.
+//! Extracts from a run's messages the reads and writes that nodes sent to the key-value services.
 
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::records::{Records, time};
+use super::records::{Records, to_history_time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
 
 /// The error code that a service returns for a read of a key that does not exist.
-const NO_KEY: i64 = 20;
+const KEY_DOES_NOT_EXIST: i64 = 20;
 
 /// A completed read or write of a key in a service.
 pub(super) struct Access {
     pub node: usize,
+    /// The row of the request in the message table.
     pub request: usize,
-    pub answer: usize,
+    /// The row of the reply in the message table.
+    pub reply: usize,
     /// The value that was read or written.
     pub value: Json,
     pub is_read: bool,
 }
 
 impl Access {
-    /// Returns whether this access was made by the node of `operation` while that operation was in progress.
+    /// Returns whether the node that handled `operation` made this access while the operation was in progress.
     pub fn belongs_to(&self, records: &Records<'_>, operation: &Operation) -> bool {
         let (invocation, Some(completion)) = records.pair(operation) else {
             return false;
         };
         let request = &records.table.rows[self.request];
-        let is_during = (invocation.time..=completion.time).contains(&time(request.sent_us));
-        is_during && records.table.ends(request)[0] == records.node(operation)
+        let is_during_operation =
+            (invocation.time..=completion.time).contains(&to_history_time(request.sent_us));
+        is_during_operation && records.table.ends(request)[0] == records.node(operation)
     }
 }
 
 /// Returns the accesses to each key of each service, in the order in which they were served.
-pub(super) fn all(table: &MessageTable) -> Vec<Vec<Access>> {
-    let mut by_key: BTreeMap<(usize, String), Vec<Access>> = BTreeMap::new();
+pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
+    let mut accesses_by_key: BTreeMap<(usize, String), Vec<Access>> = BTreeMap::new();
     for (request, row) in table.rows.iter().enumerate() {
         let is_service = role(table.ends(row)[1]) == EndpointRole::Service;
-        let Some(answer) = row.answer.filter(|_| is_service) else {
+        let Some(reply) = row.answer.filter(|_| is_service) else {
             continue;
         };
         let body = |row| Json::Object(table.body(row).parse().unwrap_or_default());
-        let (mut request_body, mut reply_body) = (body(row), body(&table.rows[answer]));
+        let (mut request_body, mut reply_body) = (body(row), body(&table.rows[reply]));
         let is_read = table.kinds[row.kind] == "read";
-        let value = match &*table.kinds[table.rows[answer].kind] {
+        let value = match &*table.kinds[table.rows[reply].kind] {
             "read_ok" => reply_body["value"].take(),
             "write_ok" => request_body["value"].take(),
             "cas_ok" => request_body["to"].take(),
-            "error" if is_read && reply_body["code"] == NO_KEY => Json::Null,
+            "error" if is_read && reply_body["code"] == KEY_DOES_NOT_EXIST => Json::Null,
             _ => continue,
         };
         let key = (row.dest, request_body["key"].to_string());
-        by_key.entry(key).or_default().push(Access {
+        accesses_by_key.entry(key).or_default().push(Access {
             node: row.src,
             request,
-            answer,
+            reply,
             value,
             is_read,
         });
     }
-    let mut accesses: Vec<Vec<Access>> = by_key.into_values().collect();
+    let mut accesses: Vec<Vec<Access>> = accesses_by_key.into_values().collect();
     for accesses in &mut accesses {
         accesses.sort_by_key(|access| table.rows[access.request].received_us);
     }

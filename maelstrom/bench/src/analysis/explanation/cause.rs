@@ -1,7 +1,7 @@
 //! The causes of anomalies that Eddy can identify, represented as data.
 //!
-//! A cause refers to its evidence by index: to a message by its `Row` in the message table, to an operation by its
-//! index in the history, and to a fault by its position in [`Records::faults`].
+//! A cause refers to its evidence by index. Messages are identified by their `Row` in the message table, operations by
+//! their index in the history, and faults by their index in [`Records::faults`].
 
 use std::time::Duration;
 
@@ -12,8 +12,9 @@ use crate::net::{Fate, Intervention};
 /// A row of the message table.
 pub(super) type Row = usize;
 
-/// A cause of an anomaly. If several apply, the smallest is reported, so the more specific variants come first. Causes
-/// of the same variant are ordered by their first field, which is chosen so that shorter explanations come first.
+/// A cause of an anomaly. If several causes apply, the one that sorts first is reported, so the more specific variants
+/// come first. Causes of the same variant are ordered by their first field, which is chosen so that shorter
+/// explanations come first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Cause {
     /// No poll ever returns the message at the requested offset.
@@ -30,47 +31,48 @@ pub(super) enum Cause {
     LostUpdate {
         same_read: Option<Row>,
         read: Row,
-        lost: Row,
+        lost_write: Row,
         write: Row,
     },
     /// A node executed a client's compare-and-set as a plain write, while the service held an unexpected value.
     UncheckedWrite {
-        held: Row,
+        previous_write: Row,
         write: Row,
         expected: Value,
     },
-    /// A node acknowledged an operation whose compare-and-set a service had refused.
+    /// A node acknowledged an operation although a service had rejected the operation's compare-and-set.
     IgnoredRefusal { operation: usize, refusal: Row },
     /// A restarted node replaced its count in a service with a lower one.
     OverwroteAfterRestart { old: Row, new: Row, kill: usize },
     /// A node applied one addition to a service twice.
-    StoredTwice { add: usize, first: Row, again: Row },
+    StoredTwice { add: usize, first: Row, second: Row },
     /// A service returned a value that had already been overwritten.
     StaleServiceRead { newer: Row, read: Row },
     /// A node merged a received count incorrectly.
     WrongMerge(Merge),
-    /// A node counted an addition once for each copy that it received. `again` equals `first` if the network duplicated
-    /// the message.
+    /// A node counted an addition once for each copy that it received. `second` equals `first` if the network
+    /// duplicated the message.
     CountedTwice {
         amount: i128,
         first: Row,
-        again: Row,
+        second: Row,
     },
-    /// Messages with additions to a node were dropped, and they account for the amount that the node lacks.
+    /// Messages that carried additions to a node were dropped. The dropped additions account for the error in the
+    /// node's count.
     AdditionsDropped {
         amount: i128,
         message: Row,
         count: usize,
     },
-    /// A node counts only what its own clients added.
+    /// A node counts only the additions of its own clients.
     OwnAdditionsOnly {
         node: String,
         has_received_messages: bool,
     },
-    /// Two nodes each decided an operation alone while a partition separated them.
+    /// Two nodes on opposite sides of a partition each executed an operation without consulting another server.
     SplitBrain {
         partition: usize,
-        decisions: [Decision; 2],
+        executions: [Execution; 2],
     },
     /// Two elements reached two nodes in opposite orders.
     CrossedUpdates {
@@ -79,34 +81,34 @@ pub(super) enum Cause {
         nodes: [String; 2],
         messages: Vec<(Row, Value)>,
     },
-    /// A node answered from its local state while it was partitioned from the node that decided a write.
+    /// A node replied from its local state while it was partitioned from the node that had executed a write.
     IsolatedAnswer {
         partition: usize,
-        decision: Decision,
+        execution: Execution,
         writer: String,
     },
     /// A message with an old value arrived after the new value.
-    OldValueReturned {
+    OldValueRestored {
         message: Row,
         key: Value,
         value: Value,
     },
-    /// A node was killed between two operations that it decided.
+    /// A node was killed between two operations that it executed.
     Killed { kill: usize, node: String },
     /// A node answered from its local state before an update arrived, or the update was dropped.
     MissedUpdate {
         message: Row,
         key: Value,
         value: Value,
-        decision: Decision,
+        execution: Execution,
     },
     /// A node was killed after it had received an element.
     KilledWithElement {
         path: DeliveryPath,
         kill: usize,
-        received: Duration,
+        received_at: Duration,
     },
-    /// A node replaced its set with one that it received.
+    /// A node replaced its own set with a received set.
     SetReplaced { path: DeliveryPath, message: Row },
     /// Every message that carried an element to a node was dropped.
     NeverResent {
@@ -116,24 +118,24 @@ pub(super) enum Cause {
     /// A node received an element but does not return it in reads.
     Discarded {
         path: DeliveryPath,
-        received: Duration,
-        was_shown: bool,
+        received_at: Duration,
+        was_read: bool,
     },
-    /// A neighbor had an element and never sent it to the node that lacks it.
+    /// A node lacks an element because its neighbor had the element but never forwarded it.
     NotForwarded {
         is_only_in_topology: bool,
         path: DeliveryPath,
         neighbor: String,
-        shown_by: usize,
+        neighbor_read: usize,
     },
     /// An element reached a node after that node's last read.
     ArrivedLate {
         path: DeliveryPath,
-        received: Duration,
+        received_at: Duration,
     },
-    /// No node ever sent the element to the node that lacks it.
+    /// A node lacks an element because no other node ever sent it that element.
     NeverSent,
-    /// A poll returned a later offset while the send of an earlier one was still in progress.
+    /// A poll returned a later offset while the send for an earlier offset was still in progress.
     PollOvertookSend { poll: PollStart, send: usize },
     /// A poll returned the messages before and after an offset whose send was still in progress.
     PollSkippedInFlightSend { send: usize, offset: i64 },
@@ -142,19 +144,19 @@ pub(super) enum Cause {
     /// The nodes sent each other no messages.
     NoMessages,
     /// A node answered from its local state.
-    LocalAnswer { decision: Decision },
+    LocalAnswer { execution: Execution },
     /// One node handled two conflicting operations at the same time.
     Interleaved { node: String },
     /// The IDs are timestamps in this unit.
-    ClockIds { unit: &'static str },
+    TimestampIds { unit: &'static str },
     /// The IDs exceed the precision of a double, and have been rounded.
     RoundedIds,
-    /// Two nodes generate the same sequence of IDs, which begins with `start`.
-    SameIdSequence { start: Vec<Value> },
-    /// The run fails only if this message is dropped. Only a replay can show that.
-    NeededDrop { message: Row },
-    /// The run fails only with this fault. Only a replay can show that.
-    NeededFault { fault: usize },
+    /// Two nodes generate the same sequence of IDs, which begins with `prefix`.
+    SameIdSequence { prefix: Vec<Value> },
+    /// The run fails only if this message is dropped. This cause must be confirmed by a replay.
+    RequiresDrop { message: Row },
+    /// The run fails only if this fault is injected. This cause must be confirmed by a replay.
+    RequiresFault { fault: usize },
 }
 
 /// The messages that carried an element to a node. Shorter paths sort first.
@@ -173,17 +175,17 @@ impl From<Vec<Row>> for DeliveryPath {
     }
 }
 
-/// A record of how a node decided an operation. A node decides an operation if it replies without waiting for another
-/// server.
+/// Where and when an operation was executed. If the client's node forwarded the request, this describes the last node
+/// in the chain.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Decision {
+pub(super) struct Execution {
     pub operation: usize,
     pub node: String,
-    /// The requests that forwarded the operation to that node.
+    /// The requests that forwarded the operation to `node`.
     pub hops: Vec<Row>,
-    /// When the request arrived at that node, and when the node replied.
-    pub arrived: Duration,
-    pub answered: Duration,
+    /// When the request arrived at `node`, and when `node` replied.
+    pub arrived_at: Duration,
+    pub replied_at: Duration,
 }
 
 /// The offset that a poll requested, and the first offset that it returned.
@@ -212,18 +214,18 @@ pub(super) struct Merge {
     pub received: i128,
     pub after: i128,
     pub correct: i128,
-    /// The additions known to the sender or the receiver.
+    /// The history indices of the additions that are included in the sender's or the receiver's count.
     pub adds: Vec<usize>,
     /// The node's merge rule, if exactly one rule explains the run.
-    pub rule: Option<Rule>,
+    pub rule: Option<MergeRule>,
     /// Whether messages carry a count per node rather than a single sum.
-    pub by_node: bool,
+    pub is_per_node: bool,
 }
 
 /// How a node merges a received count with its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Rule {
-    Greater,
+pub(super) enum MergeRule {
+    Max,
     Add,
     Replace,
 }
@@ -246,7 +248,7 @@ impl Cause {
             Cause::SplitBrain { .. } => "split-brain",
             Cause::CrossedUpdates { .. } => "crossed-updates",
             Cause::IsolatedAnswer { .. } => "isolated-answer",
-            Cause::OldValueReturned { .. } => "old-value-returned",
+            Cause::OldValueRestored { .. } => "old-value-returned",
             Cause::Killed { .. } | Cause::KilledWithElement { .. } => "killed",
             Cause::MissedUpdate { .. } => "missed-update",
             Cause::SetReplaced { .. } => "set-replaced",
@@ -264,23 +266,26 @@ impl Cause {
             Cause::NoMessages => "no-messages",
             Cause::LocalAnswer { .. } => "local-answer",
             Cause::Interleaved { .. } => "interleaved",
-            Cause::ClockIds { .. } => "clock-ids",
+            Cause::TimestampIds { .. } => "clock-ids",
             Cause::RoundedIds => "rounded-ids",
             Cause::SameIdSequence { .. } => "same-id-sequence",
-            Cause::NeededDrop { .. } => "needed-drop",
-            Cause::NeededFault { .. } => "needed-fault",
+            Cause::RequiresDrop { .. } => "needed-drop",
+            Cause::RequiresFault { .. } => "needed-fault",
         }
     }
 
     /// Returns whether only a replay can confirm this cause.
     pub fn needs_replay(&self) -> bool {
-        matches!(self, Cause::NeededDrop { .. } | Cause::NeededFault { .. })
+        matches!(
+            self,
+            Cause::RequiresDrop { .. } | Cause::RequiresFault { .. }
+        )
     }
 
-    /// Returns the intervention that removes the fault or message drop that this cause blames, or `None` if it blames
-    /// neither.
+    /// Returns the replay intervention that undoes the fault or message drop behind this cause. Returns `None` if the
+    /// cause involves neither.
     pub fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
-        let remove = |fault: &crate::trace::FaultInterval| match &*fault.name {
+        let suspend_fault = |fault: &crate::trace::FaultInterval| match &*fault.name {
             // A kill or a pause is injected at one instant, and other faults may continue while the node is down.
             "kill" | "pause" => Intervention::SuspendFaults(fault.from, fault.from),
             _ => Intervention::SuspendFaults(
@@ -288,11 +293,11 @@ impl Cause {
                 fault.repair.map_or(Duration::MAX, |_| fault.to),
             ),
         };
-        let deliver = |row: Row| {
+        let deliver_message = |row: Row| {
             let message = &records.table.rows[row];
             match message.fate? {
                 Fate::Partitioned | Fate::Lost => Some(Intervention::Deliver(message.id)),
-                Fate::ReceiverDown => records.fault_that_dropped(message).map(remove),
+                Fate::ReceiverDown => records.fault_that_dropped(message).map(suspend_fault),
                 Fate::Received | Fate::Duplicated => None,
             }
         };
@@ -306,12 +311,14 @@ impl Cause {
             | Cause::IsolatedAnswer {
                 partition: fault, ..
             }
-            | Cause::NeededFault { fault } => Some(remove(&records.faults[*fault])),
+            | Cause::RequiresFault { fault } => Some(suspend_fault(&records.faults[*fault])),
             Cause::AdditionsDropped { message, .. }
             | Cause::MissedUpdate { message, .. }
-            | Cause::NeededDrop { message } => deliver(*message),
-            Cause::NeverResent { attempts, .. } => deliver(*attempts.last()?),
-            Cause::CountedTwice { first, .. } => deliver(records.table.rows[*first].answer?),
+            | Cause::RequiresDrop { message } => deliver_message(*message),
+            Cause::NeverResent { attempts, .. } => deliver_message(*attempts.last()?),
+            Cause::CountedTwice { first, .. } => {
+                deliver_message(records.table.rows[*first].answer?)
+            }
             _ => None,
         }
     }

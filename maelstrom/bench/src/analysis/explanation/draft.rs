@@ -1,9 +1,10 @@
-//! The builder of an explanation, which collects its events and the marks of its timeline.
+//! Builds an explanation by collecting its events and its marks. A mark is a shape that represents an event in the
+//! timeline picture, which has one lane per node.
 
 use std::time::Duration;
 
 use super::phrases::{self, Subject};
-use super::records::{Records, time};
+use super::records::{Records, to_history_time};
 use super::{EVENTS_MAX, Event, Explanation, Mark, Picture, Record, Shape, Timeline, Tone};
 use crate::history::Operation;
 use crate::trace::{FaultInterval, MessageRow};
@@ -14,7 +15,7 @@ pub(super) struct Draft<'a> {
     pub records: &'a Records<'a>,
     pub subject: Subject<'a>,
     pub events: Vec<Event>,
-    /// A grid or a cycle to show instead of the timeline. It refers to events by index.
+    /// A grid or a cycle to show instead of the timeline. The picture refers to events by index.
     pub picture: Option<Picture>,
     timeline: Timeline,
 }
@@ -31,7 +32,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds an event, and returns its index for use in marks.
-    pub fn event(&mut self, at: Duration, place: &str, text: String, record: Record) -> usize {
+    pub fn add_event(&mut self, at: Duration, place: &str, text: String, record: Record) -> usize {
         self.events.push(Event {
             at,
             place: place.to_owned(),
@@ -42,14 +43,14 @@ impl<'a> Draft<'a> {
     }
 
     /// Appends `text` to the sentence of an event, before the final period.
-    pub fn add_to(&mut self, event: usize, text: &str) {
+    pub fn append_to_event(&mut self, event: usize, text: &str) {
         let sentence = &mut self.events[event].text;
         sentence.insert_str(sentence.len() - 1, text);
     }
 
     /// Returns the lane of a node, adding a lane at the bottom if necessary. The empty name stands for all nodes, and
     /// maps to the first lane.
-    pub fn lane(&mut self, node: &str) -> usize {
+    pub fn ensure_lane(&mut self, node: &str) -> usize {
         let lanes = &mut self.timeline.lanes;
         if node.is_empty() {
             return 0;
@@ -61,22 +62,22 @@ impl<'a> Draft<'a> {
         })
     }
 
-    /// Adds a mark for an event. The mark extends between two nodes and over a time range.
-    pub fn mark(
+    /// Adds a mark for an event. The mark extends from `nodes[0]` to `nodes[1]`, and from time `from` to time `to`.
+    pub fn add_mark(
         &mut self,
         (event, tone, label): (usize, Tone, &str),
         shape: Shape,
         nodes: [&str; 2],
         (from, to): (Duration, Option<Duration>),
     ) {
-        let (lanes, label) = (nodes.map(|node| self.lane(node)), label.to_owned());
-        let beside = Vec::new();
+        let (lanes, label) = (nodes.map(|node| self.ensure_lane(node)), label.to_owned());
+        let annotations = Vec::new();
         self.timeline.marks.push(Mark {
             event,
             tone,
             label,
             shape,
-            beside,
+            beside: annotations,
             lanes,
             from,
             to,
@@ -92,20 +93,21 @@ impl<'a> Draft<'a> {
         label: &str,
         node: &str,
     ) {
-        let time = (self.events[event].at, None);
-        self.mark((event, tone, label), shape, [node; 2], time);
+        let time_range = (self.events[event].at, None);
+        self.add_mark((event, tone, label), shape, [node; 2], time_range);
     }
 
-    /// Ends all spans on the lane of `node` at time `at`.
+    /// Ends all spans on the lane of `node` at time `at`. A span is a bar that shows a node's state.
     pub fn close_spans(&mut self, node: &str, at: Duration) {
-        let lane = self.lane(node);
+        let lane = self.ensure_lane(node);
         let marks = self.timeline.marks.iter_mut();
         let spans = marks.filter(|mark| mark.shape == Shape::Span && mark.lanes[0] == lane);
         spans.for_each(|span| span.to = Some(at));
     }
 
-    /// Adds a message between servers. The event has the time of arrival, or the time of sending if it never arrived.
-    pub fn message(
+    /// Adds a message between servers. The event's time is the arrival time, or the send time if the message never
+    /// arrived.
+    pub fn add_message(
         &mut self,
         message: &MessageRow,
         tone: Tone,
@@ -113,16 +115,23 @@ impl<'a> Draft<'a> {
         text: String,
     ) -> usize {
         let [from, to] = self.records.table.ends(message);
-        let (sent, received) = (time(message.sent_us), message.received_us.map(time));
-        let (at, place) = received.map_or((sent, from), |at| (at, to));
-        let event = self.event(at, place, text, Record::Message(message.id));
-        let time = (sent, received);
-        self.mark((event, tone, label), Shape::Message, [from, to], time);
+        let (sent_at, received_at) = (
+            to_history_time(message.sent_us),
+            message.received_us.map(to_history_time),
+        );
+        let (at, place) = received_at.map_or((sent_at, from), |at| (at, to));
+        let event = self.add_event(at, place, text, Record::Message(message.id));
+        self.add_mark(
+            (event, tone, label),
+            Shape::Message,
+            [from, to],
+            (sent_at, received_at),
+        );
         event
     }
 
-    /// Adds a message between servers with a standard sentence. `content` describes what the message carries.
-    pub fn delivery(
+    /// Adds a message between servers with a standard sentence. `content` describes the payload.
+    pub fn add_delivery(
         &mut self,
         message: &MessageRow,
         tone: Tone,
@@ -135,11 +144,11 @@ impl<'a> Draft<'a> {
             Some(_) => format!("{to} received {content} from {from}."),
             None => format!("{from} sent {content} to {to}: {}.", table.fate(message)),
         };
-        self.message(message, tone, label, text)
+        self.add_message(message, tone, label, text)
     }
 
-    /// Returns the history indices of the operations among the events.
-    pub fn operations(&self) -> Vec<usize> {
+    /// Returns the history indices of the events that are operations.
+    pub fn operation_indices(&self) -> Vec<usize> {
         self.events.iter().filter_map(Event::operation).collect()
     }
 
@@ -159,12 +168,13 @@ impl<'a> Draft<'a> {
         {
             return event;
         }
-        let (at, words) = phrases::describe_operation(self.records, operation, self.subject);
-        self.operation(operation, at, tone, words)
+        let (at, label_and_text) =
+            phrases::describe_operation(self.records, operation, self.subject);
+        self.add_labeled_operation(operation, at, tone, label_and_text)
     }
 
     /// Adds an operation on the lane of its node, with the given label and sentence.
-    pub fn operation(
+    pub fn add_labeled_operation(
         &mut self,
         operation: &Operation,
         at: Duration,
@@ -174,8 +184,8 @@ impl<'a> Draft<'a> {
         let (invocation, completion) = self.records.pair(operation);
         let (client, node) = (self.records.client(operation), self.records.node(operation));
         let record = Record::Operation(completion.unwrap_or(invocation).index);
-        let event = self.event(at, &node, text, record);
-        self.mark(
+        let event = self.add_event(at, &node, text, record);
+        self.add_mark(
             (event, tone, &label),
             Shape::Operation,
             [&node; 2],
@@ -187,11 +197,11 @@ impl<'a> Draft<'a> {
         event
     }
 
-    /// Adds a fault. For a partition or a kill, `between` is the sender and receiver of the blocked messages.
-    pub fn fault(&mut self, fault: &FaultInterval, between: Option<[&str; 2]>) {
-        let (text, nodes) = match (&*fault.name, between) {
+    /// Adds a fault. For a partition or a kill, `blocked_link` is the sender and receiver of the blocked messages.
+    pub fn add_fault(&mut self, fault: &FaultInterval, blocked_link: Option<[&str; 2]>) {
+        let (text, nodes) = match (&*fault.name, blocked_link) {
             ("partition", Some([a, b])) => {
-                (format!("A partition separated {a} from {b}."), between)
+                (format!("A partition separated {a} from {b}."), blocked_link)
             }
             ("kill", Some([_, node])) => (format!("{node} was killed."), Some([node; 2])),
             ("partition", None) if !fault.place.is_empty() => {
@@ -205,67 +215,71 @@ impl<'a> Draft<'a> {
             }
             ("loss", _) => ("The network began to lose messages.".to_owned(), None),
             (name, _) => {
-                let place = match fault.place.is_empty() {
-                    true => String::new(),
-                    false => format!(": {}", fault.place),
+                let place = if fault.place.is_empty() {
+                    String::new()
+                } else {
+                    format!(": {}", fault.place)
                 };
                 (format!("The fault {name} began{place}."), None)
             }
         };
         let place = nodes.map_or("all nodes", |[node, _]| node);
-        let event = self.event(fault.from, place, text, Record::Fault(fault.index));
+        let event = self.add_event(fault.from, place, text, Record::Fault(fault.index));
         let (shape, nodes) = match nodes {
             Some(nodes) => (Shape::Cut, nodes),
             None => (Shape::Band, [""; 2]),
         };
-        let time = (fault.from, Some(fault.to));
-        self.mark((event, Tone::Plain, &fault.name), shape, nodes, time);
+        let time_range = (fault.from, Some(fault.to));
+        self.add_mark((event, Tone::Plain, &fault.name), shape, nodes, time_range);
     }
 
     /// Adds the fault that dropped a message, and returns that fault.
     pub fn add_fault_that_dropped(&mut self, message: &MessageRow) -> Option<&'a FaultInterval> {
         let fault = self.records.fault_that_dropped(message)?;
-        self.fault(fault, Some(self.records.table.ends(message)));
+        self.add_fault(fault, Some(self.records.table.ends(message)));
         Some(fault)
     }
 
     /// Records which two events contradict each other.
-    pub fn clash(&mut self, correct: usize, wrong: usize) {
-        self.timeline.clash = Some((correct, wrong));
+    pub fn set_contradiction(&mut self, correct_event: usize, wrong_event: usize) {
+        self.timeline.clash = Some((correct_event, wrong_event));
     }
 
-    /// Adds the messages between servers that were sent before the last operation, but only if all messages of the run
-    /// fit into the explanation. In such a small run, their order usually matters.
-    fn add_messages(&mut self) {
+    /// Adds the server-to-server messages that were sent before the last operation, but only if all of the run's
+    /// messages fit into the explanation. In such a small run, the order of the messages usually matters.
+    fn add_messages_if_all_fit(&mut self) {
         let records = self.records;
         let shown_records: Vec<Record> = self.events.iter().map(|event| event.record).collect();
-        let ends = shown_records.iter().filter_map(|record| match record {
+        let operation_times = shown_records.iter().filter_map(|record| match record {
             Record::Operation(index) => Some(records.history.get(*index)?.time),
             Record::Message(_) | Record::Fault(_) => None,
         });
-        let end = ends.max().unwrap_or_default();
+        let last_operation_time = operation_times.max().unwrap_or_default();
         let messages = records.table.rows.iter().filter(|row| {
             let is_shown = shown_records.contains(&Record::Message(row.id));
             records.table.is_between_servers(row) && !is_shown && row.sent_us >= 0
         });
-        let remaining_events = EVENTS_MAX.saturating_sub(shown_records.len());
-        let mut messages: Vec<&MessageRow> = messages.take(remaining_events + 1).collect();
-        if messages.len() > remaining_events {
+        let free_slots = EVENTS_MAX.saturating_sub(shown_records.len());
+        let mut messages: Vec<&MessageRow> = messages.take(free_slots + 1).collect();
+        if messages.len() > free_slots {
             messages.clear();
         }
-        for message in messages.iter().filter(|row| time(row.sent_us) <= end) {
+        for message in messages
+            .iter()
+            .filter(|row| to_history_time(row.sent_us) <= last_operation_time)
+        {
             let kind = &*records.table.kinds[message.kind];
             let kind = if kind.is_empty() { "a message" } else { kind };
             let is_dropped = message.received_us.is_none() && message.fate.is_some();
             let tone = if is_dropped { Tone::Wrong } else { Tone::Plain };
-            self.delivery(message, tone, kind, kind);
+            self.add_delivery(message, tone, kind, kind);
         }
     }
 
     /// Builds the explanation. Events are sorted by time, except that the events of a cycle keep their order.
     pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Explanation {
         if self.picture.is_none() {
-            self.add_messages();
+            self.add_messages_if_all_fit();
         }
         let records = self.records;
         let mut picture = self.picture.unwrap_or(Picture::Timeline(self.timeline));
@@ -273,10 +287,11 @@ impl<'a> Draft<'a> {
         if !matches!(picture, Picture::Cycle(_)) {
             order.sort_by_key(|&event| {
                 let Event { at, record, .. } = self.events[event];
-                (at.as_micros(), records.rank(record))
+                (at.as_micros(), records.message_row(record))
             });
         }
-        let sorted_position = |event: usize| order.iter().position(|&at| at == event).unwrap_or(0);
+        let sorted_position =
+            |event: usize| order.iter().position(|&index| index == event).unwrap_or(0);
         match &mut picture {
             Picture::Timeline(timeline) => {
                 for mark in &mut timeline.marks {
@@ -293,9 +308,9 @@ impl<'a> Draft<'a> {
                 .for_each(|row| row.event = sorted_position(row.event)),
             Picture::Cycle(_) => {}
         }
-        let events = order.iter().map(|&at| Event {
-            text: records.capitalized(&self.events[at].text),
-            ..self.events[at].clone()
+        let events = order.iter().map(|&index| Event {
+            text: records.capitalized(&self.events[index].text),
+            ..self.events[index].clone()
         });
         let events: Vec<Event> = events.collect();
         debug_assert!(

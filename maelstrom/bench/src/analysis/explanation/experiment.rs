@@ -1,8 +1,9 @@
-//! Tests a cause by replaying a deterministic run without the fault or message drop that the cause blames.
+//! Tests a suspected cause by replaying a deterministic run without the suspected fault or message drop.
 //!
-//! A run may fail in several places, so a single intervention does not always make it pass. A cause is therefore also
-//! confirmed if its own anomaly disappears and a second replay without any faults passes. The second replay guards
-//! against an anomaly that merely moved, because every intervention changes the timing of later events.
+//! A run may fail in several places, so removing one fault or drop (an intervention) does not always make the run pass.
+//! A cause is therefore also confirmed if its own anomaly disappears and a second replay without any faults passes. The
+//! second replay guards against an anomaly that merely moved, because every intervention changes the timing of later
+//! events.
 
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ const NO_FAULTS: Intervention = Intervention::SuspendFaults(Duration::ZERO, Dura
 /// Replays a run with one intervention. Returns its results and history, or `None` if the replay aborted.
 pub type Replay<'a> = &'a dyn Fn(Intervention) -> Option<(Results, History)>;
 
-/// The replays of one run.
+/// Runs and caches the replays of one run.
 pub(super) struct Experiments<'a> {
     records: &'a Records<'a>,
     replay: Replay<'a>,
@@ -40,44 +41,46 @@ impl<'a> Experiments<'a> {
         }
     }
 
-    /// Returns the evidence for a cause, or `None` if a replay refutes it, aborts, or would exceed the budget.
-    pub fn test(&mut self, anomaly: &Anomaly<'_>, cause: &Cause) -> Option<Evidence> {
+    /// Returns the evidence for a cause. Returns `None` if the replay refutes the cause, aborts, or would exceed
+    /// `REPLAYS_MAX`.
+    pub fn test_cause(&mut self, anomaly: &Anomaly<'_>, cause: &Cause) -> Option<Evidence> {
         let records = self.records;
         let Some(intervention) = cause.intervention(records) else {
             return (!cause.needs_replay()).then_some(Evidence::Records);
         };
-        let (results, history) = self.outcome(intervention)?;
-        if passes(results) {
+        let (results, history) = self.replay_cached(intervention)?;
+        if is_valid(results) {
             return Some(Evidence::ReplayPasses(intervention));
         }
         let is_anomaly_gone = !cause.needs_replay()
-            && !recurs(&Records::new(results, history, None), records, anomaly);
-        (is_anomaly_gone && self.without_faults() == Some(Evidence::NeedsFaults))
+            && !anomaly_recurs(&Records::new(results, history, None), records, anomaly);
+        (is_anomaly_gone && self.test_without_faults() == Some(Evidence::NeedsFaults))
             .then_some(Evidence::ReplayCures(intervention))
     }
 
     /// Tests whether the failure depends on faults. Returns `None` if the run had no faults or the replay is
     /// inconclusive.
-    pub fn without_faults(&mut self) -> Option<Evidence> {
+    pub fn test_without_faults(&mut self) -> Option<Evidence> {
         if self.records.faults.is_empty() {
             return None;
         }
-        match self.outcome(NO_FAULTS)?.0.workload().verdict() {
+        match self.replay_cached(NO_FAULTS)?.0.workload().verdict() {
             Verdict::Valid => Some(Evidence::NeedsFaults),
             Verdict::Invalid => Some(Evidence::NeedsNoFaults),
             Verdict::Unknown => None,
         }
     }
 
-    fn outcome(&mut self, intervention: Intervention) -> Option<&(Results, History)> {
+    /// Returns the outcome of the replay with `intervention`. Runs the replay unless it is cached or over the limit.
+    fn replay_cached(&mut self, intervention: Intervention) -> Option<&(Results, History)> {
         let is_new = self
             .outcomes
             .iter()
-            .all(|(tried, _)| *tried != intervention);
+            .all(|(past_intervention, _)| *past_intervention != intervention);
         let replays_used = self
             .outcomes
             .iter()
-            .filter(|(tried, _)| *tried != NO_FAULTS)
+            .filter(|(past_intervention, _)| *past_intervention != NO_FAULTS)
             .count();
         if is_new && (replays_used < REPLAYS_MAX || intervention == NO_FAULTS) {
             self.outcomes
@@ -85,28 +88,28 @@ impl<'a> Experiments<'a> {
         }
         self.outcomes
             .iter()
-            .find(|(tried, _)| *tried == intervention)?
+            .find(|(past_intervention, _)| *past_intervention == intervention)?
             .1
             .as_ref()
     }
 }
 
-fn passes(results: &Results) -> bool {
+fn is_valid(results: &Results) -> bool {
     results.workload().verdict() == Verdict::Valid
 }
 
 /// Returns whether a replay shows the same anomaly as the original run.
-fn recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomaly<'_>) -> bool {
+fn anomaly_recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomaly<'_>) -> bool {
     match anomaly.symptoms.first() {
-        Some(Symptom::Missing(missing)) => {
+        Some(Symptom::MissingElement(missing)) => {
             let node = original.node(missing.read);
             let mut completions = replay
                 .history
                 .clients()
                 .rev()
                 .filter(|op| op.kind == Kind::Ok);
-            let last = completions.find(|op| op.f == "read" && replay.node(op) == node);
-            last.is_none_or(|read| {
+            let last_read = completions.find(|op| op.f == "read" && replay.node(op) == node);
+            last_read.is_none_or(|read| {
                 !read
                     .value
                     .as_seq()
@@ -115,9 +118,10 @@ fn recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomaly<'_>) -
             })
         }
         Some(Symptom::WrongSum { read }) => {
-            // Other additions may still be wrong, so the error only has to change.
+            // Other additions may still be wrong, so the anomaly counts as gone as soon as the size of the error
+            // changes.
             let node = original.node(read);
-            let error = |records: &Records<'_>| {
+            let sum_error = |records: &Records<'_>| {
                 let analysis = records.results.workload_as::<CounterAnalysis>()?;
                 let read = analysis
                     .errors
@@ -125,22 +129,22 @@ fn recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomaly<'_>) -
                     .find(|read| records.node(read) == node)?;
                 Some(i128::from(read.value.as_int()?) - analysis.certain)
             };
-            error(replay) == error(original)
+            sum_error(replay) == sum_error(original)
         }
         _ => {
-            let shown_indices = anomaly.draft.operations();
+            let shown_indices = anomaly.draft.operation_indices();
             let is_same = |a: &Operation, b: &Operation| {
                 (a.process, a.time, &a.value) == (b.process, b.time, &b.value)
             };
             let wrong_operations = replay
                 .contradictions
                 .iter()
-                .filter_map(|found| replay.history.get(*found.operations.last()?));
-            wrong_operations.into_iter().any(|wrong| {
+                .filter_map(|contradiction| replay.history.get(*contradiction.operations.last()?));
+            wrong_operations.into_iter().any(|wrong_operation| {
                 original
                     .operations(&shown_indices)
                     .iter()
-                    .any(|shown_operation| is_same(shown_operation, wrong))
+                    .any(|shown_operation| is_same(shown_operation, wrong_operation))
             })
         }
     }

@@ -20,15 +20,15 @@ const LINES_PER_NODE: usize = 3;
 const LINE_CHARS_MAX: usize = 160;
 
 impl Results {
-    /// Stores the last lines that each involved node logged up to its last event in the failure. Call this after the
-    /// explanation has been derived.
+    /// Stores a log excerpt. For each node involved in the failure, the excerpt has the last lines before that node's
+    /// last relevant event. Call this method after the explanation has been derived.
     #[doc(hidden)]
     pub fn quote_log(&mut self, history: &History, log: &Log) {
         let mut positions: Vec<usize> = Vec::new();
-        for (node, at) in self.involved(history) {
+        for (node, last_event_time) in self.involved_nodes(history) {
             let end = log
                 .lines
-                .partition_point(|line| line.at_us <= at.as_micros() as i64);
+                .partition_point(|line| line.at_us <= last_event_time.as_micros() as i64);
             // The log was truncated before this time, so the relevant lines are missing.
             if end == log.lines.len() && log.is_truncated {
                 continue;
@@ -42,7 +42,7 @@ impl Results {
         positions.sort();
         self.log_excerpt = positions
             .into_iter()
-            .map(|at| log.lines[at].clone())
+            .map(|position| log.lines[position].clone())
             .collect();
     }
 
@@ -70,18 +70,19 @@ impl Results {
 
     /// Returns the nodes that are involved in the failure, each with the time of its last event. The node that gave the
     /// wrong reply comes first.
-    fn involved(&self, history: &History) -> Vec<(String, Duration)> {
+    fn involved_nodes(&self, history: &History) -> Vec<(String, Duration)> {
         let nodes = &self.settings().nodes;
-        let end_of =
+        let completion_time =
             |operation: &Operation| history.completion(operation).unwrap_or(operation).time;
-        let node_and_end = |operation: &Operation| match operation.process {
-            Process::Client(process) => {
-                Some((self.settings().node_of(process)?, end_of(operation)))
-            }
+        let node_and_completion_time = |operation: &Operation| match operation.process {
+            Process::Client(process) => Some((
+                self.settings().node_of(process)?,
+                completion_time(operation),
+            )),
             Process::Nemesis => None,
         };
         let node_events: Vec<(&str, Duration)> = if let Some(explanation) = &self.explained {
-            // The headline names the nodes that matter. Others only appear for comparison.
+            // The headline names the nodes that matter. Other nodes appear in the events only for comparison.
             let headline = explanation.headline();
             let named_nodes: Vec<&String> = nodes
                 .iter()
@@ -100,7 +101,9 @@ impl Results {
                 .filter(|event| is_relevant(&event.place));
             events
                 .filter_map(|event| match event.record {
-                    Record::Operation(index) => Some((&*event.place, end_of(history.get(index)?))),
+                    Record::Operation(index) => {
+                        Some((&*event.place, completion_time(history.get(index)?)))
+                    }
                     Record::Message(_) => Some((&*event.place, event.at)),
                     Record::Fault(_) => None,
                 })
@@ -112,17 +115,22 @@ impl Results {
             let first_failure = history.clients().find(|op| {
                 matches!(op.kind, Kind::Fail | Kind::Info) && !NEVER_OK.contains(&&*op.f)
             });
-            first_failure.and_then(node_and_end).into_iter().collect()
+            first_failure
+                .and_then(node_and_completion_time)
+                .into_iter()
+                .collect()
         };
-        let mut involved: Vec<(String, Duration)> = Vec::new();
+        let mut involved_nodes: Vec<(String, Duration)> = Vec::new();
         for (node, at) in node_events.into_iter().rev() {
-            if involved.len() < NODES_MAX
-                && involved.iter().all(|(listed_node, _)| listed_node != node)
+            if involved_nodes.len() < NODES_MAX
+                && involved_nodes
+                    .iter()
+                    .all(|(listed_node, _)| listed_node != node)
             {
-                involved.push((node.to_owned(), at));
+                involved_nodes.push((node.to_owned(), at));
             }
         }
-        involved
+        involved_nodes
     }
 }
 
@@ -134,7 +142,7 @@ mod tests {
     use crate::check::check;
     use crate::workload::{GSet, Settings};
 
-    /// Returns the excerpt of a run on three nodes, whose history has an entry every 10 ms.
+    /// Returns the log excerpt for a three-node run. The history has an entry every 10 ms.
     fn excerpt(operations: &str, lines: &[(i64, &str, &str)], is_truncated: bool) -> Vec<String> {
         let history = history(operations);
         let settings = Settings::new(&GSet, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
@@ -154,7 +162,7 @@ mod tests {
         results.log_lines()
     }
 
-    const LOST: &str = "0 invoke add 7\n0 ok add 7\n1 invoke read nil\n1 ok read []";
+    const LOST_VALUE_HISTORY: &str = "0 invoke add 7\n0 ok add 7\n1 invoke read nil\n1 ok read []";
 
     #[test]
     fn each_involved_node_is_quoted_up_to_its_last_event() {
@@ -171,7 +179,7 @@ mod tests {
             (25, "n1", "nothing to show"),
         ];
         assert_eq!(
-            excerpt(LOST, &lines, false),
+            excerpt(LOST_VALUE_HISTORY, &lines, false),
             [
                 "Last log lines of the nodes involved:",
                 "   0.005 s  n0: stored 7",
@@ -183,12 +191,15 @@ mod tests {
     #[test]
     fn valid_run_and_truncated_log_are_not_quoted() {
         let lines = [(5, "n0", "stored 7")];
-        assert_eq!(excerpt(&LOST.replace("[]", "[7]"), &lines, false), [""; 0]);
-        assert_eq!(excerpt(LOST, &lines, true), [""; 0]);
+        assert_eq!(
+            excerpt(&LOST_VALUE_HISTORY.replace("[]", "[7]"), &lines, false),
+            [""; 0]
+        );
+        assert_eq!(excerpt(LOST_VALUE_HISTORY, &lines, true), [""; 0]);
     }
 
     #[test]
-    fn run_without_an_anomaly_quotes_the_node_of_the_first_failed_operation() {
+    fn first_failing_node_is_quoted_if_there_is_no_anomaly() {
         let timeout = "1 invoke add 7\n1 info add 7 :error :net-timeout";
         let lines = [(1, "n0", "idle"), (2, "n1", "waiting for the lock")];
         assert_eq!(

@@ -1,13 +1,14 @@
-//! Explains what went wrong in a run, with a headline that names the node at fault and the few events that matter.
+//! Explains what went wrong in a run, with a headline that names the faulty node, and a short list of the relevant
+//! events.
 //!
 //! ```text
 //! anomaly  →  detect  →  experiment  →  render
 //! ```
 //!
-//! `anomaly` finds the contradicting operations. The detectors examine the records and return possible causes as data.
-//! In a simulated run, an experiment tests each cause that blames a fault. The renderer turns the first confirmed cause
-//! into text. The console, the HTML pages, `results.json` and shrunk runs all show the same [`Explanation`], and its
-//! [`Picture`] describes how to draw it.
+//! Module `anomaly` finds the operations that contradict each other. Module `detect` examines the records of the run
+//! and returns possible causes as data. In a simulated run, module `experiment` replays the run to test each cause that
+//! involves a fault. Module `render` turns the first confirmed cause into text. The console, the HTML pages,
+//! `results.json` and shrunk runs all show the same [`Explanation`], whose [`Picture`] describes how to draw it.
 
 mod access;
 mod anomaly;
@@ -55,11 +56,11 @@ impl Explanation {
         history: &History,
         messages: Option<&MessageTable>,
     ) -> Option<Explanation> {
-        let tested = results
+        let tested_explanation = results
             .explained
             .clone()
             .filter(|_| results.is_explanation_tested);
-        tested.or_else(|| Explanation::explain(results, history, messages, None))
+        tested_explanation.or_else(|| Explanation::explain(results, history, messages, None))
     }
 
     /// Explains the first anomaly of a deterministic run, and tests the possible causes by replaying the run.
@@ -83,35 +84,42 @@ impl Explanation {
         }
         let records = Records::new(results, history, messages);
         let examples = anomaly::examples(&records);
-        let clearest = examples.first()?;
+        let clearest_example = examples.first()?;
         let mut experiments = replay.map(|replay| Experiments::new(&records, replay));
-        for (cause, position) in detect::causes(&records, &examples) {
-            let example = &examples[position];
+        for (cause, example_index) in detect::causes(&records, &examples) {
+            let example = &examples[example_index];
             let evidence = match &mut experiments {
-                Some(experiments) => experiments.test(example, &cause),
+                Some(experiments) => experiments.test_cause(example, &cause),
                 None => (!cause.needs_replay()).then_some(Evidence::Records),
             };
             if evidence.is_some() {
                 return Some(render::explanation(example.clone(), Some(&cause), evidence));
             }
         }
-        let evidence = experiments.as_mut().and_then(Experiments::without_faults);
-        Some(render::explanation(clearest.clone(), None, evidence))
+        let evidence = experiments
+            .as_mut()
+            .and_then(Experiments::test_without_faults);
+        Some(render::explanation(
+            clearest_example.clone(),
+            None,
+            evidence,
+        ))
     }
 
-    /// Explains the anomalies that the run's main explanation omits: one for each other transaction cycle or log
-    /// anomaly.
+    /// Returns an explanation for each transaction cycle and each log anomaly, except for the anomaly that the run's
+    /// main explanation already covers.
     pub fn further(results: &Results, history: &History) -> Vec<Explanation> {
         let records = Records::new(results, history, None);
         let main_anomaly = results.explained().map(|explanation| &*explanation.anomaly);
-        let further = anomaly::cycles_and_logs(&records)
+        let other_anomalies = anomaly::cycles_and_logs(&records)
             .filter(|anomaly| Some(&*anomaly.name) != main_anomaly);
-        further
+        other_anomalies
             .map(|anomaly| render::explanation(anomaly, None, None))
             .collect()
     }
 
-    /// Lists the first operations and faults of a run in which the workload's checker found no anomaly.
+    /// Builds an explanation that lists the first operations and faults of the run. This is for runs in which the
+    /// workload's checker found no anomaly.
     pub fn of_operations(
         results: &Results,
         history: &History,
@@ -122,7 +130,7 @@ impl Explanation {
         anomaly::first_operations(&records).finish("", &claim, None)
     }
 
-    /// Returns the kinds of the faults among the events, such as `partition`.
+    /// Returns the kinds of fault that appear in the events, such as `partition`.
     pub fn faults(&self, history: &History) -> BTreeSet<String> {
         let fault_entries = self.events.iter().filter_map(|event| match event.record {
             Record::Fault(index) => Some(index),
@@ -139,8 +147,8 @@ impl Explanation {
     }
 }
 
-/// Returns one line per value that describes how it spread between nodes, and why it did not reach the rest. Omits
-/// values that reached every node, and values that cannot be traced in the messages.
+/// Describes, in one line per value, how the value spread between nodes and why it did not reach the remaining nodes.
+/// Omits values that reached every node, and values that cannot be traced in the messages.
 pub fn paths(history: &History, table: &MessageTable, values: &[Value]) -> Vec<String> {
     let values: Vec<String> = values.iter().filter_map(element).collect();
     let find_fields = || ValueFields::learn(history, table, ValueKind::Elements, &values);

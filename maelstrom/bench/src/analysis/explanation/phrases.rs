@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::records::{Records, interval};
+use super::records::{Records, format_duration};
 use crate::check::txn::step_in_words;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
@@ -16,57 +16,71 @@ const LABEL_CHARS_MAX: usize = 22;
 /// The number of trailing list elements that are shown.
 const ELEMENTS_SHOWN: usize = 5;
 
-/// The number of elements that are shown on each side of the element in question.
+/// The number of elements that are shown on each side of the relevant element.
 const CONTEXT_ELEMENTS: usize = 2;
 
-/// The key or set member that an explanation is about. The description of an operation mentions only what it did to
-/// that key, or whether it saw that member.
+/// The key or set member that an explanation is about. Operations are described only in terms of their effect on that
+/// key, or whether they observed that member.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Subject<'a> {
     pub key: Option<&'a Value>,
     pub member: Option<&'a Value>,
 }
 
-/// What a register operation or a transaction did to one key.
+/// The effect of a register operation or a transaction on one key.
 #[derive(Clone, Copy)]
 pub(super) struct KeyAccess<'a> {
     /// The value that the operation read, or that a compare-and-set expected.
-    pub found: Option<&'a Value>,
+    pub observed: Option<&'a Value>,
     /// The value that the operation wrote or appended.
-    pub set: Option<&'a Value>,
+    pub written: Option<&'a Value>,
 }
 
 impl<'a> KeyAccess<'a> {
-    pub fn of(records: &Records<'a>, operation: &Operation, key: &Value) -> Option<KeyAccess<'a>> {
-        let (invocation, answer) = (records.pair(operation).0, records.answer(operation));
-        let parts = answer.unwrap_or(invocation).value.as_seq()?;
-        let (found, set) = match (&*invocation.f, parts) {
-            ("txn", steps) => {
-                let mut on_key = steps.iter().filter_map(|step| match step.as_seq()? {
-                    [name, accessed_key, value] if accessed_key == key => {
-                        Some((name.as_keyword()? == "r", value))
-                    }
-                    _ => None,
-                });
-                let first = on_key.clone().next();
-                let first = first.filter(|(is_read, _)| *is_read && answer.is_some());
-                let last = on_key.rfind(|(is_read, _)| !is_read);
-                (first.map(|(_, found)| found), last.map(|(_, set)| set))
+    pub fn from_operation(
+        records: &Records<'a>,
+        operation: &Operation,
+        key: &Value,
+    ) -> Option<KeyAccess<'a>> {
+        let (invocation, ok_completion) =
+            (records.pair(operation).0, records.ok_completion(operation));
+        let parts = ok_completion.unwrap_or(invocation).value.as_seq()?;
+        let (observed, written) = match (&*invocation.f, parts) {
+            ("txn", micro_ops) => {
+                let mut ops_on_key =
+                    micro_ops
+                        .iter()
+                        .filter_map(|micro_op| match micro_op.as_seq()? {
+                            [name, accessed_key, value] if accessed_key == key => {
+                                Some((name.as_keyword()? == "r", value))
+                            }
+                            _ => None,
+                        });
+                let first_read = ops_on_key.clone().next();
+                let first_read =
+                    first_read.filter(|(is_read, _)| *is_read && ok_completion.is_some());
+                let last_write = ops_on_key.rfind(|(is_read, _)| !is_read);
+                (
+                    first_read.map(|(_, observed)| observed),
+                    last_write.map(|(_, written)| written),
+                )
             }
-            ("read", [accessed_key, value]) if accessed_key == key => (answer.map(|_| value), None),
+            ("read", [accessed_key, value]) if accessed_key == key => {
+                (ok_completion.map(|_| value), None)
+            }
             ("write", [accessed_key, value]) if accessed_key == key => (None, Some(value)),
-            ("cas", [accessed_key, change]) if accessed_key == key => {
-                (change.as_seq()?.first(), change.as_seq()?.last())
+            ("cas", [accessed_key, from_and_to]) if accessed_key == key => {
+                (from_and_to.as_seq()?.first(), from_and_to.as_seq()?.last())
             }
             _ => return None,
         };
-        (found.is_some() || set.is_some()).then_some(KeyAccess { found, set })
+        (observed.is_some() || written.is_some()).then_some(KeyAccess { observed, written })
     }
 
     /// Describes the access as a short label and as a verb phrase.
-    fn words(&self, key: &Value) -> (String, String) {
+    fn describe(&self, key: &Value) -> (String, String) {
         let key = key.words();
-        match [self.found, self.set].map(|value| value.map(|value| excerpt(value, None))) {
+        match [self.observed, self.written].map(|value| value.map(|value| excerpt(value, None))) {
             [Some(old), Some(new)] => (
                 format!("{old} → {new}"),
                 format!("changed key {key} from {old} to {new}"),
@@ -86,23 +100,27 @@ impl<'a> KeyAccess<'a> {
     }
 }
 
-/// Formats a value. A list is cut down to the part around `element`, or else to its last elements: `… 3 2 5 …`.
+/// Formats a value. A list is shortened to the part around `element`, or to its last elements if `element` is absent:
+/// `… 3 2 5 …`.
 pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
     let list = match value.as_seq() {
         Some(list @ [_, ..]) => list,
         None if !value.is_nil() => return value.to_string(),
         _ => return "nothing".to_owned(),
     };
-    let at = list.iter().position(|other| Some(other) == element);
-    let at = at.unwrap_or(list.len() - 1);
+    let position = list.iter().position(|other| Some(other) == element);
+    let position = position.unwrap_or(list.len() - 1);
     let (from, to) = (
-        at.saturating_sub(CONTEXT_ELEMENTS),
-        list.len().min(at + CONTEXT_ELEMENTS + 1),
+        position.saturating_sub(CONTEXT_ELEMENTS),
+        list.len().min(position + CONTEXT_ELEMENTS + 1),
     );
-    let shown: Vec<String> = list[from..to].iter().map(Value::words).collect();
-    let before = if from > 0 { "… " } else { "" };
-    let after = if to < list.len() { " …" } else { "" };
-    format!("{before}{}{after}", shown.join(" "))
+    let shown_elements: Vec<String> = list[from..to].iter().map(Value::words).collect();
+    let leading_ellipsis = if from > 0 { "… " } else { "" };
+    let trailing_ellipsis = if to < list.len() { " …" } else { "" };
+    format!(
+        "{leading_ellipsis}{}{trailing_ellipsis}",
+        shown_elements.join(" ")
+    )
 }
 
 /// Returns the time of an operation, a short label for a picture, and a sentence. The time is the completion time if
@@ -113,48 +131,54 @@ pub(super) fn describe_operation(
     subject: Subject<'_>,
 ) -> (Duration, [String; 2]) {
     let (invocation, completion) = records.pair(operation);
-    let answer = records.answer(operation);
-    let (f, value) = (&*invocation.f, &answer.unwrap_or(invocation).value);
+    let ok_completion = records.ok_completion(operation);
+    let (f, value) = (&*invocation.f, &ok_completion.unwrap_or(invocation).value);
     let (outcome_suffix, ack_suffix) = match completion.map(|entry| entry.kind) {
         Some(Kind::Ok) => ("", ", and it was acknowledged"),
         Some(Kind::Fail) => (", which was refused", ", which was refused"),
         _ => (", with an unknown outcome", ", with an unknown outcome"),
     };
-    let at = |preposition: &str| records.place(operation, preposition);
-    let key_access = subject.key;
-    let key_access =
-        key_access.and_then(|key| Some((key, KeyAccess::of(records, operation, key)?)));
-    let (label, action) = match (f, answer, key_access) {
+    let node_phrase = |preposition: &str| records.node_phrase(operation, preposition);
+    let key_access = subject
+        .key
+        .and_then(|key| Some((key, KeyAccess::from_operation(records, operation, key)?)));
+    let (label, action) = match (f, ok_completion, key_access) {
         (_, _, Some((key, key_access))) => {
-            let (label, action) = key_access.words(key);
-            (label, format!("{action}{}{outcome_suffix}", at(" on ")))
+            let (label, action) = key_access.describe(key);
+            (
+                label,
+                format!("{action}{}{outcome_suffix}", node_phrase(" on ")),
+            )
         }
         ("broadcast", ..) => (
             format!("{f} {value}"),
-            format!("sent {value}{}{ack_suffix}", at(" to ")),
+            format!("sent {value}{}{ack_suffix}", node_phrase(" to ")),
         ),
         ("add", ..) => (
             format!("{f} {value}"),
-            format!("added {value}{}{ack_suffix}", at(" on ")),
+            format!("added {value}{}{ack_suffix}", node_phrase(" on ")),
         ),
         ("echo", ..) => {
-            let sent = &invocation.value;
-            let echo_text = completion.map(echoed).unwrap_or_default();
+            let payload = &invocation.value;
+            let echo_text = completion.map(describe_echo_reply).unwrap_or_default();
             (
                 format!("echo {echo_text}"),
-                format!("sent {sent}{}, and the answer was {echo_text}", at(" to ")),
+                format!(
+                    "sent {payload}{}, and the answer was {echo_text}",
+                    node_phrase(" to ")
+                ),
             )
         }
         ("generate", Some(_), _) => {
             let id = shortened(&value.words(), VALUE_CHARS_MAX);
             (
                 format!("id {id}"),
-                format!("got the id {id}{}", at(" from ")),
+                format!("got the id {id}{}", node_phrase(" from ")),
             )
         }
         ("leader", Some(_), _) => {
             let field = |name: &str| value.get(name).map(Value::words).unwrap_or_default();
-            let (leader, term, node) = (field("leader"), field("term"), at(" from "));
+            let (leader, term, node) = (field("leader"), field("term"), node_phrase(" from "));
             let leader_name = if node.ends_with(&format!(" {leader}")) {
                 "it"
             } else {
@@ -165,42 +189,51 @@ pub(super) fn describe_operation(
         }
         ("read", Some(_), _) if value.as_int().is_some() => (
             format!("read {value}"),
-            format!("read {value}{}", at(" from ")),
+            format!("read {value}{}", node_phrase(" from ")),
         ),
         ("read", Some(_), _) if subject.member.is_some() => {
             let member = subject.member.unwrap_or(&Value::Nil);
-            let (label, presence) = match value.as_seq().unwrap_or_default().contains(member) {
-                true => (format!("read: {member} there"), "there"),
-                false => (format!("read: no {member}"), "missing"),
+            let (label, presence) = if value.as_seq().unwrap_or_default().contains(member) {
+                (format!("read: {member} there"), "there")
+            } else {
+                (format!("read: no {member}"), "missing")
             };
             (
                 label,
-                format!("read{}: {member} is {presence}", at(" from ")),
+                format!("read{}: {member} is {presence}", node_phrase(" from ")),
             )
         }
         _ => {
-            let (request_text, result) = (request(invocation), result(invocation, completion));
-            let action = format!("asked{}: {request_text} → {result}", at(" "));
+            let (request_text, result) = (
+                describe_request(invocation),
+                describe_result(invocation, completion),
+            );
+            let action = format!("asked{}: {request_text} → {result}", node_phrase(" "));
             let mut fields = ["job", "order", "product"].iter();
             let subject = fields.find_map(|name| invocation.value.get(name));
             let label = subject.map(|subject| format!("{f} {}", subject.words()));
             (
-                label.or_else(|| steps(value)).unwrap_or(request_text),
+                label
+                    .or_else(|| summarize_micro_ops(value))
+                    .unwrap_or(request_text),
                 action,
             )
         }
     };
     let is_observation = match key_access {
-        Some((_, key_access)) => key_access.set.is_none(),
+        Some((_, key_access)) => key_access.written.is_none(),
         None => ["read", "generate", "leader"].contains(&f),
     };
-    let at = answer.filter(|_| is_observation).unwrap_or(invocation).time;
+    let time = ok_completion
+        .filter(|_| is_observation)
+        .unwrap_or(invocation)
+        .time;
     let text = format!("{} {action}.", records.client(operation));
-    (at, [shortened(&label, LABEL_CHARS_MAX), text])
+    (time, [shortened(&label, LABEL_CHARS_MAX), text])
 }
 
 /// Describes the reply to an echo request.
-pub(super) fn echoed(completion: &Operation) -> String {
+pub(super) fn describe_echo_reply(completion: &Operation) -> String {
     let echo = completion.value.get("echo").map(ToString::to_string);
     let text = match &completion.error {
         Some(error) => format!("the error {}", error.words()),
@@ -210,7 +243,7 @@ pub(super) fn echoed(completion: &Operation) -> String {
 }
 
 /// Formats the value of an operation so that it can follow the function name, such as `4 to key 0` after `write`, or
-/// `{k1: [[3, 7]]}` after `poll`. Returns an empty string for `nil`. Lists in transactions are cut down to their last
+/// `{k1: [[3, 7]]}` after `poll`. Returns an empty string for `nil`. Lists in transactions are shortened to their last
 /// `elements_max` elements.
 pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usize) -> String {
     let register = value.as_seq().filter(|_| workload == "lin-kv");
@@ -231,34 +264,40 @@ pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usiz
                 _ => format!("key {key}: {}", value.words()),
             }
         }
-        _ => all_steps(value, elements_max).map_or_else(|| value.words(), strip_function_name),
+        _ => describe_micro_ops(value, elements_max)
+            .map_or_else(|| value.words(), strip_function_name),
     }
 }
 
-/// Describes the micro-operations of a transaction or a log operation. Returns `None` for any other value.
-fn steps(value: &Value) -> Option<String> {
-    all_steps(value, ELEMENTS_SHOWN).map(|steps| shortened(&steps, VALUE_CHARS_MAX))
+/// Describes the micro-operations (reads, writes, sends or polls) within an operation. Returns `None` for any other
+/// value.
+fn summarize_micro_ops(value: &Value) -> Option<String> {
+    describe_micro_ops(value, ELEMENTS_SHOWN)
+        .map(|description| shortened(&description, VALUE_CHARS_MAX))
 }
 
-fn all_steps(value: &Value, elements_max: usize) -> Option<String> {
-    let steps = value.as_seq().filter(|steps| !steps.is_empty())?;
-    let is_step = |step: &Value| Some(step.as_seq()?.first()?.as_keyword().is_some());
-    if !steps.iter().all(|step| is_step(step) == Some(true)) {
+fn describe_micro_ops(value: &Value, elements_max: usize) -> Option<String> {
+    let micro_ops = value.as_seq().filter(|micro_ops| !micro_ops.is_empty())?;
+    let is_micro_op = |micro_op: &Value| Some(micro_op.as_seq()?.first()?.as_keyword().is_some());
+    if !micro_ops
+        .iter()
+        .all(|micro_op| is_micro_op(micro_op) == Some(true))
+    {
         return None;
     }
-    let words = steps.iter().map(|step| match step.as_seq() {
+    let descriptions = micro_ops.iter().map(|micro_op| match micro_op.as_seq() {
         // An invocation does not contain the result of a read yet.
         Some([name, key, Value::Nil]) if name.as_keyword() == Some("r") => {
             format!("read key {}", key.words())
         }
-        _ => step_in_words(step, elements_max),
+        _ => step_in_words(micro_op, elements_max),
     });
-    let words: Vec<String> = words.collect();
-    Some(words.join(", "))
+    let descriptions: Vec<String> = descriptions.collect();
+    Some(descriptions.join(", "))
 }
 
 /// Describes a client's request.
-fn request(invocation: &Operation) -> String {
+fn describe_request(invocation: &Operation) -> String {
     let value = &invocation.value;
     let field = |name: &str| value.get(name).map(Value::words).unwrap_or_default();
     match &*invocation.f {
@@ -277,13 +316,13 @@ fn request(invocation: &Operation) -> String {
         "status" => format!("the status of order {}", field("order")),
         "stock" | "statistics" => format!("the {} of {}", invocation.f, field("product")),
         f if value.is_nil() => f.to_owned(),
-        f => steps(value)
+        f => summarize_micro_ops(value)
             .unwrap_or_else(|| format!("{f} {}", shortened(&value.words(), VALUE_CHARS_MAX))),
     }
 }
 
 /// Describes the outcome and the latency of a request.
-fn result(invocation: &Operation, completion: Option<&Operation>) -> String {
+fn describe_result(invocation: &Operation, completion: Option<&Operation>) -> String {
     let Some(reply) = completion else {
         return "no reply".to_owned();
     };
@@ -302,12 +341,16 @@ fn result(invocation: &Operation, completion: Option<&Operation>) -> String {
         }
         (_, _, Some(value)) => value.words(),
         _ if value == &invocation.value || value.as_map().is_some() => "ok".to_owned(),
-        _ => steps(value).unwrap_or_else(|| value.words()),
+        _ => summarize_micro_ops(value).unwrap_or_else(|| value.words()),
     };
     let error = reply.error.as_deref().map(Value::words);
     let error = error.map(|error| format!(", {}", shortened(&error, VALUE_CHARS_MAX)));
     let latency = reply.time.saturating_sub(invocation.time);
-    let after = (latency.as_millis() > 0).then(|| format!(", after {}", interval(latency)));
+    let latency_suffix =
+        (latency.as_millis() > 0).then(|| format!(", after {}", format_duration(latency)));
     let result = Some(shortened(&result, VALUE_CHARS_MAX));
-    [result, error, after].into_iter().flatten().collect()
+    [result, error, latency_suffix]
+        .into_iter()
+        .flatten()
+        .collect()
 }

@@ -18,7 +18,7 @@ use crate::trace::{FaultInterval, MessageRow, MessageTable, fault_intervals};
 /// The empty message table, for runs that recorded no messages.
 static NO_MESSAGES: LazyLock<MessageTable> = LazyLock::new(MessageTable::default);
 
-/// The records of a run that failed.
+/// The results, history, messages and faults of a failed run.
 pub(super) struct Records<'a> {
     pub results: &'a Results,
     pub history: &'a History,
@@ -31,10 +31,10 @@ pub(super) struct Records<'a> {
 }
 
 /// The maximum number of recent reads that are searched for an element.
-const READS_SEARCHED: usize = 1000;
+const SEARCHED_READS_MAX: usize = 1000;
 
 /// A read of a set, and whether it contains a particular element.
-pub(super) struct Sighting<'a> {
+pub(super) struct SetRead<'a> {
     pub read: &'a Operation,
     pub node: String,
     pub has_element: bool,
@@ -65,7 +65,7 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the index of an endpoint in the message table.
-    pub fn endpoint(&self, name: &str) -> Option<usize> {
+    pub fn endpoint_index(&self, name: &str) -> Option<usize> {
         self.table
             .endpoints
             .iter()
@@ -80,11 +80,11 @@ impl<'a> Records<'a> {
         })
     }
 
-    /// Describes the last kill of a node that had acknowledged an addition to a counter.
-    pub fn kill_after_an_add(&self) -> Option<String> {
-        let has_added = |node: &String, until: Duration| {
-            let mut earlier = self.history.clients().take_while(|op| op.time <= until);
-            earlier.any(|op| {
+    /// Describes the last kill that hit a node after the node had acknowledged a counter addition.
+    pub fn describe_kill_after_add(&self) -> Option<String> {
+        let has_acknowledged_add = |node: &String, until: Duration| {
+            let mut earlier_operations = self.history.clients().take_while(|op| op.time <= until);
+            earlier_operations.any(|op| {
                 op.kind == Kind::Ok && op.f == "add" && amount(op) != 0 && self.node(op) == *node
             })
         };
@@ -94,46 +94,49 @@ impl<'a> Records<'a> {
             .rev()
             .filter(|fault| fault.name == "kill");
         kills.find_map(|kill| {
-            let node = kill.nodes.iter().find(|node| has_added(node, kill.from))?;
-            let at = kill.from.as_secs_f64();
+            let node = kill
+                .nodes
+                .iter()
+                .find(|node| has_acknowledged_add(node, kill.from))?;
+            let kill_secs = kill.from.as_secs_f64();
             Some(format!(
-                "{node} was killed at {at:.3} s, after it had acknowledged an addition"
+                "{node} was killed at {kill_secs:.3} s, after it had acknowledged an addition"
             ))
         })
     }
 
     /// Returns the most recent reads of a set, latest first, and whether each contains `element`.
-    pub fn sightings(&self, element: &Value) -> Vec<Sighting<'a>> {
+    pub fn recent_set_reads(&self, element: &Value) -> Vec<SetRead<'a>> {
         let reads = self
             .history
             .clients()
             .rev()
             .filter(|op| op.kind == Kind::Ok && op.f == "read");
-        let sightings = reads.take(READS_SEARCHED).map(|read| Sighting {
+        let set_reads = reads.take(SEARCHED_READS_MAX).map(|read| SetRead {
             read,
             node: self.node(read),
             has_element: read.value.as_seq().unwrap_or_default().contains(element),
         });
-        sightings.collect()
+        set_reads.collect()
     }
 
     /// Capitalizes a sentence, unless it begins with the name of a node or service.
     pub fn capitalized(&self, text: &str) -> String {
-        let word = text.split([' ', ',']).next().unwrap_or_default();
+        let first_word = text.split([' ', ',']).next().unwrap_or_default();
         let mentions_word =
-            |op: &Operation| op.value.get("node").and_then(Value::as_str) == Some(word);
-        let is_name = NAMES.contains(&word)
+            |op: &Operation| op.value.get("node").and_then(Value::as_str) == Some(first_word);
+        let is_name = NAMES.contains(&first_word)
             || self
                 .results
                 .settings()
                 .nodes
                 .iter()
-                .any(|node| node == word)
-            || self.endpoint(word).is_some()
+                .any(|node| node == first_word)
+            || self.endpoint_index(first_word).is_some()
             || (self.table.rows.is_empty() && self.history.clients().any(mentions_word));
-        let mut letters = text.chars();
-        match letters.next() {
-            Some(first) if !is_name => first.to_uppercase().chain(letters).collect(),
+        let mut chars = text.chars();
+        match chars.next() {
+            Some(first) if !is_name => first.to_uppercase().chain(chars).collect(),
             _ => text.to_owned(),
         }
     }
@@ -155,7 +158,7 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the completion of an operation if it succeeded.
-    pub fn answer(&self, operation: &Operation) -> Option<&'a Operation> {
+    pub fn ok_completion(&self, operation: &Operation) -> Option<&'a Operation> {
         self.pair(operation)
             .1
             .filter(|completion| completion.kind == Kind::Ok)
@@ -170,7 +173,7 @@ impl<'a> Records<'a> {
     /// Returns the node that an operation was sent to. The sources, in order of preference, are the messages, the
     /// operation's value, and the assignment of clients to nodes.
     pub fn known_node(&self, operation: &Operation) -> Option<String> {
-        let from_messages = self.ends(operation).map(|[_, node]| node);
+        let from_messages = self.client_and_node(operation).map(|[_, node]| node);
         let from_value = operation.value.get("node").and_then(Value::as_str);
         let from_assignment = match operation.process {
             Process::Client(process) => self.results.settings().node_of(process),
@@ -183,15 +186,15 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the names of the client and the node of an operation, if the messages show them.
-    fn ends(&self, operation: &Operation) -> Option<[&'a str; 2]> {
-        let request = self.request(operation)?;
+    fn client_and_node(&self, operation: &Operation) -> Option<[&'a str; 2]> {
+        let request = self.request_row(operation)?;
         Some(self.table.ends(&self.table.rows[request]))
     }
 
-    /// Returns the name of an operation's client: `client c13` if messages were recorded, or else its process, as in
-    /// `client 3`.
+    /// Returns the name of an operation's client: `client c13` if messages were recorded. Otherwise the process number
+    /// is used, as in `client 3`.
     pub fn client(&self, operation: &Operation) -> String {
-        match self.ends(operation) {
+        match self.client_and_node(operation) {
             Some([name, _]) => format!("client {name}"),
             None => format!("client {}", operation.process),
         }
@@ -204,26 +207,34 @@ impl<'a> Records<'a> {
         action: &str,
         preposition: &str,
     ) -> String {
-        let (client, place) = (self.client(operation), self.place(operation, preposition));
-        format!("{client} {action}{place}")
+        let (client, node_phrase) = (
+            self.client(operation),
+            self.node_phrase(operation, preposition),
+        );
+        format!("{client} {action}{node_phrase}")
     }
 
     /// Returns `preposition` followed by the node of an operation, or an empty string if the node is unknown.
-    pub fn place(&self, operation: &Operation, preposition: &str) -> String {
+    pub fn node_phrase(&self, operation: &Operation, preposition: &str) -> String {
         let node = self.known_node(operation);
         node.map_or_else(String::new, |node| format!("{preposition}{node}"))
     }
 
-    /// Returns the nodes of `operations` followed by `node_verb`, as in `n1 and n2 had`. If the nodes are unknown, uses
-    /// the clients and `client_verb` instead, as in `client 3 found`.
-    pub fn who(&self, operations: &[&Operation], [node_verb, client_verb]: [&str; 2]) -> String {
+    /// Returns the subject and verb of a sentence about `operations`. The subject is their nodes and the verb is
+    /// `node_verb`, as in `n1 and n2 had`. If the nodes are unknown, uses the clients and `client_verb` instead, as in
+    /// `client 3 found`.
+    pub fn subject_and_verb(
+        &self,
+        operations: &[&Operation],
+        [node_verb, client_verb]: [&str; 2],
+    ) -> String {
         let mut names: Vec<String> = Vec::new();
         for name in operations.iter().map(|operation| self.node(operation)) {
             if !names.contains(&name) {
                 names.push(name);
             }
         }
-        let are_nodes_known = self.knows_nodes(operations);
+        let are_nodes_known = self.are_nodes_known(operations);
         let verb = if are_nodes_known {
             node_verb
         } else {
@@ -233,32 +244,33 @@ impl<'a> Records<'a> {
     }
 
     /// Returns whether the nodes of all these operations are known.
-    pub fn knows_nodes(&self, operations: &[&Operation]) -> bool {
+    pub fn are_nodes_known(&self, operations: &[&Operation]) -> bool {
         operations
             .iter()
             .all(|operation| self.known_node(operation).is_some())
     }
 
-    /// Returns the nodes' reads and writes of the services, grouped by service and key.
+    /// Returns the reads and writes that nodes sent to the services, grouped by service and key.
     pub fn accesses(&self) -> &[Vec<Access>] {
-        self.accesses.get_or_init(|| access::all(self.table))
+        self.accesses
+            .get_or_init(|| access::group_by_key(self.table))
     }
 
     /// Returns the row of the first request of an operation.
-    pub fn request(&self, operation: &Operation) -> Option<usize> {
+    pub fn request_row(&self, operation: &Operation) -> Option<usize> {
         let requests = self.requests.get_or_init(|| {
             let rows = self.table.rows.iter().enumerate().rev();
-            let requests = rows.filter_map(|(number, row)| Some((row.operation?, number)));
+            let requests = rows.filter_map(|(row_index, row)| Some((row.operation?, row_index)));
             requests.collect()
         });
         let invocation = self.history.invocation(operation).unwrap_or(operation);
         requests.get(&invocation.index).copied()
     }
 
-    /// Returns the message row of an event, which breaks ties between simultaneous events.
-    pub fn rank(&self, record: Record) -> Option<usize> {
+    /// Returns the message row of an event. The row serves as a tiebreaker when simultaneous events are sorted.
+    pub fn message_row(&self, record: Record) -> Option<usize> {
         match record {
-            Record::Operation(index) => self.request(self.history.get(index)?),
+            Record::Operation(index) => self.request_row(self.history.get(index)?),
             Record::Message(id) => self.table.rows.binary_search_by_key(&id, |row| row.id).ok(),
             Record::Fault(_) => None,
         }
@@ -273,10 +285,13 @@ impl<'a> Records<'a> {
             Fate::ReceiverDown => "kill",
             Fate::Received | Fate::Duplicated => return None,
         };
-        let (sent, ended) = (time(message.sent_us), time(message.ended_us?));
+        let (sent_at, ended_at) = (
+            to_history_time(message.sent_us),
+            to_history_time(message.ended_us?),
+        );
         let [_, receiver] = self.table.ends(message);
         let mut faults = self.faults.iter().filter(|fault| fault.name == kind);
-        faults.rfind(|fault| fault.hits(receiver) && fault.is_between(sent, ended))
+        faults.rfind(|fault| fault.hits(receiver) && fault.is_between(sent_at, ended_at))
     }
 }
 
@@ -286,13 +301,13 @@ pub(super) fn amount(operation: &Operation) -> i128 {
 }
 
 /// Converts a message timestamp to a time in the history. Times before the start of the history become zero.
-pub(super) fn time(micros: i64) -> Duration {
+pub(super) fn to_history_time(micros: i64) -> Duration {
     Duration::from_micros(u64::try_from(micros).unwrap_or(0))
 }
 
 /// Formats a duration, such as `27 ms` or `1.3 s`.
-pub(super) fn interval(time: Duration) -> String {
-    let ms = time.as_secs_f64() * 1000.0;
+pub(super) fn format_duration(duration: Duration) -> String {
+    let ms = duration.as_secs_f64() * 1000.0;
     match ms {
         ..1.0 => "less than 1 ms".to_owned(),
         ..1000.0 => format!("{ms:.0} ms"),

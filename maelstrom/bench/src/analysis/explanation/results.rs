@@ -6,7 +6,7 @@ use crate::history::History;
 use crate::trace::{MessageTable, StateLog};
 
 impl Results {
-    /// Explains what went wrong from the records of the run. An interrupted run gets an explanation only if its
+    /// Derives an explanation of the failure from the run's records. An interrupted run gets an explanation only if its
     /// history proves an anomaly.
     #[doc(hidden)]
     pub fn explain(&mut self, history: &History, messages: Option<&MessageTable>) {
@@ -20,8 +20,8 @@ impl Results {
         self.name_clients(clients.collect());
     }
 
-    /// Explains a deterministic run, and tests the cause by replays. [`explain`](Results::explain) does not overwrite
-    /// this explanation when it is called later.
+    /// Explains a deterministic run, and tests the cause by replaying the run. A later call to
+    /// [`explain`](Results::explain) does not overwrite this explanation.
     #[doc(hidden)]
     pub fn explain_by_replay(
         &mut self,
@@ -35,7 +35,7 @@ impl Results {
         }
     }
 
-    /// Adds the states that nodes reported, sorted by time, to the picture of the explanation.
+    /// Adds the nodes' reported states to the explanation's picture. `states` must be sorted by time.
     #[doc(hidden)]
     pub fn show_states(&mut self, states: &StateLog) {
         self.explained = self

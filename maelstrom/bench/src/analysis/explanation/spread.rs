@@ -6,8 +6,8 @@ use super::phrases::list;
 use crate::trace::{EndpointRole, MessageTable, role};
 use crate::values::ValueFields;
 
-/// The maximum number of steps that a description lists.
-const STEPS_MAX: usize = 6;
+/// The maximum number of hops that are listed in a description.
+const HOPS_MAX: usize = 6;
 
 /// The number of nodes that are named when a group is too large to list.
 const NAMES_MAX: usize = 3;
@@ -21,17 +21,17 @@ pub struct Receipt {
     pub row: Option<usize>,
 }
 
-/// The nodes that a value reached, and the messages carrying the value that did not arrive.
+/// The nodes that a value reached, and the undelivered messages that carried the value.
 pub struct Spread<'a> {
     table: &'a MessageTable,
     /// The first arrival at each node and service, by endpoint.
     pub received: BTreeMap<usize, Receipt>,
-    /// The rows of the messages that did not arrive, in the order in which they were sent.
+    /// The rows of the undelivered messages, in send order.
     pub missing: Vec<usize>,
 }
 
 impl<'a> ValueFields<'a> {
-    /// Returns how `value` spread. It must be one of the values that were passed to [`learn`](ValueFields::learn).
+    /// Returns how `value` spread. `value` must be one of the values that were passed to [`learn`](ValueFields::learn).
     pub fn spread(&self, value: &str) -> Option<Spread<'a>> {
         Some(Spread::new(
             self.table,
@@ -42,7 +42,7 @@ impl<'a> ValueFields<'a> {
 }
 
 impl<'a> Spread<'a> {
-    /// Follows the messages in `rows`, which carry the value.
+    /// Traces a value from its `origins` through `rows`, the messages that carry it.
     fn new(table: &'a MessageTable, origins: &BTreeMap<usize, i64>, rows: &[usize]) -> Spread<'a> {
         let from_clients = origins.iter().map(|(&node, &at_us)| (node, at_us, None));
         let from_servers = rows.iter().filter_map(|&row| {
@@ -52,8 +52,8 @@ impl<'a> Spread<'a> {
         let mut received = BTreeMap::new();
         for (node, at_us, row) in from_clients.chain(from_servers) {
             let receipt = Receipt { at_us, row };
-            let first = received.entry(node).or_insert(receipt);
-            *first = receipt.min(*first);
+            let earliest = received.entry(node).or_insert(receipt);
+            *earliest = receipt.min(*earliest);
         }
         let missing = rows.iter().copied();
         let missing = missing.filter(|&row| table.rows[row].received_us.is_none());
@@ -68,10 +68,10 @@ impl<'a> Spread<'a> {
     /// from a client. Returns `None` if the value did not reach `endpoint`.
     pub fn way_to(&self, endpoint: usize) -> Option<Vec<usize>> {
         let mut path = Vec::new();
-        let mut at = endpoint;
-        while let Some(row) = self.received.get(&at)?.row {
+        let mut current = endpoint;
+        while let Some(row) = self.received.get(&current)?.row {
             path.push(row);
-            at = self.table.rows[row].src;
+            current = self.table.rows[row].src;
         }
         path.reverse();
         Some(path)
@@ -84,37 +84,37 @@ impl<'a> Spread<'a> {
             .collect()
     }
 
-    /// Describes in one line how the value spread, and why it did not reach the remaining nodes. Returns `None` if it
-    /// reached every node.
+    /// Describes in one line how the value spread, and why it did not reach the remaining nodes. Returns `None` if the
+    /// value reached every node.
     pub fn describe(&self, value: &str) -> Option<String> {
         let table = self.table;
-        let is_unreached = |end: &usize| {
-            let is_node = role(&table.endpoints[*end]) == EndpointRole::Node;
-            is_node && !self.received.contains_key(end)
+        let is_unreached = |endpoint: &usize| {
+            let is_node = role(&table.endpoints[*endpoint]) == EndpointRole::Node;
+            is_node && !self.received.contains_key(endpoint)
         };
-        let unreached: Vec<usize> = table.order().into_iter().filter(is_unreached).collect();
+        let unreached_nodes: Vec<usize> = table.order().into_iter().filter(is_unreached).collect();
         let mut receipts: Vec<_> = self.received.iter().collect();
         receipts.sort_by_key(|(_, receipt)| (receipt.at_us, receipt.row));
-        let steps = receipts.iter().take(STEPS_MAX).map(|(node, receipt)| {
-            let (to, at) = (&table.endpoints[**node], receipt.at_us as f64 / 1e6);
+        let hops = receipts.iter().take(HOPS_MAX).map(|(node, receipt)| {
+            let (to, at_secs) = (&table.endpoints[**node], receipt.at_us as f64 / 1e6);
             let from = receipt.row;
             let from = from.map_or("a client", |row| table.ends(&table.rows[row])[0]);
-            format!("{from} to {to} at {at:.3} s")
+            format!("{from} to {to} at {at_secs:.3} s")
         });
-        let steps: Vec<String> = steps.collect();
-        let mut text = format!("The path of value {value}: {}", steps.join(", "));
-        if let Some(remaining @ 1..) = receipts.len().checked_sub(STEPS_MAX) {
+        let hops: Vec<String> = hops.collect();
+        let mut text = format!("The path of value {value}: {}", hops.join(", "));
+        if let Some(remaining @ 1..) = receipts.len().checked_sub(HOPS_MAX) {
             text += &format!(", and to {remaining} more nodes");
         }
-        let mut by_reason: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for &node in &unreached {
-            let nodes = by_reason.entry(self.attempts(node)).or_default();
+        let mut nodes_by_reason: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for &node in &unreached_nodes {
+            let nodes = nodes_by_reason.entry(self.attempts(node)).or_default();
             nodes.push(table.endpoints[node].clone());
         }
-        for (reason, nodes) in by_reason {
+        for (reason, nodes) in nodes_by_reason {
             text += &format!(". {} never got it: {reason}", abbreviated_list(nodes));
         }
-        (!unreached.is_empty()).then_some(text + ".")
+        (!unreached_nodes.is_empty()).then_some(text + ".")
     }
 
     /// Returns a clause that explains why the value did not reach `node`.
@@ -132,7 +132,7 @@ fn abbreviated_list(mut nodes: Vec<String>) -> String {
     list(nodes)
 }
 
-/// Returns a clause that describes what happened to the messages that should have brought a value to a node.
+/// Returns a clause that describes the failed attempts to send a value to a node.
 pub(super) fn failed_attempts(table: &MessageTable, attempts: &[usize]) -> String {
     let Some(last) = attempts.last().map(|&row| &table.rows[row]) else {
         return "no node sent it there".to_owned();

@@ -1,4 +1,4 @@
-//! Annotates the picture of an anomaly with the states that nodes reported, if those help to explain it.
+//! Annotates the picture of an anomaly with the nodes' reported states, where they help to explain the anomaly.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,8 +9,9 @@ use super::{Explanation, Picture, Shape, Timeline};
 use crate::trace::{LEADING, NodeState, StateLog};
 
 impl Explanation {
-    /// Annotates the picture with the states that nodes reported: whether a node's set has the missing value, or which
-    /// node was the leader when operations contradict each other. `states` must be sorted by time.
+    /// Annotates the picture with the nodes' reported states. For a lost value, the annotation shows whether the node's
+    /// set contains the value. For a linearizability violation, it shows which node was the leader. `states` must be
+    /// sorted by time.
     pub fn with_states(self, states: &[NodeState]) -> Explanation {
         self.with_state_log(&StateLog::of(states))
     }
@@ -29,13 +30,13 @@ impl Explanation {
     }
 }
 
-/// Annotates the operation of `event` with whether its node's set contains `value`.
+/// Annotates the operation of `event` to show whether the node's set contains `value`.
 fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, value: &str) {
     let marks = timeline.marks.iter_mut();
     for mark in marks.filter(|mark| mark.event == event && mark.shape == Shape::Operation) {
         let reported_state = last_state(states, &timeline.lanes[mark.lanes[0]], mark.from);
         let membership =
-            reported_state.and_then(|reported_state| membership(&reported_state, value));
+            reported_state.and_then(|reported_state| describe_membership(&reported_state, value));
         mark.beside
             .extend(membership.map(|description| format!("state: {description}")));
     }
@@ -44,26 +45,30 @@ fn add_membership(timeline: &mut Timeline, states: &StateLog, event: usize, valu
 /// Annotates the last operation of each node with that node's role. Skips the annotation if there is exactly one leader
 /// and it served the last operation, because the roles then do not explain the anomaly.
 fn add_roles(timeline: &mut Timeline, states: &StateLog) {
-    let mut last: BTreeMap<usize, (Duration, usize)> = BTreeMap::new();
-    for (number, mark) in timeline.marks.iter().enumerate() {
+    let mut last_operation_by_lane: BTreeMap<usize, (Duration, usize)> = BTreeMap::new();
+    for (mark_index, mark) in timeline.marks.iter().enumerate() {
         if mark.shape == Shape::Operation {
-            let latest = last.entry(mark.lanes[0]).or_default();
-            *latest = (*latest).max((mark.from, number));
+            let latest = last_operation_by_lane.entry(mark.lanes[0]).or_default();
+            *latest = (*latest).max((mark.from, mark_index));
         }
     }
-    let roles = last.into_iter().filter_map(|(lane, (at, number))| {
-        let reported_state = last_state(states, &timeline.lanes[lane], at)?;
-        let is_leader = LEADING.contains(&reported_state["role"].as_str()?);
-        Some(((at, number), is_leader, role(&reported_state)?))
-    });
+    let roles = last_operation_by_lane
+        .into_iter()
+        .filter_map(|(lane, (at, mark_index))| {
+            let reported_state = last_state(states, &timeline.lanes[lane], at)?;
+            let is_leader = LEADING.contains(&reported_state["role"].as_str()?);
+            Some(((at, mark_index), is_leader, describe_role(&reported_state)?))
+        });
     let mut roles: Vec<_> = roles.collect();
     roles.sort();
-    let leaders = roles.iter().filter(|(_, is_leader, _)| *is_leader).count();
-    if leaders == 1 && roles.last().is_some_and(|(_, is_leader, _)| *is_leader) {
+    let leader_count = roles.iter().filter(|(_, is_leader, _)| *is_leader).count();
+    if leader_count == 1 && roles.last().is_some_and(|(_, is_leader, _)| *is_leader) {
         return;
     }
-    for ((_, number), _, role) in roles {
-        timeline.marks[number].beside.push(format!("state: {role}"));
+    for ((_, mark_index), _, role) in roles {
+        timeline.marks[mark_index]
+            .beside
+            .push(format!("state: {role}"));
     }
 }
 
@@ -73,17 +78,18 @@ fn last_state(states: &StateLog, node: &str, at: Duration) -> Option<Json> {
 }
 
 /// Describes whether the field `has` of a state contains `value`.
-fn membership(reported_state: &Json, value: &str) -> Option<String> {
+fn describe_membership(reported_state: &Json, value: &str) -> Option<String> {
     let member: Json = serde_json::from_str(value).ok()?;
-    let verb = match reported_state["has"].as_array()?.contains(&member) {
-        true => "has",
-        false => "lacks",
+    let verb = if reported_state["has"].as_array()?.contains(&member) {
+        "has"
+    } else {
+        "lacks"
     };
     Some(format!("{verb} {value}"))
 }
 
 /// Formats the role and the term of a state, as in `leader, term 2`.
-fn role(reported_state: &Json) -> Option<String> {
+fn describe_role(reported_state: &Json) -> Option<String> {
     let role = reported_state["role"].as_str()?;
     let term = reported_state.get("term").filter(|term| !term.is_null());
     Some(term.map_or_else(|| role.to_owned(), |term| format!("{role}, term {term}")))
@@ -92,7 +98,7 @@ fn role(reported_state: &Json) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::explanation::tests::{LOST, explain_run};
+    use crate::explanation::tests::{LOST_VALUE_HISTORY, explain_run};
     use crate::workload::{Broadcast, LinKv};
 
     /// Returns the state annotations in the picture, each prefixed with its node.
@@ -115,21 +121,27 @@ mod tests {
     }
 
     #[test]
-    fn picture_shows_that_the_set_of_a_node_lacks_the_value() {
-        let lost = || explain_run(&Broadcast, LOST, &[]);
+    fn lost_value_is_annotated_with_set_membership() {
+        let explain_lost_value = || explain_run(&Broadcast, LOST_VALUE_HISTORY, &[]);
         let states = [
             (0, "n2", r#"{"has":[7,8]}"#),
             (9, "n2", r#"{"has":[7]}"#),
             (9, "n1", r#"{"has":[7,8]}"#),
         ];
-        assert_eq!(annotations(lost(), &states), ["n2: lacks 8"]);
-        assert_eq!(annotations(lost(), &states[..1]), ["n2: has 8"]);
-        assert_eq!(annotations(lost(), &[(9, "n2", "{\"last\":8}")]), [""; 0]);
-        assert_eq!(annotations(lost(), &[]), [""; 0]);
+        assert_eq!(annotations(explain_lost_value(), &states), ["n2: lacks 8"]);
+        assert_eq!(
+            annotations(explain_lost_value(), &states[..1]),
+            ["n2: has 8"]
+        );
+        assert_eq!(
+            annotations(explain_lost_value(), &[(9, "n2", "{\"last\":8}")]),
+            [""; 0]
+        );
+        assert_eq!(annotations(explain_lost_value(), &[]), [""; 0]);
     }
 
     #[test]
-    fn picture_shows_the_roles_behind_a_stale_read() {
+    fn stale_read_is_annotated_with_node_roles() {
         let history = "
             1 invoke write [3 7]
             1 ok write [3 7]
@@ -142,12 +154,12 @@ mod tests {
             (0, "n1", r#"{"role":"leader","term":1}"#),
             (900_000_000, "n1", r#"{"role":"follower"}"#),
         ];
-        let stale = || explain_run(&LinKv, history, &[]);
+        let explain_stale_read = || explain_run(&LinKv, history, &[]);
         assert_eq!(
-            annotations(stale(), &states),
+            annotations(explain_stale_read(), &states),
             ["n0: leader, term 2", "n1: leader, term 1"]
         );
         let single_leader = [(0, "n0", r#"{"role":"follower"}"#), states[1]];
-        assert_eq!(annotations(stale(), &single_leader), [""; 0]);
+        assert_eq!(annotations(explain_stale_read(), &single_leader), [""; 0]);
     }
 }

@@ -16,43 +16,44 @@ use crate::trace::MessageRow;
 /// The maximum length of an operation's value, in characters.
 const MAX_VALUE_CHARS: usize = 160;
 
-/// The maximum length of the value of an operation that proves an anomaly, in characters. This limit is higher, so that
-/// users can search a long list for the element in question.
-const MAX_CITED_CHARS: usize = 20_000;
+/// The maximum value length, in characters, for operations that are evidence of an anomaly. This limit is higher so
+/// that users can search a long list for the relevant element.
+const MAX_EVIDENCE_CHARS: usize = 20_000;
 
 /// The messages as columns of numbers, which are computed lazily during serialization.
 pub struct MessageColumns<'a> {
     pub rows: &'a [MessageRow],
     /// The display position of each endpoint.
     pub positions: Vec<usize>,
-    /// The history index of the invocation for each row of the operation columns.
+    /// The history index of each operation's invocation, in the same order as the operation columns.
     pub invocations: Vec<usize>,
 }
 
 impl Serialize for MessageColumns<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let (rows, names) = (|| self.rows.iter(), fates());
-        let fate = |row: &MessageRow| {
+        let (rows, all_fate_names) = (|| self.rows.iter(), fate_names());
+        let fate_index = |row: &MessageRow| {
             let name = row.fate.map_or("unknown", Fate::name);
-            names
+            all_fate_names
                 .iter()
-                .position(|recorded| *recorded == name)
+                .position(|candidate| *candidate == name)
                 .unwrap_or(0)
         };
         // Each message's time in flight, and the row of the operation that caused it. Both are -1 if unknown.
-        let duration = rows().map(|row| row.ended_us.map_or(-1, |at| at - row.sent_us));
-        let causes = rows().map(|row| self.invocations.binary_search(&row.operation?).ok());
-        let causes = causes.map(|row| row.map_or(-1, |row| row as i64));
+        let durations =
+            rows().map(|row| row.ended_us.map_or(-1, |ended_us| ended_us - row.sent_us));
+        let operation_rows = rows().map(|row| self.invocations.binary_search(&row.operation?).ok());
+        let operation_rows = operation_rows.map(|row| row.map_or(-1, |row| row as i64));
         let mut columns = serializer.serialize_map(None)?;
-        columns.serialize_entry("id", &Column(differences(rows().map(|row| row.id as i64))))?;
-        columns.serialize_entry("t", &Column(differences(rows().map(|row| row.sent_us))))?;
-        columns.serialize_entry("l", &Column(duration))?;
+        columns.serialize_entry("id", &Column(delta_encode(rows().map(|row| row.id as i64))))?;
+        columns.serialize_entry("t", &Column(delta_encode(rows().map(|row| row.sent_us))))?;
+        columns.serialize_entry("l", &Column(durations))?;
         columns.serialize_entry("s", &Column(rows().map(|row| self.positions[row.src])))?;
         columns.serialize_entry("d", &Column(rows().map(|row| self.positions[row.dest])))?;
-        columns.serialize_entry("f", &Column(rows().map(fate)))?;
+        columns.serialize_entry("f", &Column(rows().map(fate_index)))?;
         columns.serialize_entry("c", &Column(rows().map(|row| u8::from(row.is_duplicated))))?;
         columns.serialize_entry("k", &Column(rows().map(|row| row.kind)))?;
-        columns.serialize_entry("o", &Column(causes))?;
+        columns.serialize_entry("o", &Column(operation_rows))?;
         columns.end()
     }
 }
@@ -67,17 +68,17 @@ pub struct OperationColumns<'a> {
     pairs: Vec<Pair<'a>>,
     functions: Vec<&'a str>,
     clients: Vec<i64>,
-    /// The history indexes of the operations that are evidence of an anomaly.
-    cited: BTreeSet<usize>,
+    /// The history indices of the operations that are evidence of an anomaly.
+    evidence_indices: BTreeSet<usize>,
 }
 
-/// Returns the operations of a history as columns, and the function names that the columns index into. The values of
-/// `cited` operations get a much higher length limit.
+/// Returns the operations of a history as columns, together with the table of function names that column `f` refers to.
+/// Operations in `evidence_indices` get a much higher limit on value length.
 pub fn operation_columns<'a>(
     workload: &'a str,
     history: &'a History,
-    cited: BTreeSet<usize>,
-    client: &dyn Fn(&Operation) -> i64,
+    evidence_indices: BTreeSet<usize>,
+    client_position: &dyn Fn(&Operation) -> i64,
 ) -> (OperationColumns<'a>, Vec<&'a str>) {
     let pairs: Vec<_> = history.pairs().collect();
     let mut functions: Vec<&str> = Vec::new();
@@ -88,10 +89,10 @@ pub fn operation_columns<'a>(
     }
     let columns = OperationColumns {
         workload,
-        clients: pairs.iter().map(|(op, _)| client(op)).collect(),
+        clients: pairs.iter().map(|(op, _)| client_position(op)).collect(),
         functions: functions.clone(),
         pairs,
-        cited,
+        evidence_indices,
     };
     (columns, functions)
 }
@@ -106,22 +107,22 @@ impl Serialize for OperationColumns<'_> {
         };
         let duration =
             |start: &Operation, end: &Operation| micros(end.time.saturating_sub(start.time));
-        let function = |op: &Operation| self.functions.iter().position(|name| *name == op.f);
-        let is_cited = |op: &Operation| self.cited.contains(&op.index);
+        let function_index = |op: &Operation| self.functions.iter().position(|name| *name == op.f);
+        let is_evidence = |op: &Operation| self.evidence_indices.contains(&op.index);
         let summaries = pairs.clone().map(|&(invocation, completion)| {
-            AsString(Summary {
+            AsString(OperationSummary {
                 workload: self.workload,
                 invocation,
                 completion,
-                is_cited: is_cited(invocation) || completion.is_some_and(is_cited),
+                is_evidence: is_evidence(invocation) || completion.is_some_and(is_evidence),
             })
         });
         let indices = invocations.clone().map(|op| op.index as i64);
         let times = invocations.clone().map(|op| micros(op.time));
         let processes = invocations.clone().map(|op| AsString(op.process));
         let mut columns = serializer.serialize_map(None)?;
-        columns.serialize_entry("i", &Column(differences(indices)))?;
-        columns.serialize_entry("t", &Column(differences(times)))?;
+        columns.serialize_entry("i", &Column(delta_encode(indices)))?;
+        columns.serialize_entry("t", &Column(delta_encode(times)))?;
         // Each operation's duration, in microseconds and in history entries. Both are -1 if it never completed.
         columns.serialize_entry("l", &completion_column(duration))?;
         columns.serialize_entry(
@@ -129,8 +130,11 @@ impl Serialize for OperationColumns<'_> {
             &completion_column(|start, end| (end.index - start.index) as i64),
         )?;
         columns.serialize_entry("p", &Column(processes))?;
-        columns.serialize_entry("f", &Column(invocations.map(function)))?;
-        columns.serialize_entry("o", &Column(pairs.clone().map(|(_, end)| outcome(*end))))?;
+        columns.serialize_entry("f", &Column(invocations.map(function_index)))?;
+        columns.serialize_entry(
+            "o",
+            &Column(pairs.clone().map(|(_, end)| outcome_code(*end))),
+        )?;
         columns.serialize_entry("c", &self.clients)?;
         columns.serialize_entry("v", &Column(summaries))?;
         columns.end()
@@ -159,7 +163,7 @@ fn micros(time: Duration) -> i64 {
     time.as_micros() as i64
 }
 
-fn outcome(completion: Option<&Operation>) -> u8 {
+fn outcome_code(completion: Option<&Operation>) -> u8 {
     match completion.map(|completion| completion.kind) {
         Some(Kind::Ok) => 0,
         Some(Kind::Info) => 1,
@@ -169,23 +173,24 @@ fn outcome(completion: Option<&Operation>) -> u8 {
 }
 
 /// Displays an operation's result, or its argument if it has no result, followed by any error.
-struct Summary<'a> {
+struct OperationSummary<'a> {
     workload: &'a str,
     invocation: &'a Operation,
     completion: Option<&'a Operation>,
     /// Whether the operation is evidence of an anomaly.
-    is_cited: bool,
+    is_evidence: bool,
 }
 
-impl Display for Summary<'_> {
+impl Display for OperationSummary<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let value = match self.completion {
             Some(completion) if completion.kind == Kind::Ok => &completion.value,
             _ => &self.invocation.value,
         };
-        let chars_max = match self.is_cited {
-            true => MAX_CITED_CHARS,
-            false => MAX_VALUE_CHARS,
+        let chars_max = if self.is_evidence {
+            MAX_EVIDENCE_CHARS
+        } else {
+            MAX_VALUE_CHARS
         };
         let text = value_in_words(self.workload, &self.invocation.f, value, usize::MAX);
         f.write_str(&shortened(&text, chars_max))?;
@@ -201,19 +206,19 @@ impl Display for Summary<'_> {
     }
 }
 
-/// Returns the names of the message fates, which the `f` column indexes into.
-pub fn fates() -> Vec<&'static str> {
-    let recorded = Fate::ALL.iter().filter(|fate| **fate != Fate::Duplicated);
+/// Returns the names of the message fates (delivered, dropped and so on). Column `f` holds indices into this list.
+pub fn fate_names() -> Vec<&'static str> {
+    let recorded_fates = Fate::ALL.iter().filter(|fate| **fate != Fate::Duplicated);
     ["unknown"]
         .into_iter()
-        .chain(recorded.map(|fate| fate.name()))
+        .chain(recorded_fates.map(|fate| fate.name()))
         .collect()
 }
 
 /// Delta-encodes an ascending list, so that it compresses well.
-fn differences(values: impl Iterator<Item = i64> + Clone) -> impl Iterator<Item = i64> + Clone {
-    values.scan(0, |last, value| {
-        Some(value - std::mem::replace(last, value))
+fn delta_encode(values: impl Iterator<Item = i64> + Clone) -> impl Iterator<Item = i64> + Clone {
+    values.scan(0, |previous, value| {
+        Some(value - std::mem::replace(previous, value))
     })
 }
 
@@ -222,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ascending_list_becomes_differences() {
-        assert!(differences([5, 7, 7, 12].into_iter()).eq([5, 2, 0, 5]));
+    fn ascending_list_is_delta_encoded() {
+        assert!(delta_encode([5, 7, 7, 12].into_iter()).eq([5, 2, 0, 5]));
     }
 }

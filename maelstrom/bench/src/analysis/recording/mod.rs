@@ -1,4 +1,5 @@
-//! Converts a run to the player's format: JSON columns of numbers, plus the message bodies.
+//! Converts a run to the format of the player, the web page that replays a run. The format consists of JSON columns of
+//! numbers, plus the message bodies.
 //!
 //! Eddy's reports embed the recording in compressed form. The book computes it in the browser.
 
@@ -23,7 +24,7 @@ use crate::trace::{
 };
 use crate::values::ValueFields;
 
-use columns::{MessageColumns, fates};
+use columns::{MessageColumns, fate_names};
 pub use columns::{OperationColumns, operation_columns};
 pub use pack::base64;
 
@@ -36,13 +37,14 @@ const MAX_BODIES_BYTES: usize = 40 << 20;
 /// The maximum size of one body, in bytes. The limit is lower in a run with very many messages.
 const MAX_BODY_BYTES: usize = 4000;
 
-/// The maximum number of log lines on the page. A flooding Go node logs about this many in an official broadcast test.
+/// The maximum number of log lines on the page. A Go solution that uses flooding logs about this many lines in an
+/// official broadcast test.
 const MAX_LOG_LINES: usize = 200_000;
 
 /// The maximum total size of the log lines, in bytes before compression.
 const MAX_LOG_BYTES: usize = 20 << 20;
 
-/// How many bytes of message bodies to search for value fields. The limit keeps the search fast, because the book
+/// The maximum number of message body bytes to search for value fields. The search must be fast, because the book
 /// repeats it after every command.
 const MAX_SEARCHED_BYTES: usize = 512 << 10;
 
@@ -54,7 +56,7 @@ pub struct Sources<'a, 'm> {
     pub history: &'a History,
     /// The messages.
     pub table: &'a MessageTable,
-    /// The intervals of faults.
+    /// The intervals during which faults were active.
     pub faults: &'m [FaultInterval],
     /// The anomalies, with the most important first.
     pub contradictions: &'m [Contradiction],
@@ -69,7 +71,7 @@ pub struct Contradiction {
     pub name: String,
     /// The description of the anomaly.
     pub text: String,
-    /// The operations, as indices of the history.
+    /// The operations, as indices into the history.
     pub operations: Vec<usize>,
     /// The events that led to the anomaly, if they could be reconstructed.
     pub events: Vec<Event>,
@@ -108,9 +110,9 @@ impl Contradiction {
     }
 }
 
-/// A recorded run, or the part around its first contradiction if there are very many messages.
+/// A recorded run. If the run has too many messages, only the messages around its first anomaly are kept.
 pub struct Recording<'a> {
-    /// Everything but the bodies.
+    /// Everything except the message bodies.
     pub columns: Columns<'a>,
     /// The body of each message, without line breaks and shortened if it is very long.
     pub bodies: Vec<Cow<'a, str>>,
@@ -136,11 +138,13 @@ pub struct Columns<'a> {
     /// The names of the fields in which nodes send each other the values of a set.
     #[serde(rename = "valueFields", skip_serializing_if = "BTreeSet::is_empty")]
     value_fields: BTreeSet<String>,
+    /// The number of messages that were omitted from the page.
     hidden: usize,
+    /// The end of the history, in microseconds.
     end: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
     states: Option<Vec<Box<RawValue>>>,
-    /// The log lines: time, next message, node and text.
+    /// The log lines. Each has a time, the ID of the next message, a node and a text.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     lines: Vec<Json>,
     /// Whether some log lines were omitted from the page.
@@ -159,33 +163,45 @@ impl<'a> Recording<'a> {
             contradictions,
             logs,
         } = sources;
-        let time = |index: usize| history.get(index).map(|op| op.time.as_micros() as i64);
-        let cited = contradictions.iter().flat_map(|found| &found.operations);
-        let cited: BTreeSet<usize> = cited.copied().collect();
-        let first = contradictions.first().map(|found| &found.operations);
-        let focus = first.and_then(|operations| operations.iter().copied().filter_map(time).max());
-        let range = visible_rows(&table.rows, focus);
+        let time_us = |index: usize| history.get(index).map(|op| op.time.as_micros() as i64);
+        let evidence_indices = contradictions
+            .iter()
+            .flat_map(|contradiction| &contradiction.operations);
+        let evidence_indices: BTreeSet<usize> = evidence_indices.copied().collect();
+        let first_anomaly_operations = contradictions
+            .first()
+            .map(|contradiction| &contradiction.operations);
+        let focus_us = first_anomaly_operations
+            .and_then(|operations| operations.iter().copied().filter_map(time_us).max());
+        let range = visible_rows(&table.rows, focus_us);
         let rows = &table.rows[range];
-        let order = table.order();
-        let mut positions = vec![0; order.len()];
-        for (to, &from) in order.iter().enumerate() {
-            positions[from] = to;
+        let display_order = table.order();
+        let mut positions = vec![0; display_order.len()];
+        for (position, &endpoint) in display_order.iter().enumerate() {
+            positions[endpoint] = position;
         }
         // The first message of an operation is sent by its client.
-        let sender = |row: &MessageRow| Some((row.operation?, positions[row.src] as i64));
-        let clients: foldhash::HashMap<usize, i64> = rows.iter().rev().filter_map(sender).collect();
-        let client = |invocation: &Operation| *clients.get(&invocation.index).unwrap_or(&-1);
-        let (operations, functions) = operation_columns(workload, history, cited, &client);
+        let operation_and_sender =
+            |row: &MessageRow| Some((row.operation?, positions[row.src] as i64));
+        let clients: foldhash::HashMap<usize, i64> =
+            rows.iter().rev().filter_map(operation_and_sender).collect();
+        let client_position =
+            |invocation: &Operation| *clients.get(&invocation.index).unwrap_or(&-1);
+        let (operations, functions) =
+            operation_columns(workload, history, evidence_indices, &client_position);
         let end = history.end();
         let columns = Columns {
             workload,
-            endpoints: order.iter().map(|&i| &*table.endpoints[i]).collect(),
-            roles: order
+            endpoints: display_order
+                .iter()
+                .map(|&i| &*table.endpoints[i])
+                .collect(),
+            roles: display_order
                 .iter()
                 .map(|&i| role(&table.endpoints[i]) as u8)
                 .collect(),
             kinds: &table.kinds,
-            fates: fates(),
+            fates: fate_names(),
             messages: MessageColumns {
                 rows,
                 positions,
@@ -193,7 +209,7 @@ impl<'a> Recording<'a> {
             },
             operations,
             functions,
-            faults: faults.iter().map(fault_with_cuts).collect(),
+            faults: faults.iter().map(fault_json_with_blocked_links).collect(),
             findings: contradictions.iter().map(Contradiction::to_json).collect(),
             logs: logs.to_vec(),
             value_fields: value_fields(workload, table),
@@ -203,25 +219,25 @@ impl<'a> Recording<'a> {
             lines: Vec::new(),
             has_more_lines: false,
         };
-        let budget = MAX_BODIES_BYTES / rows.len().max(1);
-        let bytes_max = budget.clamp(80, MAX_BODY_BYTES);
-        let body = |row| {
+        let bytes_per_body = MAX_BODIES_BYTES / rows.len().max(1);
+        let bytes_max = bytes_per_body.clamp(80, MAX_BODY_BYTES);
+        let shortened_body = |row| {
             let body = table.body(row);
             if body.len() <= bytes_max && !body.contains('\n') {
                 return Cow::Borrowed(body);
             }
-            let kept = &body[..floor_char_boundary(body, bytes_max)];
-            let ellipsis = if kept.len() < body.len() { "…" } else { "" };
-            Cow::Owned(kept.replace('\n', " ") + ellipsis)
+            let prefix = &body[..floor_char_boundary(body, bytes_max)];
+            let ellipsis = if prefix.len() < body.len() { "…" } else { "" };
+            Cow::Owned(prefix.replace('\n', " ") + ellipsis)
         };
         Recording {
             columns,
-            bodies: rows.iter().map(body).collect(),
+            bodies: rows.iter().map(shortened_body).collect(),
         }
     }
 
-    /// Builds the recording of a checked run that was not stored on disk. The explanation, if there is one, becomes the
-    /// first contradiction.
+    /// Builds the recording of a checked run that was not stored on disk. The explanation, if there is one, is listed
+    /// as the first anomaly.
     pub(crate) fn of_results(
         workload: &'a str,
         results: &Results,
@@ -229,8 +245,8 @@ impl<'a> Recording<'a> {
         table: &'a MessageTable,
         explanation: Option<&Explanation>,
     ) -> Recording<'a> {
-        let explained = explanation.map(Contradiction::of_explanation);
-        let found = results
+        let main_anomaly = explanation.map(Contradiction::of_explanation);
+        let other_anomalies = results
             .findings()
             .into_iter()
             .map(|finding| Contradiction::new(finding.anomaly, finding.text, finding.operations));
@@ -239,27 +255,33 @@ impl<'a> Recording<'a> {
             history,
             table,
             faults: &fault_intervals(history),
-            contradictions: &explained.into_iter().chain(found).collect::<Vec<_>>(),
+            contradictions: &main_anomaly
+                .into_iter()
+                .chain(other_anomalies)
+                .collect::<Vec<_>>(),
             logs: &[],
         })
     }
 
     /// Returns the columns and the bodies, compressed and base64-encoded for embedding in a page.
     pub fn packed(&self) -> [String; 2] {
-        [pack::json(&self.columns), pack::lines(&self.bodies)]
+        [
+            pack::pack_json(&self.columns),
+            pack::pack_lines(&self.bodies),
+        ]
     }
 
     /// Adds the log lines, starting at the first message on the page, up to the size limits.
     pub fn with_log(mut self, log: &Log) -> Recording<'a> {
-        let first = self.columns.messages.rows.first().map_or(0, |row| row.id);
+        let first_message_id = self.columns.messages.rows.first().map_or(0, |row| row.id);
         let mut bytes = 0;
-        let fits = |line: &&LogLine| {
+        let is_within_limit = |line: &&LogLine| {
             bytes += line.text.len();
             bytes <= MAX_LOG_BYTES
         };
         self.columns.lines = (log.lines.iter())
-            .filter(|line| line.next_message >= first)
-            .take_while(fits)
+            .filter(|line| line.next_message >= first_message_id)
+            .take_while(is_within_limit)
             .take(MAX_LOG_LINES)
             .map(|line| json!([line.at_us, line.next_message, line.node, line.text]))
             .collect();
@@ -271,18 +293,22 @@ impl<'a> Recording<'a> {
     /// Adds the state reports in the row format of `states.jsonl`, with the same total size limit as the bodies.
     pub fn with_states(mut self, states: &StateLog) -> Recording<'a> {
         let mut bytes = 0;
-        let fits = |report: &&StateReport| {
+        let is_within_limit = |report: &&StateReport| {
             bytes += report.update.json().len();
             bytes <= MAX_BODIES_BYTES
         };
-        let column = states.reports.iter().take_while(fits).filter_map(|report| {
-            let mut line = String::new();
-            report.write_line(&mut line);
-            // Parsing and reserializing the line sorts its fields, so that the player shows them in the same order in
-            // every state.
-            let row: Json = line.parse().ok()?;
-            RawValue::from_string(row.to_string()).ok()
-        });
+        let column = states
+            .reports
+            .iter()
+            .take_while(is_within_limit)
+            .filter_map(|report| {
+                let mut line = String::new();
+                report.write_line(&mut line);
+                // Parse and reserialize the line to sort its fields, so that the player shows the fields of every state
+                // in the same order.
+                let row: Json = line.parse().ok()?;
+                RawValue::from_string(row.to_string()).ok()
+            });
         self.columns.states = Some(column.collect());
         self
     }
@@ -294,32 +320,32 @@ fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
         return BTreeSet::new();
     }
     let mut bytes = 0;
-    let fits = |row: &&MessageRow| {
+    let is_within_limit = |row: &&MessageRow| {
         bytes += table.body(row).len();
         bytes <= MAX_SEARCHED_BYTES && !table.is_cut_off(row)
     };
-    let end = table.rows.iter().take_while(fits).count();
-    ValueFields::of_set(table, end).map_or_else(BTreeSet::new, |mut fields| {
-        fields.confirm(&fields.sightings(end));
-        fields.names()
+    let end = table.rows.iter().take_while(is_within_limit).count();
+    ValueFields::for_set_workload(table, end).map_or_else(BTreeSet::new, |mut fields| {
+        fields.retain_confirmed_fields(&fields.sightings(end));
+        fields.field_names()
     })
 }
 
-/// Returns the range of rows to show. If there are too many, it is centered on the time `focus`, or covers the end of
-/// the run if there is no focus.
-fn visible_rows(rows: &[MessageRow], focus: Option<i64>) -> Range<usize> {
+/// Returns the range of rows to show. If there are too many rows, the range is centered on `focus_us`, or covers the
+/// end of the run if `focus_us` is `None`.
+fn visible_rows(rows: &[MessageRow], focus_us: Option<i64>) -> Range<usize> {
     if rows.len() <= MAX_MESSAGES {
         return 0..rows.len();
     }
-    let middle = focus.map_or(rows.len(), |at| {
-        rows.partition_point(|row| row.sent_us < at)
+    let middle = focus_us.map_or(rows.len(), |at_us| {
+        rows.partition_point(|row| row.sent_us < at_us)
     });
     let start = middle.saturating_sub(MAX_MESSAGES / 2);
     let start = start.min(rows.len() - MAX_MESSAGES);
     start..start + MAX_MESSAGES
 }
 
-/// Returns the fields of a fault that pages show.
+/// Returns a fault as JSON, with the fields that the report pages display.
 pub fn shown_fault(fault: &FaultInterval) -> Json {
     json!({
         "name": fault.name,
@@ -337,7 +363,7 @@ fn event_json(event: &Event) -> Json {
 }
 
 /// Returns a fault as JSON for the page. For a partition, this includes the blocked senders of each receiver.
-fn fault_with_cuts(fault: &FaultInterval) -> Json {
+fn fault_json_with_blocked_links(fault: &FaultInterval) -> Json {
     let mut fields = shown_fault(fault);
     if !fault.blocked.is_empty() {
         fields["blocked"] = json!(fault.blocked);
@@ -354,15 +380,15 @@ pub struct Timeline<'a> {
     /// The names of the functions.
     #[serde(rename = "fs")]
     pub functions: Vec<&'a str>,
-    /// The faults, each with the fields that pages show.
+    /// The faults, in the format of [`shown_fault`].
     pub faults: Vec<Json>,
-    /// The history indexes of the operations that are involved in anomalies.
+    /// The history indices of the operations that are involved in anomalies.
     pub anomalies: &'a [usize],
     /// The name of each outcome.
     pub outcomes: [&'static str; 4],
-    /// Whether there is a page of messages.
+    /// Whether the report includes a messages page.
     pub messages: bool,
-    /// The node that each process talked to.
+    /// The node to which each process sent its requests.
     pub nodes: &'a BTreeMap<u64, &'a str>,
     /// The name of each process's client.
     pub clients: &'a BTreeMap<u64, &'a str>,
@@ -371,6 +397,6 @@ pub struct Timeline<'a> {
 impl Timeline<'_> {
     /// Returns the data, compressed and base64-encoded for embedding in a page.
     pub fn packed(&self) -> String {
-        pack::json(self)
+        pack::pack_json(self)
     }
 }

@@ -9,21 +9,23 @@ use flate2::write::GzEncoder;
 use serde::Serialize;
 
 /// Compresses the output of `write` with gzip, and encodes it as base64.
-fn packed(write: impl FnOnce(&mut BufWriter<GzEncoder<Vec<u8>>>) -> io::Result<()>) -> String {
+fn compress_and_encode(
+    write: impl FnOnce(&mut BufWriter<GzEncoder<Vec<u8>>>) -> io::Result<()>,
+) -> String {
     let mut encoder = BufWriter::new(GzEncoder::new(Vec::new(), Compression::fast()));
     let write_result = write(&mut encoder);
-    let packed = write_result.and_then(|()| encoder.into_inner()?.finish());
-    base64(&packed.expect("writing to memory cannot fail"))
+    let gzip_bytes = write_result.and_then(|()| encoder.into_inner()?.finish());
+    base64(&gzip_bytes.expect("writing to memory cannot fail"))
 }
 
 /// Serializes data as JSON, then compresses and encodes it.
-pub fn json(data: &impl Serialize) -> String {
-    packed(|out| Ok(serde_json::to_writer(out, data)?))
+pub fn pack_json(data: &impl Serialize) -> String {
+    compress_and_encode(|out| Ok(serde_json::to_writer(out, data)?))
 }
 
-/// Compresses and encodes lines.
-pub fn lines(lines: &[Cow<'_, str>]) -> String {
-    packed(|out| {
+/// Joins lines with newlines, then compresses and encodes them.
+pub fn pack_lines(lines: &[Cow<'_, str>]) -> String {
+    compress_and_encode(|out| {
         for (i, line) in lines.iter().enumerate() {
             out.write_all(if i > 0 { b"\n" } else { b"" })?;
             out.write_all(line.as_bytes())?;

@@ -4,11 +4,11 @@ use serde::Serialize;
 
 use super::{Path, Traffic, ValueStats};
 
-/// The fraction of all messages at which a cost becomes worth reporting. Our final broadcast solution stays below this
-/// threshold, and every earlier step exceeds it.
-const NOTABLE_SHARE: f64 = 0.25;
+/// A cost is reported if it accounts for at least this fraction of all messages. Our final broadcast solution stays
+/// below this threshold, and every earlier step of the lesson exceeds it.
+const REPORTED_SHARE_MIN: f64 = 0.25;
 
-/// The mean number of values per message below which messages count as not batched.
+/// Messages count as batched if they carry at least this many values on average.
 const BATCHED_VALUES_MIN: f64 = 2.0;
 
 /// The rate, in values per second, below which batching does not pay off. A batch every 200 ms would hold fewer than
@@ -17,12 +17,12 @@ const BATCHABLE_RATE_MIN: f64 = 10.0;
 
 /// A wait at one node counts as deliberate, rather than as a scheduling delay, if it takes at least this fraction of
 /// the path's total time.
-const NOTABLE_WAIT: f64 = 0.1;
+const DELIBERATE_WAIT_SHARE_MIN: f64 = 0.1;
 
 /// The number of hops in the longest path through a star.
 const STAR_HOPS: usize = 2;
 
-/// A step of a lesson, and why it is the next one to take.
+/// A recommended step of a lesson, and the reason for recommending it.
 #[derive(Debug, Serialize)]
 pub struct Advice {
     /// The problem that the run shows.
@@ -48,46 +48,46 @@ impl Advice {
 /// `max_latency_ms` is the test's limit for the maximum latency, if it has one.
 pub fn advise(traffic: &Traffic, workload: &str, max_latency_ms: Option<f64>) -> Option<Advice> {
     match workload {
-        "broadcast" => broadcast(traffic, max_latency_ms),
-        "g-counter" => counter(traffic),
-        "kafka" => kafka(traffic),
-        "txn-rw-register" => registers(traffic),
+        "broadcast" => broadcast_advice(traffic, max_latency_ms),
+        "g-counter" => counter_advice(traffic),
+        "kafka" => kafka_advice(traffic),
+        "txn-rw-register" => register_advice(traffic),
         _ => None,
     }
 }
 
-fn percent(share: f64) -> String {
+fn format_percent(share: f64) -> String {
     format!("{:.0}%", 100.0 * share)
 }
 
-/// Returns advice for a broadcast run. The priorities are correctness, then a latency limit that the topology cannot
-/// meet, then the number of messages, and finally latency.
-fn broadcast(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
+/// Returns advice for a broadcast run. In order, the priorities are correctness, then a latency limit that the topology
+/// cannot meet, then the number of messages, and finally latency.
+fn broadcast_advice(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
     if traffic.dropped > 0 {
-        // With dropped messages, retries, probes and detours distort the costs, so only lost values get advice. If a
-        // node retries and still loses values, it has a bug that no step addresses.
-        let spread = traffic.values.as_ref()?;
-        return (spread.incomplete > 0 && !spread.has_retries)
-            .then(|| lost_values(traffic, spread));
+        // If messages were dropped, the costs are distorted by retries, probes and rerouting, so give advice only about
+        // lost values. A node that retries and still loses values has a bug that no step of the lesson addresses.
+        let stats = traffic.values.as_ref()?;
+        return (stats.incomplete > 0 && !stats.has_retries)
+            .then(|| lost_value_advice(traffic, stats));
     }
-    let Some(spread) = &traffic.values else {
-        return acknowledgements(traffic.share(traffic.replies));
+    let Some(stats) = &traffic.values else {
+        return piggyback_advice(traffic.share(traffic.replies));
     };
-    let slowest = spread.slowest.as_ref();
-    let long_path_advice = || long_path(slowest?, max_latency_ms?);
-    match largest_waste(traffic, spread) {
-        Some(waste) if waste.step == "star" => Some(waste),
-        waste => long_path_advice()
-            .or_else(|| wait_at_every_hop(slowest?))
-            .or(waste)
-            .or_else(|| double_wait(slowest?)),
+    let slowest_path = stats.slowest.as_ref();
+    let hop_count_advice = || long_path_advice(slowest_path?, max_latency_ms?);
+    match largest_waste_advice(traffic, stats) {
+        Some(waste_advice) if waste_advice.step == "star" => Some(waste_advice),
+        waste_advice => hop_count_advice()
+            .or_else(|| per_hop_wait_advice(slowest_path?))
+            .or(waste_advice)
+            .or_else(|| repeated_wait_advice(slowest_path?)),
     }
 }
 
-fn lost_values(traffic: &Traffic, spread: &ValueStats) -> Advice {
+fn lost_value_advice(traffic: &Traffic, stats: &ValueStats) -> Advice {
     let finding = format!(
         "The network dropped {} messages, and {} of {} values never reached every node.",
-        traffic.dropped, spread.incomplete, spread.values
+        traffic.dropped, stats.incomplete, stats.values
     );
     Advice::new(
         "retry",
@@ -96,7 +96,7 @@ fn lost_values(traffic: &Traffic, spread: &ValueStats) -> Advice {
     )
 }
 
-fn long_path(path: &Path, limit_ms: f64) -> Option<Advice> {
+fn long_path_advice(path: &Path, limit_ms: f64) -> Option<Advice> {
     (path.hops.len() > STAR_HOPS && path.network_ms() >= limit_ms).then(|| {
         let finding = format!(
             "The slowest value needs {} hops and {:.0} ms in the network alone, and the limit is {limit_ms} ms.",
@@ -108,7 +108,7 @@ fn long_path(path: &Path, limit_ms: f64) -> Option<Advice> {
     })
 }
 
-fn wait_at_every_hop(path: &Path) -> Option<Advice> {
+fn per_hop_wait_advice(path: &Path) -> Option<Advice> {
     (path.hops.len() > STAR_HOPS && path.waiting_ms() > path.network_ms()).then(|| {
         let finding = format!(
             "The slowest value needs {} hops, and waits at nodes for {:.0} of its {:.0} ms.",
@@ -121,75 +121,78 @@ fn wait_at_every_hop(path: &Path) -> Option<Advice> {
     })
 }
 
-fn largest_waste(traffic: &Traffic, spread: &ValueStats) -> Option<Advice> {
-    let costs = &spread.costs;
+fn largest_waste_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice> {
+    let costs = &stats.costs;
     let share = |messages: f64| messages / traffic.messages as f64;
-    let spent_on = |messages: f64, purpose: &str| {
+    let describe_cost = |messages: f64, purpose: &str| {
         format!(
             "{} of the messages are spent on {purpose}.",
-            percent(share(messages))
+            format_percent(share(messages))
         )
     };
-    let resent = Advice::new(
+    let resend_advice = Advice::new(
         "retry",
-        spent_on(
+        describe_cost(
             costs.resent,
             "values that the same sender has already delivered",
         ),
         "Send a value again only if it is still unacknowledged after a timeout that is longer than a round trip.",
     );
-    let empty = Advice::new(
+    let empty_message_advice = Advice::new(
         "batches",
-        spent_on(costs.empty, "exchanges that carry no value"),
+        describe_cost(costs.empty, "exchanges that carry no value"),
         "Send a batch only when a value is waiting for that neighbour.",
     );
-    let is_busy = spread.per_second >= BATCHABLE_RATE_MIN;
+    let is_busy = stats.per_second >= BATCHABLE_RATE_MIN;
     // Report empty messages only in a busy run. With few values, heartbeats make up much of the traffic of any design.
-    let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty)));
-    let is_batched = spread.per_message() >= BATCHED_VALUES_MIN;
-    if is_batched && traffic.share(traffic.needless_retries) < NOTABLE_SHARE / 2.0 {
-        // This looks like periodic gossip, which has no retry timeout to tune. Count only batches without any new
-        // value, because old values that accompany a new one cost no extra messages.
-        let finding = spent_on(
-            costs.repeated,
+    let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty_message_advice)));
+    let is_batched = stats.per_message() >= BATCHED_VALUES_MIN;
+    if is_batched && traffic.share(traffic.needless_retries) < REPORTED_SHARE_MIN / 2.0 {
+        // This looks like periodic gossip, which has no retry timeout to tune. Count only batches that have no new
+        // value, because adding old values to a useful batch costs no extra message.
+        let finding = describe_cost(
+            costs.fully_resent,
             "batches whose values the same sender has all delivered before",
         );
         let remedy = "Send a neighbour only the values that it has not acknowledged, and nothing if there are none.";
-        candidates.push((costs.repeated, Advice::new("batches", finding, remedy)));
+        candidates.push((costs.fully_resent, Advice::new("batches", finding, remedy)));
     } else {
-        candidates.push((costs.resent, resent));
+        candidates.push((costs.resent, resend_advice));
     }
     if is_batched {
         // Count redundant links rather than duplicate values. A batch is sent even if the receiver already has some of
         // its values, so only removing links saves messages.
-        candidates.push((costs.spare_links, many_links(spread)));
+        candidates.push((costs.on_redundant_links, redundant_link_advice(stats)));
     } else {
-        let finding = spent_on(
+        let finding = describe_cost(
             costs.duplicates,
             "values that the receiver already has from another node",
         );
-        candidates.push((costs.duplicates, duplicates(spread, finding)));
+        candidates.push((costs.duplicates, duplicate_advice(stats, finding)));
     }
     if !is_batched && is_busy {
-        candidates.push((costs.useful + costs.acknowledgements, unbatched(spread)));
+        candidates.push((
+            costs.useful + costs.acknowledgements,
+            batching_advice(stats),
+        ));
     } else {
         let messages = if is_batched {
             costs.acknowledgements + costs.replies_to_duplicates
         } else {
             costs.acknowledgements
         };
-        let advice = acknowledgements(share(costs.bare_replies));
+        let advice = piggyback_advice(share(costs.empty_replies));
         candidates.extend(advice.map(|advice| (messages, advice)));
     }
     candidates
         .into_iter()
-        .filter(|(messages, _)| share(*messages) >= NOTABLE_SHARE)
+        .filter(|(messages, _)| share(*messages) >= REPORTED_SHARE_MIN)
         .max_by(|(a, _), (b, _)| a.total_cmp(b))
         .map(|(_, advice)| advice)
 }
 
-fn duplicates(spread: &ValueStats, finding: String) -> Advice {
-    let remedy = if spread.links > spread.tree_links {
+fn duplicate_advice(stats: &ValueStats, finding: String) -> Advice {
+    let remedy = if stats.links > stats.tree_links {
         "Send values along a spanning tree, such as a star, and never back to their sender. Each node then receives \
          each value once."
     } else {
@@ -199,33 +202,34 @@ fn duplicates(spread: &ValueStats, finding: String) -> Advice {
     Advice::new("star", finding, remedy)
 }
 
-fn many_links(spread: &ValueStats) -> Advice {
+fn redundant_link_advice(stats: &ValueStats) -> Advice {
     let finding = format!(
         "Batches travel over {} links between nodes, and a spanning tree has only {}.",
-        spread.links, spread.tree_links
+        stats.links, stats.tree_links
     );
     let remedy = "Send the batches along a tree, such as a star. Fewer links need fewer batches.";
     Advice::new("star", finding, remedy)
 }
 
-fn unbatched(spread: &ValueStats) -> Advice {
+fn batching_advice(stats: &ValueStats) -> Advice {
     let finding = format!(
         "A message carries {:.1} values on average, although clients add {:.0} values per second.",
-        spread.per_message(),
-        spread.per_second
+        stats.per_message(),
+        stats.per_second
     );
     let mut remedy = "Collect values for a short time and send them in one batch.".to_owned();
-    // To reach every other node, each value must cross one link per node. That is half of a spanning tree's directed
-    // links.
-    let per_link = spread.per_second * (spread.tree_links / 2) as f64 / spread.links.max(1) as f64;
-    if spread.links > spread.tree_links && per_link < BATCHABLE_RATE_MIN {
+    // A value must cross one link for each node that it has to reach. That number is half of `tree_links`, which counts
+    // both directions.
+    let rate_per_link =
+        stats.per_second * (stats.tree_links / 2) as f64 / stats.links.max(1) as f64;
+    if stats.links > stats.tree_links && rate_per_link < BATCHABLE_RATE_MIN {
         remedy += &format!(
-            " Each of the {} links carries only {per_link:.1} new values per second, so send them through a hub, \
+            " Each of the {} links carries only {rate_per_link:.1} new values per second, so send them through a hub, \
              where batches fill up.",
-            spread.links
+            stats.links
         );
     }
-    let hops = spread.slowest.as_ref().map_or(0, |path| path.hops.len());
+    let hops = stats.slowest.as_ref().map_or(0, |path| path.hops.len());
     if hops > STAR_HOPS {
         remedy += &format!(
             " A value then waits before each hop, and the slowest path has {hops}, so flatten the tree if latency \
@@ -235,26 +239,30 @@ fn unbatched(spread: &ValueStats) -> Advice {
     Advice::new("batches", finding, &remedy)
 }
 
-fn acknowledgements(share: f64) -> Option<Advice> {
-    (share >= NOTABLE_SHARE).then(|| {
+fn piggyback_advice(share: f64) -> Option<Advice> {
+    (share >= REPORTED_SHARE_MIN).then(|| {
         Advice::new(
             "rounds",
             format!(
                 "{} of the messages are only acknowledgements.",
-                percent(share)
+                format_percent(share)
             ),
             "Piggyback acknowledgements on the messages that travel in the other direction anyway.",
         )
     })
 }
 
-fn double_wait(path: &Path) -> Option<Advice> {
+fn repeated_wait_advice(path: &Path) -> Option<Advice> {
     let total_ms = path.waiting_ms() + path.network_ms();
-    let waits = path.hops.iter().map(|hop| hop.waiting_ms);
-    let waits = waits.filter(|&ms| ms >= NOTABLE_WAIT * total_ms).count();
-    (waits >= 2 && path.waiting_ms() > path.network_ms() / 2.0).then(|| {
+    let wait_count = path
+        .hops
+        .iter()
+        .map(|hop| hop.waiting_ms)
+        .filter(|&ms| ms >= DELIBERATE_WAIT_SHARE_MIN * total_ms)
+        .count();
+    (wait_count >= 2 && path.waiting_ms() > path.network_ms() / 2.0).then(|| {
         let finding = format!(
-            "The slowest value waits at {waits} nodes, for {:.0} of its {total_ms:.0} ms.",
+            "The slowest value waits at {wait_count} nodes, for {:.0} of its {total_ms:.0} ms.",
             path.waiting_ms()
         );
         let remedy = "Time each batch to arrive just before the next node sends its own, so that a value waits once.";
@@ -262,8 +270,8 @@ fn double_wait(path: &Path) -> Option<Advice> {
     })
 }
 
-/// Returns a finding if operations average at least one service request, which is two messages.
-fn service_per_operation(traffic: &Traffic) -> Option<String> {
+/// Describes the load on the services if an operation makes at least one service request (two messages) on average.
+fn describe_service_load(traffic: &Traffic) -> Option<String> {
     let per_op = traffic.per_op(traffic.with_services);
     let share = traffic.share(traffic.with_services);
     (per_op >= 2.0 && share >= 0.5).then(|| {
@@ -272,7 +280,7 @@ fn service_per_operation(traffic: &Traffic) -> Option<String> {
     })
 }
 
-fn counter(traffic: &Traffic) -> Option<Advice> {
+fn counter_advice(traffic: &Traffic) -> Option<Advice> {
     // Each failed compare-and-set wastes four messages: the read, the compare-and-set and their replies.
     let contention = traffic.share(4 * traffic.errors);
     if traffic.with_services > 0 && contention >= 0.5 {
@@ -284,25 +292,25 @@ fn counter(traffic: &Traffic) -> Option<Advice> {
                   the background.";
     Some(Advice::new(
         "memory",
-        service_per_operation(traffic)?,
+        describe_service_load(traffic)?,
         remedy,
     ))
 }
 
-fn kafka(traffic: &Traffic) -> Option<Advice> {
+fn kafka_advice(traffic: &Traffic) -> Option<Advice> {
     let remedy =
         "Give each log a leader that assigns offsets in memory, and forward requests to it.";
     Some(Advice::new(
         "leader",
-        service_per_operation(traffic)?,
+        describe_service_load(traffic)?,
         remedy,
     ))
 }
 
-fn registers(traffic: &Traffic) -> Option<Advice> {
+fn register_advice(traffic: &Traffic) -> Option<Advice> {
     let per_op = traffic.per_op(traffic.messages - traffic.with_services);
-    // Most transactions write, so a node that replicates each write set separately exceeds this threshold, even without
-    // acknowledgements.
+    // Most transactions contain a write. A node that replicates each write set separately therefore exceeds this
+    // threshold, even without acknowledgements.
     (per_op >= 0.5).then(|| {
         Advice::new(
             "rounds",

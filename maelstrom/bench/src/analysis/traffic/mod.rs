@@ -31,7 +31,7 @@ pub struct Traffic {
     pub bytes: usize,
     /// The number of bodies that were too long to read in full. `bytes` counts only the part that was read.
     pub truncated: usize,
-    /// The messages by type, the most frequent first.
+    /// The message counts by type, most frequent first.
     pub types: Vec<TypeCount>,
     /// The number of replies.
     pub replies: usize,
@@ -53,7 +53,7 @@ pub struct Traffic {
     pub untraceable: Option<Untraceable>,
 }
 
-/// The messages of one type.
+/// The number and size of the messages of one type.
 #[derive(Debug, Serialize)]
 pub struct TypeCount {
     /// The message type, followed by the service if one is involved: `read (seq-kv)`.
@@ -64,7 +64,7 @@ pub struct TypeCount {
     pub bytes: usize,
 }
 
-/// The messages of one node.
+/// The message count of one node.
 #[derive(Debug, Serialize)]
 pub struct NodeCount {
     /// The name of the node.
@@ -77,8 +77,8 @@ pub struct NodeCount {
 
 /// A message between servers.
 struct Message<'a> {
-    /// The position of the row in the table.
-    number: usize,
+    /// The index of the row in the message table.
+    row_index: usize,
     row: &'a MessageRow,
     kind: &'a str,
     is_reply: bool,
@@ -93,8 +93,8 @@ impl Traffic {
             .iter()
             .enumerate()
             .filter(|(_, row)| ![roles[row.src], roles[row.dest]].contains(&EndpointRole::Client))
-            .map(|(number, row)| Message {
-                number,
+            .map(|(row_index, row)| Message {
+                row_index,
                 row,
                 kind: &table.kinds[row.kind],
                 is_reply: is_reply(table, row),
@@ -106,14 +106,14 @@ impl Traffic {
                 .filter(|message| is_counted(message))
                 .count()
         };
-        let types = by_type(table, &messages);
+        let types = count_by_type(table, &messages);
         let retried_requests = retried_requests(table, &messages);
-        let is_needless = |earlier: &&&MessageRow| {
-            let reply = earlier.answer.map(|reply| &table.rows[reply]);
-            !is_dropped(earlier) && !reply.is_some_and(is_dropped)
+        let is_needless = |earlier_attempt: &&&MessageRow| {
+            let reply = earlier_attempt.answer.map(|reply| &table.rows[reply]);
+            !is_dropped(earlier_attempt) && !reply.is_some_and(is_dropped)
         };
-        let (values, untraceable) = match ValueStats::of(table, &messages, workload) {
-            Ok(spread) => (spread, None),
+        let (values, untraceable) = match ValueStats::from_messages(table, &messages, workload) {
+            Ok(stats) => (stats, None),
             Err(reason) => (None, Some(reason)),
         };
         Traffic {
@@ -127,8 +127,8 @@ impl Traffic {
             retries: retried_requests.len(),
             needless_retries: retried_requests.iter().filter(is_needless).count(),
             dropped: count(&|message| is_dropped(message.row)),
-            with_services: count(&|message| service(table, message.row).is_some()),
-            busiest: busiest(table, &messages),
+            with_services: count(&|message| service_name(table, message.row).is_some()),
+            busiest: busiest_node(table, &messages),
             values,
             untraceable,
         }
@@ -146,7 +146,7 @@ impl Traffic {
 }
 
 /// Returns the fields of a message body, or an empty map if the body was truncated.
-fn fields(table: &MessageTable, row: &MessageRow) -> Map<String, Json> {
+fn body_fields(table: &MessageTable, row: &MessageRow) -> Map<String, Json> {
     serde_json::from_str(table.body(row)).unwrap_or_default()
 }
 
@@ -155,17 +155,17 @@ fn is_dropped(row: &MessageRow) -> bool {
 }
 
 /// Returns the service that sends or receives a message.
-fn service<'a>(table: &'a MessageTable, row: &MessageRow) -> Option<&'a str> {
+fn service_name<'a>(table: &'a MessageTable, row: &MessageRow) -> Option<&'a str> {
     table
         .ends(row)
         .into_iter()
         .find(|name| role(name) == EndpointRole::Service)
 }
 
-fn by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCount> {
+fn count_by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCount> {
     let mut counts: BTreeMap<(&str, Option<&str>), (usize, usize)> = BTreeMap::new();
     for Message { row, kind, .. } in messages {
-        let (messages, bytes) = counts.entry((kind, service(table, row))).or_default();
+        let (messages, bytes) = counts.entry((kind, service_name(table, row))).or_default();
         *messages += 1;
         *bytes += table.body(row).len();
     }
@@ -184,44 +184,46 @@ fn by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCount> {
     types
 }
 
-/// Returns the earlier attempt of each retry. A retry has the same sender, receiver and content as a request whose
-/// reply has not arrived yet.
+/// Returns the earlier attempt of each retry. A message is a retry if it has the same sender, receiver and content as
+/// an earlier request that is still unanswered.
 ///
 /// Message types that never get a reply are excluded, because a heartbeat is not a retry. Requests to services are also
 /// excluded, because two operations often read the same key at once.
 fn retried_requests<'a>(table: &MessageTable, messages: &[Message<'a>]) -> Vec<&'a MessageRow> {
-    let mut is_answered = vec![false; table.kinds.len()];
+    let mut kind_gets_replies = vec![false; table.kinds.len()];
     for Message { row, .. } in messages {
-        is_answered[row.kind] |= row.answer.is_some();
+        kind_gets_replies[row.kind] |= row.answer.is_some();
     }
     let mut last_attempts = foldhash::HashMap::default();
     let mut retried_requests = Vec::new();
     for &Message { row, is_reply, .. } in messages {
-        if is_reply || !is_answered[row.kind] || service(table, row).is_some() {
+        if is_reply || !kind_gets_replies[row.kind] || service_name(table, row).is_some() {
             continue;
         }
-        let mut content = fields(table, row);
+        let mut content = body_fields(table, row);
         if content.remove("msg_id").is_none() {
             continue;
         }
         let attempt = (row.src, row.dest, Json::Object(content).to_string());
-        if let Some(earlier) = last_attempts.insert(attempt, row) {
-            let answered_us = earlier.answer.and_then(|at| table.rows[at].received_us);
-            if answered_us.is_none_or(|answered_us| answered_us > row.sent_us) {
-                retried_requests.push(earlier);
+        if let Some(earlier_attempt) = last_attempts.insert(attempt, row) {
+            let reply_received_us = earlier_attempt
+                .answer
+                .and_then(|reply| table.rows[reply].received_us);
+            if reply_received_us.is_none_or(|reply_received_us| reply_received_us > row.sent_us) {
+                retried_requests.push(earlier_attempt);
             }
         }
     }
     retried_requests
 }
 
-fn busiest(table: &MessageTable, messages: &[Message<'_>]) -> Option<NodeCount> {
+fn busiest_node(table: &MessageTable, messages: &[Message<'_>]) -> Option<NodeCount> {
     let mut counts = vec![0; table.endpoints.len()];
     for Message { row, .. } in messages {
         counts[row.src] += 1;
         counts[row.dest] += usize::from(row.dest != row.src);
     }
-    let nodes = nodes(table);
+    let nodes = node_endpoints(table);
     let node = *nodes.iter().rev().max_by_key(|&&node| counts[node])?;
     let total: usize = nodes.iter().map(|&node| counts[node]).sum();
     (total > 0).then(|| NodeCount {
@@ -231,8 +233,8 @@ fn busiest(table: &MessageTable, messages: &[Message<'_>]) -> Option<NodeCount> 
     })
 }
 
-/// Returns the endpoints that are nodes, in the order of their names.
-fn nodes(table: &MessageTable) -> Vec<usize> {
+/// Returns the endpoint indices of the nodes, sorted by node name.
+fn node_endpoints(table: &MessageTable) -> Vec<usize> {
     let mut nodes = table.order();
     nodes.retain(|&endpoint| role(&table.endpoints[endpoint]) == EndpointRole::Node);
     nodes

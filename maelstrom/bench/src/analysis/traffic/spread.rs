@@ -4,11 +4,11 @@ use foldhash::{HashMap, HashSet};
 use serde::Serialize;
 use std::collections::hash_map::Entry;
 
-use super::values::Values;
-use super::{Message, is_dropped, nodes};
+use super::values::TracedValues;
+use super::{Message, is_dropped, node_endpoints};
 use crate::trace::{MessageRow, MessageTable};
 
-/// Why values cannot be followed through the messages.
+/// The reason why values cannot be traced through the messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Untraceable {
@@ -26,15 +26,16 @@ pub struct ValueStats {
     pub values: usize,
     /// The number of values that clients added per second.
     pub per_second: f64,
-    /// The number of values that are missing from at least one node, judging by its received messages and its reads.
+    /// The number of values that did not reach every node. A value has reached a node if the node received it or
+    /// returned it in a read.
     pub incomplete: usize,
     /// The number of messages that arrived with at least one value.
     pub carriers: usize,
     /// The number of times that a value arrived at a node.
     pub deliveries: usize,
-    /// The number of deliveries of a value that the node already had, from a sender that had not delivered it before.
+    /// The number of deliveries in which the receiver already had the value from a different source.
     pub duplicates: usize,
-    /// The number of deliveries of a value that the same sender had already delivered to the node.
+    /// The number of deliveries in which the sender had already delivered the same value to the same receiver.
     pub resent: usize,
     /// The number of links over which values arrived. Each direction between two nodes is a link.
     pub links: usize,
@@ -42,10 +43,10 @@ pub struct ValueStats {
     pub tree_links: usize,
     /// The path of the value that took longest to reach its last node.
     pub slowest: Option<Path>,
-    /// Whether a node resent a value over a link that had dropped it.
+    /// Whether any node resent a dropped value over the same link.
     #[serde(skip)]
     pub(super) has_retries: bool,
-    /// What the messages were spent on.
+    /// The breakdown of the messages by purpose.
     #[serde(skip)]
     pub(super) costs: Costs,
 }
@@ -56,23 +57,23 @@ pub struct ValueStats {
 pub(super) struct Costs {
     /// Messages with values that were new to the receiver.
     pub useful: f64,
-    /// All bare replies, which are replies that carry no value.
-    pub bare_replies: f64,
-    /// The bare replies to useful messages.
+    /// All replies that carry no value.
+    pub empty_replies: f64,
+    /// The empty replies to useful messages.
     pub acknowledgements: f64,
-    /// The bare replies to duplicates. `duplicates` includes them.
+    /// The empty replies to duplicates. These replies are also counted in `duplicates`.
     pub replies_to_duplicates: f64,
     /// Messages with values that had already come from another node.
     pub duplicates: f64,
     /// Messages with values that had already come from the same node.
     pub resent: f64,
-    /// Messages in which every value had already come from the same node. `resent` includes them.
-    pub repeated: f64,
+    /// Messages in which every value had already come from the same node. These messages are also counted in `resent`.
+    pub fully_resent: f64,
     /// Messages without any value.
     pub empty: f64,
     /// Messages with values on links that a spanning tree would not need. The tree is assumed to keep the busiest
     /// links.
-    pub spare_links: f64,
+    pub on_redundant_links: f64,
 }
 
 /// The path of a value, starting at the node that received it from a client.
@@ -121,8 +122,8 @@ struct Receipt<'a> {
 type Receipts<'a> = HashMap<(usize, i64), Receipt<'a>>;
 
 impl ValueStats {
-    /// Follows the values through the messages. Returns `None` if the workload has no values or nothing was sent.
-    pub(super) fn of(
+    /// Traces the values through the messages. Returns `None` if the workload has no values or nothing was sent.
+    pub(super) fn from_messages(
         table: &MessageTable,
         messages: &[Message<'_>],
         workload: &str,
@@ -130,10 +131,10 @@ impl ValueStats {
         if !["broadcast", "g-set"].contains(&workload) || messages.is_empty() {
             return Ok(None);
         }
-        let Some(observed) = Values::of(table, messages)? else {
+        let Some(traced_values) = TracedValues::from_messages(table, messages)? else {
             return Ok(None);
         };
-        let origins = &observed.origins;
+        let origins = &traced_values.origins;
         let mut receipts: Receipts<'_> = origins
             .iter()
             .map(|(&value, origin)| {
@@ -147,32 +148,36 @@ impl ValueStats {
                 )
             })
             .collect();
-        let nodes = nodes(table);
+        let nodes = node_endpoints(table);
         let tree_links = 2 * nodes.len().saturating_sub(1);
-        let mut spread =
-            ValueStats::deliver(messages, &observed.carried, tree_links, &mut receipts);
+        let mut stats = ValueStats::classify_deliveries(
+            messages,
+            &traced_values.values_by_message,
+            tree_links,
+            &mut receipts,
+        );
 
         let has_value = |node: usize, value: i64| {
-            receipts.contains_key(&(node, value)) || observed.was_seen(node, value)
+            receipts.contains_key(&(node, value)) || traced_values.was_read_on(node, value)
         };
         let is_incomplete = |&&value: &&i64| nodes.iter().any(|&node| !has_value(node, value));
         let times = || origins.values().map(|origin| origin.at_us);
         let span_us = times().max().unwrap_or(0) - times().min().unwrap_or(0);
-        spread.has_retries = has_retries(messages, &observed.carried);
-        spread.values = origins.len();
-        spread.per_second = (origins.len() - 1) as f64 * 1e6 / span_us.max(1) as f64;
-        spread.incomplete = origins.keys().filter(is_incomplete).count();
-        spread.slowest = receipts
+        stats.has_retries = has_retries(messages, &traced_values.values_by_message);
+        stats.values = origins.len();
+        stats.per_second = (origins.len() - 1) as f64 * 1e6 / span_us.max(1) as f64;
+        stats.incomplete = origins.keys().filter(is_incomplete).count();
+        stats.slowest = receipts
             .iter()
             .filter(|(_, receipt)| receipt.message.is_some())
             .map(|(&(node, value), receipt)| (receipt.at_us - origins[&value].at_us, value, node))
             .max()
-            .and_then(|(_, value, node)| path(table, &receipts, value, node));
-        Ok(Some(spread))
+            .and_then(|(_, value, node)| trace_path(table, &receipts, value, node));
+        Ok(Some(stats))
     }
 
     /// Replays the messages in arrival order, and classifies each one.
-    fn deliver<'a>(
+    fn classify_deliveries<'a>(
         messages: &[Message<'a>],
         values: &[Vec<i64>],
         tree_links: usize,
@@ -184,56 +189,56 @@ impl ValueStats {
             .filter_map(|(index, message)| Some((message.row.received_us?, index)))
             .collect();
         arrivals.sort();
-        let mut spread = ValueStats::default();
-        let mut delivered = HashSet::default();
-        let mut by_link: HashMap<(usize, usize), usize> = HashMap::default();
-        let mut bare_replies = 0.0;
+        let mut stats = ValueStats::default();
+        let mut past_deliveries = HashSet::default();
+        let mut counts_by_link: HashMap<(usize, usize), usize> = HashMap::default();
+        let mut empty_replies = 0.0;
         for (at_us, index) in arrivals {
             let Message { row, is_reply, .. } = messages[index];
             let values = &values[index];
             if values.is_empty() {
-                *if is_reply {
-                    &mut bare_replies
+                if is_reply {
+                    empty_replies += 1.0;
                 } else {
-                    &mut spread.costs.empty
-                } += 1.0;
+                    stats.costs.empty += 1.0;
+                }
                 continue;
             }
-            spread.carriers += 1;
-            *by_link.entry((row.src, row.dest)).or_default() += 1;
-            spread.deliveries += values.len();
+            stats.carriers += 1;
+            *counts_by_link.entry((row.src, row.dest)).or_default() += 1;
+            stats.deliveries += values.len();
             if values
                 .iter()
-                .all(|&value| delivered.contains(&(row.src, row.dest, value)))
+                .all(|&value| past_deliveries.contains(&(row.src, row.dest, value)))
             {
-                spread.costs.repeated += 1.0;
+                stats.costs.fully_resent += 1.0;
             }
             let weight = 1.0 / values.len() as f64;
             for &value in values {
-                if !delivered.insert((row.src, row.dest, value)) {
-                    spread.resent += 1;
-                    spread.costs.resent += weight;
+                if !past_deliveries.insert((row.src, row.dest, value)) {
+                    stats.resent += 1;
+                    stats.costs.resent += weight;
                 } else if let Entry::Vacant(receipt) = receipts.entry((row.dest, value)) {
                     let message = Some(row);
                     receipt.insert(Receipt { at_us, message });
-                    spread.costs.useful += weight;
+                    stats.costs.useful += weight;
                 } else {
-                    spread.duplicates += 1;
-                    spread.costs.duplicates += weight;
+                    stats.duplicates += 1;
+                    stats.costs.duplicates += weight;
                 }
             }
         }
-        let mut messages_per_link: Vec<usize> = by_link.into_values().collect();
+        let mut messages_per_link: Vec<usize> = counts_by_link.into_values().collect();
         messages_per_link.sort();
-        spread.links = messages_per_link.len();
-        spread.tree_links = tree_links;
-        spread.costs.spare_links = messages_per_link
+        stats.links = messages_per_link.len();
+        stats.tree_links = tree_links;
+        stats.costs.on_redundant_links = messages_per_link
             .iter()
             .rev()
             .skip(tree_links)
             .sum::<usize>() as f64;
-        spread.costs.add_replies(bare_replies);
-        spread
+        stats.costs.distribute_replies(empty_replies);
+        stats
     }
 
     /// Returns the mean number of values per message, among messages with at least one value.
@@ -243,43 +248,50 @@ impl ValueStats {
 }
 
 impl Costs {
-    /// Distributes replies evenly over the other messages, because many replies do not identify their request.
-    fn add_replies(&mut self, replies: f64) {
+    /// Attributes an equal share of the replies to every other message, because many replies do not identify their
+    /// request.
+    fn distribute_replies(&mut self, replies: f64) {
         let requests = self.useful + self.duplicates + self.resent + self.empty;
         let per_request = replies / requests.max(1.0);
-        self.bare_replies = replies;
+        self.empty_replies = replies;
         self.acknowledgements = self.useful * per_request;
         self.replies_to_duplicates = self.duplicates * per_request;
-        for wasted in [
+        for wasted_messages in [
             &mut self.duplicates,
             &mut self.resent,
-            &mut self.repeated,
+            &mut self.fully_resent,
             &mut self.empty,
-            &mut self.spare_links,
+            &mut self.on_redundant_links,
         ] {
-            *wasted *= 1.0 + per_request;
+            *wasted_messages *= 1.0 + per_request;
         }
     }
 }
 
-fn has_retries(messages: &[Message<'_>], carried: &[Vec<i64>]) -> bool {
-    let mut dropped = HashSet::default();
+/// Returns whether any node resent a dropped value over the same link.
+fn has_retries(messages: &[Message<'_>], values_by_message: &[Vec<i64>]) -> bool {
+    let mut dropped_deliveries = HashSet::default();
     messages
         .iter()
-        .zip(carried)
+        .zip(values_by_message)
         .any(|(Message { row, .. }, values)| {
-            let mut sent = values.iter().map(|&value| (row.src, row.dest, value));
+            let mut deliveries = values.iter().map(|&value| (row.src, row.dest, value));
             if is_dropped(row) {
-                !sent.all(|delivery| dropped.insert(delivery))
+                !deliveries.all(|delivery| dropped_deliveries.insert(delivery))
             } else {
-                sent.any(|delivery| dropped.contains(&delivery))
+                deliveries.any(|delivery| dropped_deliveries.contains(&delivery))
             }
         })
 }
 
 /// Traces a value back from a node to its origin. Returns `None` if some node sent the value before any recorded
 /// message delivered it to that node.
-fn path(table: &MessageTable, receipts: &Receipts<'_>, value: i64, node: usize) -> Option<Path> {
+fn trace_path(
+    table: &MessageTable,
+    receipts: &Receipts<'_>,
+    value: i64,
+    node: usize,
+) -> Option<Path> {
     let milliseconds = |micros: i64| micros as f64 / 1000.0;
     let mut hops = Vec::new();
     let mut receipt = receipts[&(node, value)];

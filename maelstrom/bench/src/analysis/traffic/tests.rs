@@ -7,37 +7,39 @@ use serde_json::{Value as Json, json};
 use super::*;
 
 const HOP_MS: i64 = 100;
-const VALUES: i64 = 40;
+const VALUE_COUNT: i64 = 40;
 
 /// Builds the message log of a synthetic run.
 #[derive(Default)]
-struct Log {
+struct LogBuilder {
     lines: Vec<String>,
     last_id: u64,
 }
 
-impl Log {
-    /// Logs a message that arrives after `latency_ms`, or is dropped. Returns its `msg_id`.
+impl LogBuilder {
+    /// Logs a message and returns its `msg_id`. The message arrives after `latency_ms`, or is dropped if that is
+    /// `None`.
     fn send(
         &mut self,
         at_ms: i64,
-        ends: [&str; 2],
+        endpoints: [&str; 2],
         mut body: Json,
         latency_ms: Option<i64>,
     ) -> u64 {
         self.last_id += 1;
         let id = self.last_id;
         body["msg_id"] = json!(id);
-        let sent = json!([at_ms * 1000, id, ends[0], ends[1], null, body]);
-        let fate = match latency_ms {
+        let send_record = json!([at_ms * 1000, id, endpoints[0], endpoints[1], null, body]);
+        let outcome_record = match latency_ms {
             Some(latency_ms) => json!([(at_ms + latency_ms) * 1000, id]),
             None => json!([at_ms * 1000, id, "partitioned"]),
         };
         self.lines
-            .extend([sent, fate].map(|line| format!("{line}\n")));
+            .extend([send_record, outcome_record].map(|line| format!("{line}\n")));
         id
     }
 
+    /// Logs a request and its reply.
     fn call(&mut self, at_ms: i64, [src, dest]: [&str; 2], body: Json) {
         let id = self.send(at_ms, [src, dest], body, Some(HOP_MS));
         let reply = json!({ "type": "thanks", "in_reply_to": id });
@@ -56,36 +58,36 @@ impl Log {
 
     fn traffic(&self, workload: &str) -> Traffic {
         let table = MessageTable::read(self.lines.concat().as_bytes()).unwrap();
-        Traffic::of(&table, workload, VALUES as usize)
+        Traffic::of(&table, workload, VALUE_COUNT as usize)
     }
 }
 
 /// Simulates flooding. A client sends n0 a value every 20 ms. Each node immediately forwards a new value over its other
-/// links, encoded by `body`.
-fn flood(links: &[(usize, usize)], body: impl Fn(i64) -> Json) -> Log {
-    let mut log = Log::default();
+/// links. `body` builds the message body for a value.
+fn simulate_flooding(links: &[(usize, usize)], body: impl Fn(i64) -> Json) -> LogBuilder {
+    let mut log = LogBuilder::default();
     let name = |node: usize| format!("n{node}");
-    for value in 0..VALUES {
+    for value in 0..VALUE_COUNT {
         log.add(20 * value, "n0", value);
-        let mut reached = BTreeSet::from([0]);
+        let mut reached_nodes = BTreeSet::from([0]);
         let mut senders = VecDeque::from([(0, 0, 20 * value)]);
         while let Some((node, parent, at_ms)) = senders.pop_front() {
-            let both_ways = links.iter().flat_map(|&(a, b)| [(a, b), (b, a)]);
-            for (_, next) in both_ways.filter(|&(a, b)| a == node && b != parent) {
+            let directed_links = links.iter().flat_map(|&(a, b)| [(a, b), (b, a)]);
+            for (_, next) in directed_links.filter(|&(a, b)| a == node && b != parent) {
                 log.call(at_ms, [&name(node), &name(next)], body(value));
-                if reached.insert(next) {
+                if reached_nodes.insert(next) {
                     senders.push_back((next, node, at_ms + HOP_MS));
                 }
             }
         }
     }
     for &(_, node) in links {
-        log.read(9000, &name(node), 0..VALUES);
+        log.read(9000, &name(node), 0..VALUE_COUNT);
     }
     log
 }
 
-fn gossip(value: i64) -> Json {
+fn gossip_body(value: i64) -> Json {
     json!({ "type": "gossip", "value": value, "epoch": 0 })
 }
 
@@ -93,24 +95,24 @@ fn advised_step(traffic: &Traffic, limit_ms: Option<f64>) -> Option<&'static str
     advise(traffic, "broadcast", limit_ms).map(|advice| advice.step)
 }
 
-const LINE: [(usize, usize); 3] = [(0, 1), (1, 2), (2, 3)];
+const LINE_TOPOLOGY: [(usize, usize); 3] = [(0, 1), (1, 2), (2, 3)];
 
 #[test]
-fn flooding_a_mesh_is_advised_to_use_a_star() {
+fn mesh_flooding_gets_star_advice() {
     let mesh = [(0, 1), (0, 2), (0, 3), (1, 2), (1, 3), (2, 3)];
-    let traffic = flood(&mesh, gossip).traffic("broadcast");
+    let traffic = simulate_flooding(&mesh, gossip_body).traffic("broadcast");
     assert_eq!((traffic.messages, traffic.replies), (720, 360));
-    let spread = traffic.values.as_ref().unwrap();
+    let stats = traffic.values.as_ref().unwrap();
     assert_eq!(
-        (spread.deliveries, spread.duplicates, spread.resent),
+        (stats.deliveries, stats.duplicates, stats.resent),
         (360, 240, 0)
     );
     assert_eq!(advised_step(&traffic, None), Some("star"));
 }
 
 #[test]
-fn tree_is_advised_to_batch_unless_network_delay_alone_exceeds_the_limit() {
-    let traffic = flood(&LINE, gossip).traffic("broadcast");
+fn tree_gets_batching_advice_unless_its_path_is_too_slow() {
+    let traffic = simulate_flooding(&LINE_TOPOLOGY, gossip_body).traffic("broadcast");
     let path = traffic.values.as_ref().unwrap().slowest.as_ref().unwrap();
     assert_eq!(
         (path.hops.len(), path.network_ms(), path.waiting_ms()),
@@ -122,7 +124,7 @@ fn tree_is_advised_to_batch_unless_network_delay_alone_exceeds_the_limit() {
 }
 
 #[test]
-fn values_are_found_in_any_plain_encoding_and_counters_are_ignored() {
+fn values_are_found_in_any_plain_encoding() {
     let encodings: [fn(i64) -> Json; 4] = [
         |value| json!({ "set": { value.to_string(): true } }),
         |value| json!({ "by": { "n0": [value as f64] } }),
@@ -130,17 +132,17 @@ fn values_are_found_in_any_plain_encoding_and_counters_are_ignored() {
         |value| json!({ "value": value, "seen": (value - 3).max(0), "clock": [value / 9, 0] }),
     ];
     for encoding in encodings {
-        let traffic = flood(&LINE, encoding).traffic("broadcast");
-        let spread = traffic.values.unwrap();
-        let found = (spread.deliveries, spread.duplicates + spread.resent);
-        assert_eq!(found, (120, 0), "{}", encoding(8));
+        let traffic = simulate_flooding(&LINE_TOPOLOGY, encoding).traffic("broadcast");
+        let stats = traffic.values.unwrap();
+        let counts = (stats.deliveries, stats.duplicates + stats.resent);
+        assert_eq!(counts, (120, 0), "{}", encoding(8));
     }
 }
 
 #[test]
 fn encoded_values_are_reported_as_untraceable() {
-    let traffic = flood(
-        &LINE,
+    let traffic = simulate_flooding(
+        &LINE_TOPOLOGY,
         |value| json!({ "bits": format!("x{value}"), "round": value / 2 }),
     )
     .traffic("broadcast");
@@ -148,56 +150,63 @@ fn encoded_values_are_reported_as_untraceable() {
     assert!(traffic.values.is_none());
 }
 
-/// Simulates batching. A client sends n1 a value every 20 ms. The values travel in batches through n0 to n2. `first`
-/// maps a batch's index to its first value.
-fn batches(first: impl Fn(i64) -> i64, is_acknowledged: bool) -> Traffic {
-    let mut log = Log::default();
-    for batch in 0..VALUES / 10 {
+/// Simulates batching. A client sends n1 a value every 20 ms. The values travel in batches through n0 to n2.
+/// `first_value` maps the index of a batch to the first value in that batch.
+fn simulate_batches(first_value: impl Fn(i64) -> i64, is_acknowledged: bool) -> Traffic {
+    let mut log = LogBuilder::default();
+    for batch in 0..VALUE_COUNT / 10 {
         let end = 10 * batch + 10;
         (end - 10..end).for_each(|value| log.add(20 * value, "n1", value));
-        let body = json!({ "type": "batch", "values": (first(batch)..end).collect::<Vec<_>>() });
-        for (at_ms, ends) in [(20 * end, ["n1", "n0"]), (20 * end + 250, ["n0", "n2"])] {
+        let body =
+            json!({ "type": "batch", "values": (first_value(batch)..end).collect::<Vec<_>>() });
+        for (at_ms, endpoints) in [(20 * end, ["n1", "n0"]), (20 * end + 250, ["n0", "n2"])] {
             if is_acknowledged {
-                log.call(at_ms, ends, body.clone());
+                log.call(at_ms, endpoints, body.clone());
             } else {
-                log.send(at_ms, ends, body.clone(), Some(HOP_MS));
+                log.send(at_ms, endpoints, body.clone(), Some(HOP_MS));
             }
         }
     }
-    log.read(9000, "n2", 0..VALUES);
+    log.read(9000, "n2", 0..VALUE_COUNT);
     log.traffic("broadcast")
 }
 
 #[test]
-fn advice_for_batches_targets_the_remaining_waste() {
-    let acknowledged = batches(|batch| 10 * batch, true);
-    let spread = acknowledged.values.as_ref().unwrap();
-    let path = spread.slowest.as_ref().unwrap();
-    assert_eq!(spread.per_message(), 10.0);
+fn batched_run_gets_advice_on_remaining_waste() {
+    let acknowledged = simulate_batches(|batch| 10 * batch, true);
+    let stats = acknowledged.values.as_ref().unwrap();
+    let path = stats.slowest.as_ref().unwrap();
+    assert_eq!(stats.per_message(), 10.0);
     assert_eq!((path.network_ms(), path.waiting_ms()), (200.0, 350.0));
     assert_eq!(advised_step(&acknowledged, None), Some("rounds"));
     assert_eq!(
-        advised_step(&batches(|batch| 10 * batch, false), None),
+        advised_step(&simulate_batches(|batch| 10 * batch, false), None),
         Some("timed")
     );
 }
 
 #[test]
-fn periodic_gossip_of_all_values_is_not_advised_to_retry() {
-    assert_eq!(advised_step(&batches(|_| 0, true), None), Some("rounds"));
-    assert_eq!(advised_step(&batches(|_| 0, false), None), Some("timed"));
+fn full_state_gossip_gets_no_retry_advice() {
+    assert_eq!(
+        advised_step(&simulate_batches(|_| 0, true), None),
+        Some("rounds")
+    );
+    assert_eq!(
+        advised_step(&simulate_batches(|_| 0, false), None),
+        Some("timed")
+    );
 }
 
-/// Simulates rounds of batches. In each round, a client sends two values to each of five nodes. `batches_of` takes a
-/// node and the round's first value, and returns each receiver with its batch.
-fn rounds(batches_of: impl Fn(i64, i64) -> Vec<(i64, Vec<i64>)>) -> Traffic {
-    let mut log = Log::default();
+/// Simulates rounds of batches. In each round, a client sends two values to each of five nodes. Given a node and the
+/// first value of the round, `batches_of` returns the `(receiver, batch)` pairs that the node sends.
+fn simulate_rounds(batches_of: impl Fn(i64, i64) -> Vec<(i64, Vec<i64>)>) -> Traffic {
+    let mut log = LogBuilder::default();
     let name = |node: i64| format!("n{node}");
-    for round in 0..VALUES / 10 {
+    for round in 0..VALUE_COUNT / 10 {
         for value in 10 * round..10 * round + 10 {
             log.add(500 * round, &name(value % 10 / 2), value);
         }
-        // n0 sends last, so that it can pass on what it has received.
+        // n0 sends last, so that it can forward the values that it has received.
         for (node, at_ms) in [(1, 10), (2, 10), (3, 10), (4, 10), (0, 200)] {
             for (dest, values) in batches_of(node, 10 * round) {
                 let body = json!({ "type": "batch", "values": values });
@@ -205,83 +214,88 @@ fn rounds(batches_of: impl Fn(i64, i64) -> Vec<(i64, Vec<i64>)>) -> Traffic {
             }
         }
     }
-    (0..5).for_each(|node| log.read(9000, &name(node), 0..VALUES));
+    (0..5).for_each(|node| log.read(9000, &name(node), 0..VALUE_COUNT));
     log.traffic("broadcast")
 }
 
 #[test]
-fn batches_to_every_node_are_advised_to_use_a_star() {
-    let traffic = rounds(|node, first| {
-        let own = vec![first + 2 * node, first + 2 * node + 1];
-        let others = (0..5).filter(|dest| *dest != node);
-        others.map(|dest| (dest, own.clone())).collect()
+fn all_to_all_batches_get_star_advice() {
+    let traffic = simulate_rounds(|node, first_value| {
+        let own_values = vec![first_value + 2 * node, first_value + 2 * node + 1];
+        let peers = (0..5).filter(|dest| *dest != node);
+        peers.map(|dest| (dest, own_values.clone())).collect()
     });
-    let spread = traffic.values.as_ref().unwrap();
+    let stats = traffic.values.as_ref().unwrap();
     assert_eq!(
-        (spread.links, spread.tree_links, spread.duplicates),
+        (stats.links, stats.tree_links, stats.duplicates),
         (20, 8, 0)
     );
     assert_eq!(advised_step(&traffic, None), Some("star"));
 }
 
 #[test]
-fn star_whose_batches_repeat_known_values_is_not_advised_to_use_a_star() {
-    let traffic = rounds(|node, first| match node {
+fn star_with_duplicate_values_gets_no_star_advice() {
+    let traffic = simulate_rounds(|node, first_value| match node {
         0 => (1..5)
-            .map(|dest| (dest, (first..first + 10).collect()))
+            .map(|dest| (dest, (first_value..first_value + 10).collect()))
             .collect(),
         // A leaf sends the hub's last batch back to the hub, together with its own new values.
         _ => {
-            let previous_batch = (first - 10).max(0)..first;
+            let previous_batch = (first_value - 10).max(0)..first_value;
             let previous_batch = previous_batch.filter(|value| value % 10 / 2 != node);
             vec![(
                 0,
                 previous_batch
-                    .chain([first + 2 * node, first + 2 * node + 1])
+                    .chain([first_value + 2 * node, first_value + 2 * node + 1])
                     .collect(),
             )]
         }
     });
-    let spread = traffic.values.as_ref().unwrap();
-    assert!(2 * spread.duplicates >= spread.deliveries - spread.duplicates);
+    let stats = traffic.values.as_ref().unwrap();
+    assert!(2 * stats.duplicates >= stats.deliveries - stats.duplicates);
     let advice = advise(&traffic, "broadcast", None).unwrap();
     assert_eq!(advice.step, "rounds");
     assert!(advice.finding.starts_with("50% of"), "{}", advice.finding);
 }
 
 #[test]
-fn zero_omitted_by_go_omitempty_does_not_count_as_lost() {
+fn omitted_zero_does_not_count_as_lost() {
     let body = |value| match value {
         0 => json!({ "type": "gossip" }),
-        _ => gossip(value),
+        _ => gossip_body(value),
     };
-    let traffic = flood(&LINE, body).traffic("broadcast");
+    let traffic = simulate_flooding(&LINE_TOPOLOGY, body).traffic("broadcast");
     assert_eq!(traffic.values.unwrap().incomplete, 0);
 }
 
 #[test]
 fn lost_value_gets_retry_advice_unless_the_node_already_retries() {
-    let mut log = flood(&LINE, gossip);
-    log.add(9500, "n0", VALUES);
-    log.send(9500, ["n0", "n1"], gossip(VALUES), None);
+    let mut log = simulate_flooding(&LINE_TOPOLOGY, gossip_body);
+    log.add(9500, "n0", VALUE_COUNT);
+    log.send(9500, ["n0", "n1"], gossip_body(VALUE_COUNT), None);
     let traffic = log.traffic("broadcast");
     assert_eq!(traffic.values.as_ref().unwrap().incomplete, 1);
     assert_eq!(advised_step(&traffic, None), Some("retry"));
-    log.send(9600, ["n0", "n1"], gossip(VALUES), None);
+    log.send(9600, ["n0", "n1"], gossip_body(VALUE_COUNT), None);
     assert_eq!(advised_step(&log.traffic("broadcast"), None), None);
 }
 
 #[test]
-fn only_a_repeat_of_an_unanswered_request_is_a_retry() {
-    let mut log = Log::default();
-    let ends = ["n0", "n1"];
-    log.send(0, ends, gossip(1), None);
-    // A retry after a loss, a premature retry, and a new request after the reply.
+fn only_unanswered_requests_count_as_retried() {
+    let mut log = LogBuilder::default();
+    let endpoints = ["n0", "n1"];
+    log.send(0, endpoints, gossip_body(1), None);
+    // Send a retry after the loss, then a premature retry, then a new request after the reply.
     for at_ms in [1000, 1150, 2000] {
-        log.call(at_ms, ends, gossip(1));
+        log.call(at_ms, endpoints, gossip_body(1));
     }
     for at_ms in [0, 10] {
-        log.send(at_ms, ends, json!({ "type": "heartbeat" }), Some(HOP_MS));
+        log.send(
+            at_ms,
+            endpoints,
+            json!({ "type": "heartbeat" }),
+            Some(HOP_MS),
+        );
     }
     let traffic = log.traffic("lin-kv");
     assert_eq!(
@@ -291,9 +305,9 @@ fn only_a_repeat_of_an_unanswered_request_is_a_retry() {
 }
 
 #[test]
-fn service_request_per_operation_gets_workload_specific_advice() {
-    let mut log = Log::default();
-    for at_ms in 0..VALUES {
+fn advice_on_service_load_depends_on_the_workload() {
+    let mut log = LogBuilder::default();
+    for at_ms in 0..VALUE_COUNT {
         log.call(at_ms, ["n0", "lin-kv"], json!({ "type": "read", "key": 1 }));
     }
     for (workload, expected) in [

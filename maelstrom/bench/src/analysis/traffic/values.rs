@@ -9,11 +9,12 @@ use super::spread::Untraceable;
 use crate::trace::MessageTable;
 use crate::values::{Sightings, ValueFields};
 
-/// The fraction of sightings that messages must account for. A sighting is a value that a node returned in a read but
-/// did not get from a client. Below this fraction, values must also be traveling in another form, such as ranges.
-const EXPLAINED_MIN: f64 = 0.99;
+/// The minimum fraction of sightings that must be explained by a recorded message. A sighting is a value that a node
+/// returned in a read but did not get from a client. If fewer are explained, the nodes must also be sending values in
+/// another form, such as ranges.
+const EXPLAINED_FRACTION_MIN: f64 = 0.99;
 
-/// Where and when a client gave a value to the cluster.
+/// The node that received a value from a client, and the arrival time.
 #[derive(Clone, Copy)]
 pub(super) struct Origin {
     pub node: usize,
@@ -21,23 +22,23 @@ pub(super) struct Origin {
 }
 
 /// The values that clients added and read, and the values that each message carried.
-pub(super) struct Values {
+pub(super) struct TracedValues {
     /// The origin of each value.
     pub origins: BTreeMap<i64, Origin>,
     /// The values in each message, in ascending order.
-    pub carried: Vec<Vec<i64>>,
-    /// When a read on a node first returned a value that a client had sent to another node, keyed by node and value.
+    pub values_by_message: Vec<Vec<i64>>,
+    /// The time of the first sighting in microseconds, keyed by node and value.
     sightings: HashMap<(usize, i64), i64>,
 }
 
-impl Values {
+impl TracedValues {
     /// Finds the values in the messages between servers. Returns `None` if clients added none.
-    pub fn of(
+    pub fn from_messages(
         table: &MessageTable,
         messages: &[Message<'_>],
-    ) -> Result<Option<Values>, Untraceable> {
-        let mut fields =
-            ValueFields::of_set(table, table.rows.len()).ok_or(Untraceable::LongMessages)?;
+    ) -> Result<Option<TracedValues>, Untraceable> {
+        let mut fields = ValueFields::for_set_workload(table, table.rows.len())
+            .ok_or(Untraceable::LongMessages)?;
         let origins: BTreeMap<i64, Origin> = fields
             .client_values()
             .iter()
@@ -50,20 +51,20 @@ impl Values {
             return Ok(None);
         }
         let sightings = fields.sightings(table.rows.len());
-        fields.confirm(&sightings);
-        let carried_by = |message: &Message<'_>| {
+        fields.retain_confirmed_fields(&sightings);
+        let values_in_message = |message: &Message<'_>| {
             let mut values: Vec<i64> = fields
-                .carried_by(message.number)
+                .values_in_message(message.row_index)
                 .filter_map(|value| value.parse().ok())
                 .collect();
             values.sort_unstable();
             values.dedup();
             values
         };
-        let values = Values {
+        let values = TracedValues {
             origins,
-            carried: messages.iter().map(carried_by).collect(),
-            sightings: by_node_and_value(sightings),
+            values_by_message: messages.iter().map(values_in_message).collect(),
+            sightings: index_by_node_and_value(sightings),
         };
         if !fields.are_known() || !values.are_sightings_explained(messages) {
             return Err(Untraceable::NotInMessages);
@@ -71,8 +72,8 @@ impl Values {
         Ok(Some(values))
     }
 
-    /// Returns whether a read on `node` returned `value`, although a client had sent it to another node.
-    pub fn was_seen(&self, node: usize, value: i64) -> bool {
+    /// Returns whether `node` returned `value` in a read without having received the value from a client.
+    pub fn was_read_on(&self, node: usize, value: i64) -> bool {
         self.sightings.contains_key(&(node, value))
     }
 
@@ -81,19 +82,22 @@ impl Values {
         // Ignore the value 0. Go's `omitempty` leaves it out of a message, but the receiver still decodes the missing
         // field as 0.
         unexplained.retain(|&(_, value), _| value != 0);
-        for (Message { row, .. }, values) in messages.iter().zip(&self.carried) {
+        for (Message { row, .. }, values) in messages.iter().zip(&self.values_by_message) {
             for &value in values {
-                let seen_at = unexplained.get(&(row.dest, value)).copied();
-                if row.received_us.is_some_and(|at| Some(at) <= seen_at) {
+                let sighting_us = unexplained.get(&(row.dest, value)).copied();
+                if row
+                    .received_us
+                    .is_some_and(|received_us| Some(received_us) <= sighting_us)
+                {
                     unexplained.remove(&(row.dest, value));
                 }
             }
         }
-        unexplained.len() as f64 <= (1.0 - EXPLAINED_MIN) * self.sightings.len() as f64
+        unexplained.len() as f64 <= (1.0 - EXPLAINED_FRACTION_MIN) * self.sightings.len() as f64
     }
 }
 
-fn by_node_and_value(sightings: Sightings) -> HashMap<(usize, i64), i64> {
+fn index_by_node_and_value(sightings: Sightings) -> HashMap<(usize, i64), i64> {
     sightings
         .into_iter()
         .filter_map(|(value, nodes)| Some((value.parse().ok()?, nodes)))

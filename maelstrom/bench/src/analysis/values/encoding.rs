@@ -10,23 +10,24 @@ pub(super) const SEPARATOR: char = '\n';
 /// Encodes a key-value entry for [`ValueFields`](super::ValueFields). Returns `None` unless both the key and the value
 /// are numbers or strings.
 pub fn entry(key: &Value, value: &Value) -> Option<String> {
-    let [key, value] = [key, value].map(|part| text(&part.to_plain_json()));
+    let [key, value] = [key, value].map(|part| scalar_text(&part.to_plain_json()));
     Some(format!("{}{SEPARATOR}{}", key?, value?))
 }
 
-/// Encodes a set element for [`ValueFields`](super::ValueFields). Returns `None` unless it is a number or a string.
+/// Encodes a set element for [`ValueFields`](super::ValueFields). Returns `None` unless the element is a number or a
+/// string.
 pub fn element(value: &Value) -> Option<String> {
-    text(&value.to_plain_json())
+    scalar_text(&value.to_plain_json())
 }
 
 /// Converts a number or a string to text. The two are not distinguished, because they look the same as JSON object
 /// keys.
-pub(super) fn text(value: &Json) -> Option<String> {
+pub(super) fn scalar_text(value: &Json) -> Option<String> {
     let mut text = String::new();
     append_text(value, &mut text).then_some(text)
 }
 
-/// Appends the [`text`] of a value, and returns whether it has one.
+/// Appends the [`scalar_text`] of `value` to `out`. Returns `false` if `value` is neither a number nor a string.
 pub(super) fn append_text(value: &Json, out: &mut String) -> bool {
     match value {
         Json::Number(number) => match number.as_u64() {

@@ -1,11 +1,12 @@
-//! Finds the clients' values in the messages of an unknown protocol, for explanations, `eddy traffic` and the player.
+//! Finds client-supplied values in the messages of an unknown protocol. Explanations, `eddy traffic` and the player
+//! (the web page that replays a run) use this module.
 //!
 //! The same number may be a value in one field and a counter or a duration in another, so each field is tested against
 //! the recorded messages. A field is **trusted** to hold values if every node that sent a value in it had already
 //! received that value, from a client or in another message.
 //!
 //! Explanations use all trusted fields, because they must not overlook a message. Traffic counts must not include false
-//! positives, so [`reads`] keeps only the fields that the clients' reads confirm.
+//! positives, so module [`reads`] keeps only the fields that are confirmed by client reads.
 
 mod candidates;
 mod encoding;
@@ -21,15 +22,15 @@ pub use encoding::{element, entry};
 pub(super) use reads::{Sightings, is_reply};
 use requests::{Origins, client_values};
 
-/// The number of messages of each type from which the contents of a field are sampled.
+/// The number of messages per message type that are sampled to inspect the contents of a field.
 const SAMPLED_MESSAGES: usize = 40;
 
 /// The number of extra values to trace, in case the requested values do not reveal which fields hold values.
 const REFERENCE_VALUES: usize = 6;
 
-/// The number of values to trace to find all the value fields in a set workload. With this sample size, a field that
-/// carries 5% of the values is found with a probability of 96%.
-const SET_SAMPLE: usize = 64;
+/// The number of values that are traced in a set workload in order to find all value fields. With this sample size, a
+/// field that carries 5% of the values is found with a probability of 96%.
+const SET_SAMPLE_SIZE: usize = 64;
 
 /// The maximum number of sampled values to trace in order to test the fields.
 const PROBES_MAX: usize = 24;
@@ -46,22 +47,22 @@ pub enum ValueKind {
 /// A field of a message type: the index of the type, and the path to the field, such as `.seen[]`.
 type Field = (usize, String);
 
-/// For each value, the rows and fields in which it occurs, in send order.
+/// For each value, the message table rows and the fields in which it occurs, in send order.
 type Occurrences = BTreeMap<String, Vec<(usize, Field)>>;
 
-/// The message fields that hold values, and the occurrences of selected values in the messages between servers.
+/// The message fields that hold values, and where the traced values occur in messages between servers.
 pub struct ValueFields<'a> {
     value_kind: ValueKind,
     pub(super) table: &'a MessageTable,
     /// Every value that clients sent, as text.
     client_values: BTreeMap<String, Origins>,
-    /// The rows and fields in which the traced values occur, in the order of sending.
+    /// The rows and fields in which the traced values occur, in send order.
     occurrences: Occurrences,
     /// The values for which all occurrences have been recorded.
-    followed: BTreeSet<String>,
-    trusted: BTreeSet<Field>,
-    /// Whether servers sent each other no messages.
-    is_silent: bool,
+    traced_values: BTreeSet<String>,
+    trusted_fields: BTreeSet<Field>,
+    /// Whether the servers exchanged no messages at all.
+    has_no_server_messages: bool,
 }
 
 impl<'a> ValueFields<'a> {
@@ -74,30 +75,30 @@ impl<'a> ValueFields<'a> {
         values: &[String],
     ) -> Option<ValueFields<'a>> {
         let client_values = client_values(history, table, value_kind, table.rows.len());
-        ValueFields::learn_until(table, table.rows.len(), value_kind, client_values, values)
+        ValueFields::infer_from_prefix(table, table.rows.len(), value_kind, client_values, values)
     }
 
     /// Finds the fields that hold set elements in the rows before `end`, without using a history. Returns `None` in the
     /// same case as [`learn`](ValueFields::learn).
-    pub(super) fn of_set(table: &'a MessageTable, end: usize) -> Option<ValueFields<'a>> {
+    pub(super) fn for_set_workload(table: &'a MessageTable, end: usize) -> Option<ValueFields<'a>> {
         let client_values = client_values(&History::default(), table, ValueKind::Elements, end);
-        let step = client_values.len().div_ceil(SET_SAMPLE).max(1);
+        let step = client_values.len().div_ceil(SET_SAMPLE_SIZE).max(1);
         let sample: Vec<String> = client_values.keys().step_by(step).cloned().collect();
-        ValueFields::learn_until(table, end, ValueKind::Elements, client_values, &sample)
+        ValueFields::infer_from_prefix(table, end, ValueKind::Elements, client_values, &sample)
     }
 
-    fn learn_until(
+    fn infer_from_prefix(
         table: &'a MessageTable,
         end: usize,
         value_kind: ValueKind,
         client_values: BTreeMap<String, Origins>,
         values: &[String],
     ) -> Option<ValueFields<'a>> {
-        let traffic: Vec<usize> = (0..end)
+        let server_rows: Vec<usize> = (0..end)
             .filter(|&row| table.is_between_servers(&table.rows[row]))
             .collect();
-        let is_cut_off = |&row: &usize| table.is_cut_off(&table.rows[row]);
-        if traffic.iter().any(is_cut_off) {
+        let is_truncated = |&row: &usize| table.is_cut_off(&table.rows[row]);
+        if server_rows.iter().any(is_truncated) {
             return None;
         }
         let mut fields = ValueFields {
@@ -105,20 +106,20 @@ impl<'a> ValueFields<'a> {
             table,
             client_values,
             occurrences: BTreeMap::new(),
-            followed: BTreeSet::new(),
-            trusted: BTreeSet::new(),
-            is_silent: traffic.is_empty(),
+            traced_values: BTreeSet::new(),
+            trusted_fields: BTreeSet::new(),
+            has_no_server_messages: server_rows.is_empty(),
         };
         let step = fields.client_values.len().div_ceil(REFERENCE_VALUES).max(1);
-        let references = fields.client_values.keys().step_by(step);
-        let values: BTreeSet<String> = values.iter().chain(references).cloned().collect();
-        let candidates = fields_of(&fields.find_occurrences(&traffic, &values));
-        let (probes, refuted) = fields.sample(&traffic, &candidates);
-        fields.followed = &values | &probes;
-        fields.occurrences = fields.find_occurrences(&traffic, &fields.followed);
-        fields.trusted = &fields_of(&fields.occurrences) - &refuted;
-        while let Some(field) = fields.refuted() {
-            fields.trusted.remove(&field);
+        let reference_values = fields.client_values.keys().step_by(step);
+        let values: BTreeSet<String> = values.iter().chain(reference_values).cloned().collect();
+        let candidates = fields_of(&fields.find_occurrences(&server_rows, &values));
+        let (probes, refuted_fields) = fields.sample_fields(&server_rows, &candidates);
+        fields.traced_values = &values | &probes;
+        fields.occurrences = fields.find_occurrences(&server_rows, &fields.traced_values);
+        fields.trusted_fields = &fields_of(&fields.occurrences) - &refuted_fields;
+        while let Some(field) = fields.find_refuted_field() {
+            fields.trusted_fields.remove(&field);
         }
         Some(fields)
     }
@@ -126,15 +127,15 @@ impl<'a> ValueFields<'a> {
     /// Returns whether a value's absence from the messages is meaningful. That is the case if at least one field is
     /// known to hold values, or if the servers exchanged no messages.
     pub fn are_known(&self) -> bool {
-        !self.trusted.is_empty() || self.is_silent
+        !self.trusted_fields.is_empty() || self.has_no_server_messages
     }
 
     /// Returns the requested values, and the values that were traced to test the fields.
-    pub(super) fn followed(&self) -> impl Iterator<Item = &String> {
-        self.followed.iter()
+    pub(super) fn traced_values(&self) -> impl Iterator<Item = &String> {
+        self.traced_values.iter()
     }
 
-    /// Returns the nodes that clients sent a value to, each with the time at which it arrived.
+    /// Returns the nodes that received `value` from a client, each with the arrival time.
     pub(super) fn origins(&self, value: &str) -> Option<&Origins> {
         self.client_values.get(value)
     }
@@ -144,24 +145,26 @@ impl<'a> ValueFields<'a> {
         &self.client_values
     }
 
-    /// Returns the values that a message between servers carries.
-    pub(super) fn carried_by(&self, row: usize) -> impl Iterator<Item = String> {
-        self.values(row, |text| self.client_values.contains_key(text))
+    /// Returns the values carried by the server-to-server message at `row`.
+    pub(super) fn values_in_message(&self, row: usize) -> impl Iterator<Item = String> {
+        self.candidate_values(row, |text| self.client_values.contains_key(text))
             .into_iter()
-            .filter(|(field, _)| self.trusted.contains(field))
+            .filter(|(field, _)| self.trusted_fields.contains(field))
             .map(|(_, text)| text)
     }
 
     /// Returns the innermost names of the fields that hold values, such as `seen` for `.batches[].seen[]`.
-    pub(super) fn names(&self) -> BTreeSet<String> {
+    pub(super) fn field_names(&self) -> BTreeSet<String> {
         let mut names = BTreeSet::new();
         for (_, path) in self
-            .trusted
+            .trusted_fields
             .iter()
             .filter(|(_, path)| !path.ends_with("{}"))
         {
-            let mut steps = path.rsplit('.').map(|step| step.trim_end_matches("[]"));
-            match steps.find(|step| step.parse::<usize>().is_err()) {
+            let mut segments = path
+                .rsplit('.')
+                .map(|segment| segment.trim_end_matches("[]"));
+            match segments.find(|segment| segment.parse::<usize>().is_err()) {
                 Some("*") => names.extend(self.table.endpoints.iter().cloned()),
                 name => names.extend(name.map(str::to_owned)),
             }
@@ -169,79 +172,84 @@ impl<'a> ValueFields<'a> {
         names
     }
 
-    /// Returns the rows of the messages between servers that carry `value`, in send order. The value must be one of
-    /// those that were traced.
+    /// Returns the rows of the messages between servers that carry `value`, in send order. `value` must be a traced
+    /// value.
     pub fn rows_with(&self, value: &str) -> Vec<usize> {
-        let mut rows: Vec<usize> = self.carried(value).map(|(row, _)| row).collect();
+        let mut rows: Vec<usize> = self
+            .trusted_occurrences(value)
+            .map(|(row, _)| row)
+            .collect();
         rows.dedup();
         rows
     }
 
-    fn carried(&self, text: &str) -> impl Iterator<Item = (usize, &Field)> {
+    /// Returns the rows and trusted fields in which `text` occurs.
+    fn trusted_occurrences(&self, text: &str) -> impl Iterator<Item = (usize, &Field)> {
         let occurrences = self.occurrences.get(text).into_iter().flatten();
-        let trusted = occurrences.filter(|(_, field)| self.trusted.contains(field));
+        let trusted = occurrences.filter(|(_, field)| self.trusted_fields.contains(field));
         trusted.map(|(row, field)| (*row, field))
     }
 
     /// Returns the rows and fields in which each of `texts` occurs.
-    fn find_occurrences(&self, traffic: &[usize], texts: &BTreeSet<String>) -> Occurrences {
-        let wanted: foldhash::HashSet<&str> = texts.iter().map(String::as_str).collect();
-        let mut found = Occurrences::new();
-        for &row in traffic {
+    fn find_occurrences(&self, server_rows: &[usize], texts: &BTreeSet<String>) -> Occurrences {
+        let wanted_texts: foldhash::HashSet<&str> = texts.iter().map(String::as_str).collect();
+        let mut occurrences = Occurrences::new();
+        for &row in server_rows {
             let body = self.table.body(&self.table.rows[row]);
-            let may_hold = |text: &String| text.split(SEPARATOR).all(|part| body.contains(part));
-            if texts.iter().any(may_hold) {
-                for (field, text) in self.values(row, |text| wanted.contains(text)) {
-                    found.entry(text).or_default().push((row, field));
+            let may_contain = |text: &String| text.split(SEPARATOR).all(|part| body.contains(part));
+            if texts.iter().any(may_contain) {
+                for (field, text) in self.candidate_values(row, |text| wanted_texts.contains(text))
+                {
+                    occurrences.entry(text).or_default().push((row, field));
                 }
             }
         }
-        found
+        occurrences
     }
 
-    /// Samples the contents of `fields`. Returns some of the sampled values to use as probes, and the fields that hold
-    /// a value that no client sent.
-    fn sample(
+    /// Samples the contents of `fields`. Returns some of the sampled values for use as probes, and the refuted fields.
+    /// A field is refuted if it holds a value that no client sent.
+    fn sample_fields(
         &self,
-        traffic: &[usize],
+        server_rows: &[usize],
         fields: &BTreeSet<Field>,
     ) -> (BTreeSet<String>, BTreeSet<Field>) {
-        let (mut probes, mut refuted) = (BTreeSet::new(), BTreeSet::new());
+        let (mut probes, mut refuted_fields) = (BTreeSet::new(), BTreeSet::new());
         let kinds: BTreeSet<usize> = fields.iter().map(|(kind, _)| *kind).collect();
         for kind in kinds {
-            let of_kind = traffic.iter().copied();
-            let of_kind = of_kind.filter(|&row| self.table.rows[row].kind == kind);
-            let of_kind: Vec<usize> = of_kind.collect();
-            let step = of_kind.len().div_ceil(SAMPLED_MESSAGES).max(1);
-            let values = of_kind.iter().step_by(step);
-            let values = values.flat_map(|&row| self.values(row, |_| true));
+            let rows_of_kind = server_rows.iter().copied();
+            let rows_of_kind = rows_of_kind.filter(|&row| self.table.rows[row].kind == kind);
+            let rows_of_kind: Vec<usize> = rows_of_kind.collect();
+            let step = rows_of_kind.len().div_ceil(SAMPLED_MESSAGES).max(1);
+            let values = rows_of_kind.iter().step_by(step);
+            let values = values.flat_map(|&row| self.candidate_values(row, |_| true));
             for (field, text) in values.filter(|(field, _)| fields.contains(field)) {
                 if !self.client_values.contains_key(&text) {
-                    refuted.insert(field);
+                    refuted_fields.insert(field);
                 } else if probes.len() < PROBES_MAX {
                     probes.insert(text);
                 }
             }
         }
-        (probes, refuted)
+        (probes, refuted_fields)
     }
 
-    /// Returns a trusted field in which a node sent a value that it had not yet received.
-    fn refuted(&self) -> Option<Field> {
+    /// Finds a trusted field that is refuted because a node used it to send a value before receiving that value.
+    fn find_refuted_field(&self) -> Option<Field> {
         let rows = &self.table.rows;
         for text in self.occurrences.keys() {
             let mut first_receipts = self.client_values.get(text).cloned().unwrap_or_default();
-            for (row, field) in self.carried(text) {
+            for (row, field) in self.trusted_occurrences(text) {
                 let message = &rows[row];
                 if first_receipts
                     .get(&message.src)
-                    .is_none_or(|&at| at > message.sent_us)
+                    .is_none_or(|&received_us| received_us > message.sent_us)
                 {
                     return Some(field.clone());
                 }
-                if let Some(at) = message.received_us {
-                    let first = first_receipts.entry(message.dest).or_insert(at);
-                    *first = at.min(*first);
+                if let Some(received_us) = message.received_us {
+                    let earliest_us = first_receipts.entry(message.dest).or_insert(received_us);
+                    *earliest_us = received_us.min(*earliest_us);
                 }
             }
         }
@@ -269,22 +277,23 @@ mod tests {
         "[3000,1]",
     ];
 
-    /// Returns the paths of the trusted fields, and the rows that carry `wanted`.
+    /// Returns the paths of the trusted fields, and the rows that carry `traced_value`.
     fn trusted_paths_and_rows(
         operations: &str,
         log: &[&str],
         value_kind: ValueKind,
-        wanted: &str,
+        traced_value: &str,
     ) -> (Vec<String>, Vec<usize>) {
         let log = [&REQUESTS[..], log].concat().join("\n") + "\n";
         let table = MessageTable::read(log.as_bytes()).unwrap();
-        let wanted = [wanted.to_owned()];
-        let fields = ValueFields::learn(&history(operations), &table, value_kind, &wanted).unwrap();
-        let paths = fields.trusted.iter().map(|(_, path)| path.clone());
-        (paths.collect(), fields.rows_with(&wanted[0]))
+        let traced_value = [traced_value.to_owned()];
+        let fields =
+            ValueFields::learn(&history(operations), &table, value_kind, &traced_value).unwrap();
+        let paths = fields.trusted_fields.iter().map(|(_, path)| path.clone());
+        (paths.collect(), fields.rows_with(&traced_value[0]))
     }
 
-    fn fields_of(log: &[&str], value: i64) -> Vec<String> {
+    fn trusted_paths(log: &[&str], value: i64) -> Vec<String> {
         trusted_paths_and_rows(OPERATIONS, log, ValueKind::Elements, &value.to_string()).0
     }
 
@@ -295,11 +304,11 @@ mod tests {
             "[5000,2]",
             r#"[6000,3,"n1","n2",null,{"type":"gossip","seen":[7,8],"hops":7}]"#,
         ];
-        assert_eq!(fields_of(&log, 7), [".seen[]"]);
+        assert_eq!(trusted_paths(&log, 7), [".seen[]"]);
     }
 
     #[test]
-    fn store_entry_is_found_as_a_key_next_to_its_value() {
+    fn adjacent_key_and_value_are_found_as_an_entry() {
         let log = [
             r#"[4000,2,"n0","n1",null,{"type":"copy","entry":{"key":3,"value":7,"term":1}}]"#,
             "[5000,2]",
@@ -318,6 +327,6 @@ mod tests {
             r#"[4000,2,"n0","n1",null,{"type":"state","clock":{"7":1}}]"#,
             "[5000,2]",
         ];
-        assert_eq!(fields_of(&log, 7), [".clock{}"]);
+        assert_eq!(trusted_paths(&log, 7), [".clock{}"]);
     }
 }

@@ -1,19 +1,19 @@
 //! Uses the clients' reads of a set to confirm which fields carry values.
 //!
-//! A counter that lags behind the values can be mistaken for a value. But if a node's read returns a value that a
-//! client sent to another node, some message must have delivered it. Such a read is a **sighting**, and the fields that
-//! account for the sightings are confirmed.
+//! A counter field can be mistaken for a value field if the counter stays below the values that clients have sent. But
+//! if a read on one node returns a value that was added on another node, some message must have delivered that value.
+//! Such a read is called a **sighting**. A field is confirmed if it accounts for sightings.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 
-use super::encoding::text;
+use super::encoding::scalar_text;
 use super::{Field, ValueFields};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
-/// When each node's reads first returned a value that a client had sent to another node, keyed by value and endpoint.
+/// The time of the first sighting in microseconds, keyed by value and then by the endpoint index of the node.
 pub(in crate::analysis) type Sightings = BTreeMap<String, BTreeMap<usize, i64>>;
 
 /// Returns whether a message is a reply.
@@ -49,7 +49,7 @@ impl ValueFields<'_> {
                 .get("messages")
                 .or(body.get("value"))
                 .and_then(Json::as_array);
-            for value in read_values.into_iter().flatten().filter_map(text) {
+            for value in read_values.into_iter().flatten().filter_map(scalar_text) {
                 if self
                     .origins(&value)
                     .is_some_and(|nodes| !nodes.contains_key(&row.src))
@@ -66,52 +66,56 @@ impl ValueFields<'_> {
     }
 
     /// Keeps only the fields that the sightings confirm. Keeps all fields if there are no sightings.
-    pub(in crate::analysis) fn confirm(&mut self, sightings: &Sightings) {
+    pub(in crate::analysis) fn retain_confirmed_fields(&mut self, sightings: &Sightings) {
         if sightings.is_empty() {
             return;
         }
         // For each field, the sightings that it accounts for, each with the arrival time of the first message that
         // delivered the value.
-        let mut explained: BTreeMap<&Field, BTreeMap<(&str, usize), i64>> = BTreeMap::new();
+        let mut sightings_by_field: BTreeMap<&Field, BTreeMap<(&str, usize), i64>> =
+            BTreeMap::new();
         let mut values_by_field: BTreeMap<&Field, BTreeSet<&str>> = BTreeMap::new();
-        for value in &self.followed {
-            for (row, field) in self.carried(value) {
+        for value in &self.traced_values {
+            for (row, field) in self.trusted_occurrences(value) {
                 let message = &self.table.rows[row];
                 if field.1.contains(['[', '{']) && !is_reply(self.table, message) {
                     values_by_field.entry(field).or_default().insert(value);
                 }
-                let seen_at = sightings
+                let sighting_us = sightings
                     .get(value)
                     .and_then(|nodes| nodes.get(&message.dest));
-                if let Some(at) = message.received_us.filter(|at| Some(at) <= seen_at) {
-                    explained
+                if let Some(arrival_us) = message
+                    .received_us
+                    .filter(|arrival_us| Some(arrival_us) <= sighting_us)
+                {
+                    sightings_by_field
                         .entry(field)
                         .or_default()
                         .entry((value, message.dest))
-                        .or_insert(at);
+                        .or_insert(arrival_us);
                 }
             }
         }
         // Anti-entropy delivers nothing new unless messages are lost, so its field may account for no sighting. Such a
-        // field is still confirmed if it eventually holds most of the values, which a list of counters does not.
+        // field is still confirmed if it eventually holds most of the values, which is not true of a list of counters.
         // Replies are excluded, because they list values only to acknowledge them.
-        let mut confirmed: BTreeSet<Field> = values_by_field
+        let mut confirmed_fields: BTreeSet<Field> = values_by_field
             .into_iter()
-            .filter(|(_, values)| 2 * values.len() > self.followed.len())
+            .filter(|(_, values)| 2 * values.len() > self.traced_values.len())
             .map(|(field, _)| field.clone())
             .collect();
-        // Greedily confirm the field that accounts for the most remaining sightings. Earlier arrivals break ties.
-        while let Some((&best, _)) = explained
+        // Greedily confirm the field that accounts for the most remaining sightings. Break ties by earlier arrival.
+        while let Some((&best_field, _)) = sightings_by_field
             .iter()
             .max_by_key(|(_, arrivals)| (arrivals.len(), Reverse(arrivals.values().sum::<i64>())))
         {
-            let covered = explained.remove(best).unwrap_or_default();
-            explained.retain(|_, arrivals| {
-                arrivals.retain(|sighting, _| !covered.contains_key(sighting));
+            let covered_sightings = sightings_by_field.remove(best_field).unwrap_or_default();
+            sightings_by_field.retain(|_, arrivals| {
+                arrivals.retain(|sighting, _| !covered_sightings.contains_key(sighting));
                 !arrivals.is_empty()
             });
-            confirmed.insert(best.clone());
+            confirmed_fields.insert(best_field.clone());
         }
-        self.trusted = confirmed;
+        self.trusted_fields = confirmed_fields;
     }
 }

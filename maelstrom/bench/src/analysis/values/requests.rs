@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::ValueKind;
-use super::encoding::{element, entry, text};
+use super::encoding::{element, entry, scalar_text};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
@@ -14,17 +14,19 @@ pub(in crate::analysis) type Origins = BTreeMap<usize, i64>;
 /// Returns the elements or entries that a request adds or sets.
 fn added_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {
     let (f, value) = (&*request.f, &request.value);
-    let entry_of = |step: &Value| match step.as_seq()? {
+    let written_entry = |micro_op: &Value| match micro_op.as_seq()? {
         [name, key, value] if name.as_keyword() != Some("r") => entry(key, value),
         _ => None,
     };
     let single_value = match (f, value.as_seq()) {
         _ if value_kind == ValueKind::Elements => element(value),
-        ("txn" | "send", Some(steps)) => return steps.iter().filter_map(entry_of).collect(),
+        ("txn" | "send", Some(micro_ops)) => {
+            return micro_ops.iter().filter_map(written_entry).collect();
+        }
         ("write", Some([key, value])) => entry(key, value),
-        ("cas", Some([key, change])) => change
+        ("cas", Some([key, from_and_to])) => from_and_to
             .as_seq()
-            .and_then(|change| entry(key, change.last()?)),
+            .and_then(|from_and_to| entry(key, from_and_to.last()?)),
         _ => None,
     };
     single_value.into_iter().collect()
@@ -32,13 +34,13 @@ fn added_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {
 
 /// Returns the element that a client's request adds to a set. This is the fallback for messages that are not linked to
 /// an operation.
-fn added_by_message(table: &MessageTable, row: &MessageRow) -> Option<String> {
+fn element_added_by_message(table: &MessageTable, row: &MessageRow) -> Option<String> {
     let field = match &*table.kinds[row.kind] {
         "broadcast" => "message",
         "add" => "element",
         _ => return None,
     };
-    text(table.data(row).get(field)?)
+    scalar_text(table.data(row).get(field)?)
 }
 
 /// Returns the values that clients sent in the rows before `end`, with the nodes that received them.
@@ -51,23 +53,23 @@ pub(super) fn client_values(
     let mut client_values: BTreeMap<String, Origins> = BTreeMap::new();
     for row in &table.rows[..end] {
         let is_request = role(&table.endpoints[row.src]) == EndpointRole::Client;
-        let Some(at) = row.received_us.filter(|_| is_request) else {
+        let Some(received_us) = row.received_us.filter(|_| is_request) else {
             continue;
         };
         let values = match row.operation.and_then(|index| history.get(index)) {
             Some(request) if request.kind == Kind::Invoke => added_values(value_kind, request),
             None if value_kind == ValueKind::Elements => {
-                Vec::from_iter(added_by_message(table, row))
+                Vec::from_iter(element_added_by_message(table, row))
             }
             _ => Vec::new(),
         };
         for value in values {
-            let first = client_values
+            let earliest_us = client_values
                 .entry(value)
                 .or_default()
                 .entry(row.dest)
-                .or_insert(at);
-            *first = at.min(*first);
+                .or_insert(received_us);
+            *earliest_us = received_us.min(*earliest_us);
         }
     }
     client_values

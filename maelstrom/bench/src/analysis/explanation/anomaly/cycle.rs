@@ -15,25 +15,38 @@ use crate::text::shortened;
 /// The maximum number of transactions in an explanation.
 const TRANSACTIONS_MAX: usize = 6;
 
-/// The maximum number of micro-operations per transaction in a picture.
-const PARTS_MAX: usize = 5;
+/// The maximum number of micro-operations (reads and writes) that a picture shows per transaction.
+const MICRO_OPS_MAX: usize = 5;
 
 /// The number of trailing list elements that a picture shows.
 const ELEMENTS_SHOWN: usize = 5;
 
 /// The maximum length of a micro-operation in a picture, in characters.
-const PART_CHARS_MAX: usize = 34;
+const MICRO_OP_CHARS_MAX: usize = 34;
 
 /// Returns one cycle for each anomaly that the checker reported, shortest first.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let analysis = records.results.workload_as::<TxnAnalysis>();
     let mut cycles = analysis.map_or_else(Vec::new, TxnAnalysis::cycles);
-    cycles.retain(|(_, links)| (2..=TRANSACTIONS_MAX).contains(&links.len()));
-    cycles.sort_by_key(|(_, links)| (links.len(), fractured_read_writer(links).is_none()));
-    let anomalies = cycles.into_iter().filter_map(|(anomaly, links)| {
-        let operations = links.iter().map(|link| records.history.get(link.first));
+    cycles.retain(|(_, dependencies)| (2..=TRANSACTIONS_MAX).contains(&dependencies.len()));
+    cycles.sort_by_key(|(_, dependencies)| {
+        (
+            dependencies.len(),
+            fractured_read_writer(dependencies).is_none(),
+        )
+    });
+    let anomalies = cycles.into_iter().filter_map(|(anomaly, dependencies)| {
+        let operations = dependencies
+            .iter()
+            .map(|dependency| records.history.get(dependency.first));
         let operations = operations.collect::<Option<_>>()?;
-        Some(Cycle { operations, links }.describe(records, anomaly))
+        Some(
+            Cycle {
+                operations,
+                dependencies,
+            }
+            .describe(records, anomaly),
+        )
     });
     anomalies.collect()
 }
@@ -41,17 +54,18 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
 /// A cycle of transactions, with the dependency from each transaction to the next.
 struct Cycle<'a> {
     operations: Vec<&'a Operation>,
-    links: &'a [Dependency],
+    dependencies: &'a [Dependency],
 }
 
-fn words(value: &Option<Value>) -> String {
+fn format_value(value: &Option<Value>) -> String {
     value.as_ref().unwrap_or(&Value::Nil).words()
 }
 
 /// Returns the reason why `first` precedes `second`, as a clause and as a short label.
-fn reason(link: &Dependency, first: &str, second: &str) -> [String; 2] {
-    let [key, version, next] = [&link.key, &link.version, &link.next].map(words);
-    match link.relation {
+fn describe_dependency(dependency: &Dependency, first: &str, second: &str) -> [String; 2] {
+    let [key, version, next] =
+        [&dependency.key, &dependency.version, &dependency.next].map(format_value);
+    match dependency.relation {
         "wr" => [
             format!("{second} read value {version} from key {key}, which {first} wrote"),
             format!("{second} saw {version}"),
@@ -75,25 +89,28 @@ fn reason(link: &Dependency, first: &str, second: &str) -> [String; 2] {
     }
 }
 
-/// Returns the position of the writer if the cycle is a fractured read: one transaction saw only some of the other's
-/// writes.
-fn fractured_read_writer(links: &[Dependency]) -> Option<usize> {
-    match [links.first()?.relation, links.get(1)?.relation] {
-        ["wr", "rw"] if links.len() == 2 => Some(0),
-        ["rw", "wr"] if links.len() == 2 => Some(1),
+/// If the cycle is a fractured read, returns the index of the writing transaction. In a fractured read, one transaction
+/// sees only some of another transaction's writes.
+fn fractured_read_writer(dependencies: &[Dependency]) -> Option<usize> {
+    match [
+        dependencies.first()?.relation,
+        dependencies.get(1)?.relation,
+    ] {
+        ["wr", "rw"] if dependencies.len() == 2 => Some(0),
+        ["rw", "wr"] if dependencies.len() == 2 => Some(1),
         _ => None,
     }
 }
 
 impl<'a> Cycle<'a> {
     /// Returns the two halves of the headline: what is wrong, and why. `reasons` has one clause per dependency.
-    fn claim(&self, records: &Records<'_>, reasons: &[String]) -> (String, String) {
-        let (count, links) = (self.operations.len(), self.links);
+    fn headline_parts(&self, records: &Records<'_>, reasons: &[String]) -> (String, String) {
+        let (count, dependencies) = (self.operations.len(), self.dependencies);
         let count_word = ["Two", "Three", "Four", "Five", "Six"][count - 2];
-        let places: BTreeSet<String> = self.operations.iter().map(|op| records.node(op)).collect();
-        let are_nodes_known = records.knows_nodes(&self.operations);
+        let nodes: BTreeSet<String> = self.operations.iter().map(|op| records.node(op)).collect();
+        let are_nodes_known = records.are_nodes_known(&self.operations);
         let preposition = if are_nodes_known { "on" } else { "of" };
-        let subject = format!("{count_word} transactions {preposition} {}", list(places));
+        let subject = format!("{count_word} transactions {preposition} {}", list(nodes));
         let contradiction_claim = format!("{subject} contradict each other");
         let [first, second] = reasons else {
             let order = (1..count).map(|number| format!("T{number} comes before T{}", number + 1));
@@ -103,30 +120,39 @@ impl<'a> Cycle<'a> {
                 format!("{order}, but T{count} comes before T1"),
             );
         };
-        if let Some(writer) = fractured_read_writer(links) {
-            let (seen, missed, reader) = (&links[writer], &links[1 - writer], 1 - writer);
-            let reader_phrase = records.who(&[self.operations[reader]], ["exposed", "saw"]);
-            let [version, key, next, other] =
-                [&seen.version, &seen.key, &missed.next, &missed.key].map(words);
+        if let Some(writer) = fractured_read_writer(dependencies) {
+            let (seen_dependency, missed_dependency, reader) =
+                (&dependencies[writer], &dependencies[1 - writer], 1 - writer);
+            let reader_phrase =
+                records.subject_and_verb(&[self.operations[reader]], ["exposed", "saw"]);
+            let [version, key, next, other_key] = [
+                &seen_dependency.version,
+                &seen_dependency.key,
+                &missed_dependency.next,
+                &missed_dependency.key,
+            ]
+            .map(format_value);
             let (writer, reader) = (writer + 1, reader + 1);
             return (
                 format!("{reader_phrase} only a part of transaction T{writer}"),
                 format!(
-                    "T{reader} saw its write of value {version} to key {key}, but not its write of value {next} to key {other}"
+                    "T{reader} saw its write of value {version} to key {key}, but not its write of value {next} to key {other_key}"
                 ),
             );
         }
-        match [links[0].relation, links[1].relation] {
+        match [dependencies[0].relation, dependencies[1].relation] {
             ["rw", "rw"] => (
                 format!("{subject} did not see each other's writes"),
                 format!("{first}, and {second}"),
             ),
-            ["rw", "realtime" | "process"] => {
-                (self.stale(records, 0), format!("{first}, but {second}"))
-            }
-            ["realtime" | "process", "rw"] => {
-                (self.stale(records, 1), format!("{first}, but {second}"))
-            }
+            ["rw", "realtime" | "process"] => (
+                self.stale_read_claim(records, 0),
+                format!("{first}, but {second}"),
+            ),
+            ["realtime" | "process", "rw"] => (
+                self.stale_read_claim(records, 1),
+                format!("{first}, but {second}"),
+            ),
             ["wr", "wr"] => (
                 format!("{subject} each read what the other one wrote"),
                 format!("{first}, and {second}"),
@@ -136,42 +162,45 @@ impl<'a> Cycle<'a> {
     }
 
     /// Returns the claim that the transaction at position `reader` missed a write that had already been acknowledged.
-    fn stale(&self, records: &Records<'_>, reader: usize) -> String {
-        let link = &self.links[reader];
-        let read = records.who(&[self.operations[reader]], ["returned", "read"]);
+    fn stale_read_claim(&self, records: &Records<'_>, reader: usize) -> String {
+        let dependency = &self.dependencies[reader];
+        let reader_phrase =
+            records.subject_and_verb(&[self.operations[reader]], ["returned", "read"]);
         format!(
-            "{read} key {} without the acknowledged value {}",
-            words(&link.key),
-            words(&link.next)
+            "{reader_phrase} key {} without the acknowledged value {}",
+            format_value(&dependency.key),
+            format_value(&dependency.next)
         )
     }
 
     fn describe(&self, records: &'a Records<'a>, anomaly: &str) -> Anomaly<'a> {
         let count = self.operations.len();
-        let name = |number: usize| format!("T{}", number % count + 1);
+        let name = |index: usize| format!("T{}", index % count + 1);
         let (mut draft, mut transactions, mut reasons) =
             (Draft::new(records), Vec::new(), Vec::new());
-        for (number, (operation, link)) in self.operations.iter().zip(self.links).enumerate() {
-            let (first, second) = (name(number), name(number + 1));
-            let [sentence, reason] = reason(link, &first, &second);
-            let prefix = if number + 1 == count { "But " } else { "" };
-            let proof = proof(records, link).map(|read| {
-                let (client, index) = (records.client(read), read.index);
-                format!(" ({client} read them in this order, operation {index})")
+        for (index, (operation, dependency)) in
+            self.operations.iter().zip(self.dependencies).enumerate()
+        {
+            let (first, second) = (name(index), name(index + 1));
+            let [sentence, reason] = describe_dependency(dependency, &first, &second);
+            let prefix = if index + 1 == count { "But " } else { "" };
+            let proof = find_order_proof(records, dependency).map(|read| {
+                let (client, read_index) = (records.client(read), read.index);
+                format!(" ({client} read them in this order, operation {read_index})")
             });
             let proof = proof.unwrap_or_default();
             let text = format!("{prefix}{first} comes before {second}: {sentence}{proof}.");
-            let begin = records.pair(operation).0.time;
+            let invoked_at = records.pair(operation).0.time;
             let record = Record::Operation(operation.index);
-            draft.event(begin, &records.node(operation), text, record);
+            draft.add_event(invoked_at, &records.node(operation), text, record);
             transactions.push(Transaction {
-                client: records.client(operation) + &records.place(operation, " on "),
-                parts: self.parts(number),
+                client: records.client(operation) + &records.node_phrase(operation, " on "),
+                parts: self.shown_micro_ops(index),
                 reason,
             });
             reasons.push(sentence);
         }
-        let (claim, detail) = self.claim(records, &reasons);
+        let (claim, detail) = self.headline_parts(records, &reasons);
         draft.picture = Some(Picture::Cycle(transactions));
         Anomaly {
             detail: Some(detail),
@@ -180,49 +209,61 @@ impl<'a> Cycle<'a> {
         }
     }
 
-    /// Returns the missed writes of a stale read or of write skew. Returns nothing for other cycles. There, missing a
-    /// write is not an error in itself, so explaining the miss would not explain the anomaly.
+    /// Returns the missed writes if the cycle is a stale read or write skew. In any other cycle, missing a write is not
+    /// an error in itself, so the reason for the miss would not explain the anomaly.
     fn missed_writes(&self) -> Vec<Symptom<'a>> {
-        let ([first, second], [a, b]) = (self.links, &self.operations[..]) else {
+        let ([first, second], [a, b]) = (self.dependencies, &self.operations[..]) else {
             return Vec::new();
         };
         [(first, second, a, b), (second, first, b, a)]
             .into_iter()
-            .filter(|(link, reverse_link, ..)| {
-                link.relation == "rw"
-                    && ["realtime", "process", "rw"].contains(&reverse_link.relation)
+            .filter(|(dependency, reverse_dependency, ..)| {
+                dependency.relation == "rw"
+                    && ["realtime", "process", "rw"].contains(&reverse_dependency.relation)
             })
-            .filter_map(|(link, _, reader, writer)| {
+            .filter_map(|(dependency, _, reader, writer)| {
                 Some(Symptom::MissedWrite(MissedWrite {
                     first: writer,
                     second: reader,
-                    key: link.key.as_ref()?,
+                    key: dependency.key.as_ref()?,
                     old: None,
-                    new: link.next.as_ref()?,
+                    new: dependency.next.as_ref()?,
                 }))
             })
             .collect()
     }
 
-    /// Returns up to `PARTS_MAX` micro-operations of a transaction, preferring those that prove a dependency.
-    fn parts(&self, transaction: usize) -> Vec<Part> {
-        let before = (transaction + self.links.len() - 1) % self.links.len();
-        let (link, other) = (&self.links[transaction], &self.links[before]);
-        let own = link.steps.map(|(first, _)| first);
-        let other = other.steps.map(|(_, second)| second);
-        let steps = self.operations[transaction].value.as_seq();
-        let steps = steps.unwrap_or_default();
-        let mut shown_steps: Vec<usize> = (0..steps.len()).collect();
-        shown_steps.sort_by_key(|step| ![own, other].contains(&Some(*step)));
-        shown_steps.truncate(PARTS_MAX);
-        shown_steps.sort();
-        let parts = shown_steps.into_iter().map(|step| {
-            let is_missed_write = link.relation == "rw" && own == Some(step);
-            let events = [(own, transaction), (other, before)].into_iter();
-            let events = events.filter(|(proof, _)| *proof == Some(step));
+    /// Returns up to `MICRO_OPS_MAX` micro-operations of a transaction, preferring those that prove a dependency.
+    fn shown_micro_ops(&self, transaction: usize) -> Vec<Part> {
+        let previous_transaction =
+            (transaction + self.dependencies.len() - 1) % self.dependencies.len();
+        let (outgoing, incoming) = (
+            &self.dependencies[transaction],
+            &self.dependencies[previous_transaction],
+        );
+        let outgoing_op = outgoing.steps.map(|(first, _)| first);
+        let incoming_op = incoming.steps.map(|(_, second)| second);
+        let micro_ops = self.operations[transaction].value.as_seq();
+        let micro_ops = micro_ops.unwrap_or_default();
+        let mut shown_indices: Vec<usize> = (0..micro_ops.len()).collect();
+        shown_indices
+            .sort_by_key(|op_index| ![outgoing_op, incoming_op].contains(&Some(*op_index)));
+        shown_indices.truncate(MICRO_OPS_MAX);
+        shown_indices.sort();
+        let parts = shown_indices.into_iter().map(|op_index| {
+            let is_missed_write = outgoing.relation == "rw" && outgoing_op == Some(op_index);
+            let events = [
+                (outgoing_op, transaction),
+                (incoming_op, previous_transaction),
+            ]
+            .into_iter();
+            let events = events.filter(|(evidence_op, _)| *evidence_op == Some(op_index));
             Part {
-                text: shortened(&step_in_words(&steps[step], ELEMENTS_SHOWN), PART_CHARS_MAX),
-                unseen: link
+                text: shortened(
+                    &step_in_words(&micro_ops[op_index], ELEMENTS_SHOWN),
+                    MICRO_OP_CHARS_MAX,
+                ),
+                unseen: outgoing
                     .next
                     .as_ref()
                     .filter(|_| is_missed_write)
@@ -234,14 +275,14 @@ impl<'a> Cycle<'a> {
     }
 }
 
-/// Returns a read of a list in which the two versions are adjacent, which proves their order.
-fn proof<'a>(records: &Records<'a>, link: &Dependency) -> Option<&'a Operation> {
-    let (version, next) = (link.version.as_ref()?, link.next.as_ref()?);
+/// Finds a list read that shows the dependency's two versions next to each other, and so proves their order.
+fn find_order_proof<'a>(records: &Records<'a>, dependency: &Dependency) -> Option<&'a Operation> {
+    let (version, next) = (dependency.version.as_ref()?, dependency.next.as_ref()?);
     let mut reads = records.history.clients().filter(|op| op.kind == Kind::Ok);
     reads.find(|op| {
-        let parts = op.value.as_seq().unwrap_or_default();
-        parts.iter().any(|part| match part.as_seq() {
-            Some([_, key, Value::Vector(list)]) if Some(key) == link.key.as_ref() => {
+        let micro_ops = op.value.as_seq().unwrap_or_default();
+        micro_ops.iter().any(|micro_op| match micro_op.as_seq() {
+            Some([_, key, Value::Vector(list)]) if Some(key) == dependency.key.as_ref() => {
                 let mut pairs = list.windows(2);
                 pairs.any(|pair| pair[0] == *version && pair[1] == *next)
             }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::register::replaced;
+use super::register::double_overwrite_claim;
 use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
@@ -12,11 +12,11 @@ use crate::explanation::phrases::{KeyAccess, excerpt};
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
-/// The maximum number of keys, and of lists per key, that are searched for the clearest example.
+/// The maximum number of keys, and of lists per key, to examine when looking for the clearest example.
 const KEYS_MAX: usize = 8;
 const LISTS_MAX: usize = 60;
 
-/// The maximum number of transactions that are shown overwriting the same version.
+/// The maximum number of transactions to show when several overwrote the same version.
 const UPDATES_MAX: usize = 3;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
@@ -49,7 +49,7 @@ fn elements(list: &Value) -> &[Value] {
     list.as_seq().unwrap_or_default()
 }
 
-/// Describes the two shortest reads of a key whose lists contradict each other.
+/// Describes the two shortest reads of a key that disagree about the order of its elements.
 fn describe_order_conflict<'a>(
     records: &'a Records<'a>,
     contradiction: &'a Contradiction,
@@ -57,39 +57,47 @@ fn describe_order_conflict<'a>(
     let key = contradiction.key.as_ref()?;
     let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
     let reads = completions.flat_map(|read| {
-        let steps = read.value.as_seq().unwrap_or_default().iter();
-        steps.filter_map(move |step| match step.as_seq()? {
-            [_, step_key, list @ Value::Vector(_)] if step_key == key => Some((read, list)),
+        let micro_ops = read.value.as_seq().unwrap_or_default().iter();
+        micro_ops.filter_map(move |micro_op| match micro_op.as_seq()? {
+            [_, op_key, list @ Value::Vector(_)] if op_key == key => Some((read, list)),
             _ => None,
         })
     });
-    let all: Vec<Read<'_>> = reads.collect();
-    let mut reads = all.clone();
+    let all_reads: Vec<Read<'_>> = reads.collect();
+    let mut reads = all_reads.clone();
     reads.sort_by_key(|(_, list)| (elements(list).len(), *list));
     reads.dedup_by(|(a, list), (b, other)| list == other && records.node(a) == records.node(b));
     reads.truncate(LISTS_MAX);
     let pairs = reads.iter().enumerate();
-    let pairs = pairs.flat_map(|(at, a)| reads[at + 1..].iter().map(move |b| [*a, *b]));
+    let pairs = pairs.flat_map(|(index, a)| reads[index + 1..].iter().map(move |b| [*a, *b]));
     let conflicts = pairs.filter_map(|mut pair| {
         pair.sort_by_key(|(read, _)| read.index);
         let [a, b] = pair.map(|(_, list)| elements(list));
-        // Find where the lists diverge. Prefer pairs in which both lists have both elements, and then short lists.
-        let at = a.iter().zip(b).position(|(a, b)| a != b)?;
-        let is_reversed = a.contains(&b[at]) && b.contains(&a[at]);
-        Some(((!is_reversed, a.len() + b.len()), pair, [&a[at], &b[at]]))
+        // Find where the lists diverge. Prefer pairs in which both lists contain both diverging elements. Among those
+        // pairs, prefer short lists.
+        let index = a.iter().zip(b).position(|(a, b)| a != b)?;
+        let is_reversed = a.contains(&b[index]) && b.contains(&a[index]);
+        Some((
+            (!is_reversed, a.len() + b.len()),
+            pair,
+            [&a[index], &b[index]],
+        ))
     });
-    let (_, [(first, x), (second, y)], diverging) = conflicts.min_by_key(|(length, ..)| *length)?;
-    let mut later = all.iter().filter(|(read, _)| read.index >= second.index);
-    let is_lost = !later.any(|(_, list)| elements(list).contains(diverging[0]));
+    let (_, [(first, first_list), (second, second_list)], diverging_elements) =
+        conflicts.min_by_key(|(rank, ..)| *rank)?;
+    let mut later_reads = all_reads
+        .iter()
+        .filter(|(read, _)| read.index >= second.index);
+    let is_lost = !later_reads.any(|(_, list)| elements(list).contains(diverging_elements[0]));
 
-    let (mut draft, name) = (Draft::new(records), key.words());
-    let appends = diverging.map(|element| find_append(records, key, element));
-    for (append, element) in appends.iter().zip(diverging) {
+    let (mut draft, key_name) = (Draft::new(records), key.words());
+    let appends = diverging_elements.map(|element| find_append(records, key, element));
+    for (append, element) in appends.iter().zip(diverging_elements) {
         if let Some(append) = append {
-            let (label, at) = (format!("append {}", element.words()), append.time);
-            let action = format!("appended {} to key {name}", element.words());
+            let label = format!("append {}", element.words());
+            let action = format!("appended {} to key {key_name}", element.words());
             let text = records.describe_action(append, &action, " on ") + ".";
-            draft.operation(append, at, Tone::Plain, [label, text]);
+            draft.add_labeled_operation(append, append.time, Tone::Plain, [label, text]);
         }
     }
     let missed_write = appends[0].zip(appends[1]).map(|(first, second)| {
@@ -98,40 +106,53 @@ fn describe_order_conflict<'a>(
             second,
             key,
             old: None,
-            new: diverging[0],
+            new: diverging_elements[0],
         })
     });
-    let order_symptom = (!is_lost).then_some(Symptom::Disordered {
+    let order_symptom = (!is_lost).then_some(Symptom::ConflictingOrder {
         key,
         reads: [first, second],
-        elements: diverging,
+        elements: diverging_elements,
     });
-    let [x, y] = [(x, diverging[0]), (y, diverging[1])].map(|(list, at)| excerpt(list, Some(at)));
-    let events =
-        [(first, &x, Tone::Established), (second, &y, Tone::Wrong)].map(|(read, list, tone)| {
-            let action =
-                records.describe_action(read, &format!("read [{list}] from key {name}"), " on ");
-            draft.operation(
-                read,
-                read.time,
-                tone,
-                [format!("read {list}"), action + "."],
-            )
-        });
-    draft.clash(events[0], events[1]);
-    let are_nodes_known = records.knows_nodes(&[first, second]);
+    let [first_list, second_list] = [
+        (first_list, diverging_elements[0]),
+        (second_list, diverging_elements[1]),
+    ]
+    .map(|(list, element)| excerpt(list, Some(element)));
+    let events = [
+        (first, &first_list, Tone::Established),
+        (second, &second_list, Tone::Wrong),
+    ]
+    .map(|(read, list, tone)| {
+        let action =
+            records.describe_action(read, &format!("read [{list}] from key {key_name}"), " on ");
+        draft.add_labeled_operation(
+            read,
+            read.time,
+            tone,
+            [format!("read {list}"), action + "."],
+        )
+    });
+    draft.set_contradiction(events[0], events[1]);
+    let are_nodes_known = records.are_nodes_known(&[first, second]);
     let [a, b] = [first, second].map(|read| records.node(read));
-    let lost = diverging[0].words();
+    let lost_element = diverging_elements[0].words();
     let claim = match (is_lost, are_nodes_known) {
-        (false, true) => format!("{a} returned [{x}] for key {name}, but {b} returned [{y}]"),
-        (false, false) => format!("{a} read [{x}] from key {name}, but {b} read [{y}]"),
+        (false, true) => format!(
+            "{a} returned [{first_list}] for key {key_name}, but {b} returned [{second_list}]"
+        ),
+        (false, false) => {
+            format!("{a} read [{first_list}] from key {key_name}, but {b} read [{second_list}]")
+        }
         (true, true) => {
             format!(
-                "key {name} lost element {lost} ({a} returned [{x}], and later {b} returned [{y}])"
+                "key {key_name} lost element {lost_element} ({a} returned [{first_list}], and later {b} returned [{second_list}])"
             )
         }
         (true, false) => {
-            format!("key {name} lost element {lost} ({a} read [{x}], and later {b} read [{y}])")
+            format!(
+                "key {key_name} lost element {lost_element} ({a} read [{first_list}], and later {b} read [{second_list}])"
+            )
         }
     };
     Some(Anomaly {
@@ -147,9 +168,9 @@ fn find_append<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Optio
         .clients()
         .filter(|op| op.kind == Kind::Invoke);
     invocations.find(|op| {
-        let mut steps = op.value.as_seq().unwrap_or_default().iter();
-        steps.any(|step| {
-            matches!(step.as_seq(), Some([name, step_key, value]) if name.as_keyword() != Some("r") && step_key == key && value == element)
+        let mut micro_ops = op.value.as_seq().unwrap_or_default().iter();
+        micro_ops.any(|micro_op| {
+            matches!(micro_op.as_seq(), Some([name, op_key, value]) if name.as_keyword() != Some("r") && op_key == key && value == element)
         })
     })
 }
@@ -162,22 +183,22 @@ fn describe_overwrites<'a>(
     let (key, version) = (contradiction.key.as_ref()?, contradiction.values.first()?);
     let mut operations = records.operations(&contradiction.operations);
     operations.truncate(UPDATES_MAX);
-    let both: [&Operation; 2] = *operations.first_chunk()?;
+    let first_two: [&Operation; 2] = *operations.first_chunk()?;
     let mut draft = Draft::new(records);
     draft.subject.key = Some(key);
     let missed_write = MissedWrite {
-        first: both[0],
-        second: both[1],
+        first: first_two[0],
+        second: first_two[1],
         key,
         old: None,
-        new: KeyAccess::of(records, both[0], key)?.set?,
+        new: KeyAccess::from_operation(records, first_two[0], key)?.written?,
     };
-    let events = both.map(|operation| draft.add_operation(operation, Tone::Wrong));
+    let events = first_two.map(|operation| draft.add_operation(operation, Tone::Wrong));
     for operation in &operations[2..] {
         draft.add_operation(operation, Tone::Wrong);
     }
-    draft.clash(events[0], events[1]);
-    let claim = replaced(records, key, version, &operations);
+    draft.set_contradiction(events[0], events[1]);
+    let claim = double_overwrite_claim(records, key, version, &operations);
     Some(Anomaly {
         detail: Some("neither transaction saw what the other wrote".to_owned()),
         symptoms: vec![Symptom::MissedWrite(missed_write)],

@@ -1,11 +1,11 @@
-//! The fallback for anomalies that have no dedicated module. It lists, in chronological order, the operations that
-//! prove the anomaly, or all operations of a small run.
+//! Explains anomalies that have no dedicated module. The explanation lists the operations that prove the anomaly, or
+//! all operations if the run is small, in chronological order.
 
 use super::{Anomaly, Symptom};
 use crate::edn::Value;
 use crate::explanation::draft::Draft;
-use crate::explanation::phrases::echoed;
-use crate::explanation::records::{Records, interval};
+use crate::explanation::phrases::describe_echo_reply;
+use crate::explanation::records::{Records, format_duration};
 use crate::explanation::{EVENTS_MAX, Shape, Tone};
 use crate::history::{Kind, Operation};
 use crate::text::shortened;
@@ -28,10 +28,12 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     operations.dedup_by_key(|operation| operation.index);
     let mut draft = Draft::new(records);
     let conflict = match &*contradiction.anomaly {
-        "duplicate-id" => duplicate(records, contradiction.values.first()?, &operations),
-        "two-leaders-in-a-term" => two_leaders(records, &operations),
-        "split-brain" => split_brain(&mut draft, &entries),
-        "term-went-back" => term_went_back(records, &operations),
+        "duplicate-id" => {
+            describe_duplicate_id(records, contradiction.values.first()?, &operations)
+        }
+        "two-leaders-in-a-term" => describe_two_leaders(records, &operations),
+        "split-brain" => describe_split_brain(&mut draft, &entries),
+        "term-went-back" => describe_term_regression(records, &operations),
         _ => None,
     };
     if let Some(Conflict {
@@ -42,23 +44,23 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     }) = conflict
     {
         let events = operations.map(|operation| draft.add_operation(operation, Tone::Wrong));
-        draft.clash(events[0], events[1]);
+        draft.set_contradiction(events[0], events[1]);
         return Some(Anomaly {
             detail,
             symptoms: Vec::from_iter(symptom),
             ..Anomaly::new(&contradiction.anomaly, claim, draft)
         });
     }
-    let mut claim = claim(&contradiction.text);
+    let mut claim = extract_claim(&contradiction.text);
     if let Some(echo) = operations
         .first()
         .copied()
         .filter(|first| first.f == "echo")
     {
-        let (sent, answer) = (&echo.value, echoed(records.pair(echo).1?));
+        let (payload, reply) = (&echo.value, describe_echo_reply(records.pair(echo).1?));
         claim = match records.known_node(echo) {
-            Some(node) => format!("{node} answered the echo {sent} with {answer}"),
-            None => format!("the answer to the echo {sent} was {answer}"),
+            Some(node) => format!("{node} answered the echo {payload} with {reply}"),
+            None => format!("the answer to the echo {payload} was {reply}"),
         };
         operations.truncate(1);
     }
@@ -67,23 +69,29 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     }
     let has_events = !draft.events.is_empty();
     has_events.then(|| Anomaly {
-        symptoms: entries.into_iter().filter_map(refused_write).collect(),
+        symptoms: entries
+            .into_iter()
+            .filter_map(failed_write_symptom)
+            .collect(),
         ..Anomaly::new(&contradiction.anomaly, claim, draft)
     })
 }
 
-/// Returns a [`Symptom::Refused`] for the first write of `operation`, if that is a failed transaction.
-fn refused_write(operation: &Operation) -> Option<Symptom<'_>> {
-    let steps = operation
+/// Returns a [`Symptom::FailedWriteWasRead`] for the first write of `operation`, if `operation` is a failed
+/// transaction.
+fn failed_write_symptom(operation: &Operation) -> Option<Symptom<'_>> {
+    let micro_ops = operation
         .value
         .as_seq()
         .filter(|_| operation.kind == Kind::Fail)?;
-    steps.iter().find_map(|step| match step.as_seq()? {
-        [name, _, value] if name.as_keyword() != Some("r") => {
-            Some(Symptom::Refused { operation, value })
-        }
-        _ => None,
-    })
+    micro_ops
+        .iter()
+        .find_map(|micro_op| match micro_op.as_seq()? {
+            [name, _, value] if name.as_keyword() != Some("r") => {
+                Some(Symptom::FailedWriteWasRead { operation, value })
+            }
+            _ => None,
+        })
 }
 
 /// Returns a draft with the first operations and faults of a run, regardless of the verdict.
@@ -92,7 +100,7 @@ pub(in crate::analysis::explanation) fn first_operations<'a>(
 ) -> Draft<'a> {
     let mut draft = Draft::new(records);
     for fault in records.faults.iter().take(EVENTS_MAX / 2) {
-        draft.fault(fault, None);
+        draft.add_fault(fault, None);
     }
     let remaining_events = EVENTS_MAX - draft.events.len();
     for (invocation, _) in records.history.pairs().take(remaining_events) {
@@ -110,19 +118,19 @@ struct Conflict<'a> {
 }
 
 /// Describes an ID that was generated twice.
-fn duplicate<'a>(
+fn describe_duplicate_id<'a>(
     records: &Records<'_>,
     id: &Value,
-    receivers: &[&'a Operation],
+    operations: &[&'a Operation],
 ) -> Option<Conflict<'a>> {
-    let first = *receivers.first()?;
+    let first = *operations.first()?;
     let id = shortened(&id.words(), VALUE_CHARS_MAX);
     // A collision between two nodes is more informative than a repetition on one node.
-    let mut others = receivers.iter();
-    let other = others.find(|op| records.node(op) != records.node(first));
-    let pair = [first, *other.or(receivers.get(1))?];
-    let subject_phrase = |verbs| records.who(&pair, verbs);
-    let claim = match other {
+    let mut candidates = operations.iter();
+    let op_on_other_node = candidates.find(|op| records.node(op) != records.node(first));
+    let pair = [first, *op_on_other_node.or(operations.get(1))?];
+    let subject_phrase = |verbs| records.subject_and_verb(&pair, verbs);
+    let claim = match op_on_other_node {
         Some(_) => format!(
             "{} the id {id}",
             subject_phrase(["both handed out", "both got"])
@@ -134,27 +142,30 @@ fn duplicate<'a>(
     };
     let [from, to] = pair.map(|op| {
         records
-            .answer(op)
+            .ok_completion(op)
             .map_or(op.time, |completion| completion.time)
     });
-    let after = interval(to.saturating_sub(from));
+    let delay = format_duration(to.saturating_sub(from));
     Some(Conflict {
         operations: pair,
         claim,
-        detail: Some(format!("the replies were {after} apart")),
-        symptom: Some(Symptom::SameId(pair)),
+        detail: Some(format!("the replies were {delay} apart")),
+        symptom: Some(Symptom::DuplicateId(pair)),
     })
 }
 
-/// Returns the responding node, the reported leader and the term of a `leader` operation.
+/// Returns the responding node, the reported leader and the term from the reply to a `leader` operation.
 fn leader_reply(records: &Records<'_>, operation: &Operation) -> Option<[String; 3]> {
-    let answer = records.answer(operation)?;
-    let field = |name: &str| answer.value.get(name).map(Value::words);
+    let completion = records.ok_completion(operation)?;
+    let field = |name: &str| completion.value.get(name).map(Value::words);
     Some([field("node")?, field("leader")?, field("term")?])
 }
 
 /// Describes two nodes that were leaders in the same term.
-fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Conflict<'a>> {
+fn describe_two_leaders<'a>(
+    records: &Records<'_>,
+    replies: &[&'a Operation],
+) -> Option<Conflict<'a>> {
     let operations = *replies.first_chunk()?;
     let [first, second] = operations.map(|reply| leader_reply(records, reply));
     let ([a, first, term], [b, second, _]) = (first?, second?);
@@ -172,36 +183,40 @@ fn two_leaders<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<C
     })
 }
 
-/// Describes two overlapping periods of leadership. Each lasts from a node's first claim to its last.
-fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<Conflict<'a>> {
+/// Describes two overlapping periods of leadership. A period extends from the first to the last reply in which a node
+/// reported itself as the leader.
+fn describe_split_brain<'a>(
+    draft: &mut Draft<'_>,
+    replies: &[&'a Operation],
+) -> Option<Conflict<'a>> {
     let records = draft.records;
     let [a_first, a_last, b_first, b_last] = *replies.first_chunk()?;
-    let ([a, _, first], [b, _, second]) = (
+    let ([a, _, a_term], [b, _, b_term]) = (
         leader_reply(records, a_first)?,
         leader_reply(records, b_first)?,
     );
     for (node, term, from, to) in [
-        (&a, &first, a_first, a_last),
-        (&b, &second, b_first, b_last),
+        (&a, &a_term, a_first, a_last),
+        (&b, &b_term, b_first, b_last),
     ] {
         let event = draft.add_operation(to, Tone::Wrong);
-        let (label, time) = (format!("leads, term {term}"), (from.time, Some(to.time)));
-        draft.mark(
+        let (label, time_range) = (format!("leads, term {term}"), (from.time, Some(to.time)));
+        draft.add_mark(
             (event, Tone::Established, &label),
             Shape::Span,
             [node; 2],
-            time,
+            time_range,
         );
     }
     let from = a_first.time.max(b_first.time);
     let mut faults = records.faults.iter();
     let partition = faults.rfind(|fault| fault.separates(&a, &b) && fault.is_between(from, from));
     if let Some(partition) = partition {
-        draft.fault(partition, Some([&a, &b]));
+        draft.add_fault(partition, Some([&a, &b]));
     }
     let [a_end, b_end] = [a_last, b_last].map(|last| records.pair(last).0.time);
-    let ms = a_end.min(b_end).saturating_sub(from).as_secs_f64() * 1000.0;
-    let detail = format!("in terms {first} and {second}, for at least {ms:.0} ms");
+    let overlap_ms = a_end.min(b_end).saturating_sub(from).as_secs_f64() * 1000.0;
+    let detail = format!("in terms {a_term} and {b_term}, for at least {overlap_ms:.0} ms");
     let claim = format!("{a} and {b} led at the same time");
     Some(Conflict {
         operations: [a_first, b_first],
@@ -212,7 +227,10 @@ fn split_brain<'a>(draft: &mut Draft<'_>, replies: &[&'a Operation]) -> Option<C
 }
 
 /// Describes a node that reported a lower term than before.
-fn term_went_back<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Option<Conflict<'a>> {
+fn describe_term_regression<'a>(
+    records: &Records<'_>,
+    replies: &[&'a Operation],
+) -> Option<Conflict<'a>> {
     let operations = *replies.first_chunk()?;
     let [old, new] = operations.map(|reply| leader_reply(records, reply));
     let ([node, _, old], [_, _, new]) = (old?, new?);
@@ -221,13 +239,13 @@ fn term_went_back<'a>(records: &Records<'_>, replies: &[&'a Operation]) -> Optio
         operations,
         claim,
         detail: None,
-        symptom: Some(Symptom::Forgot(operations)),
+        symptom: Some(Symptom::LostState(operations)),
     })
 }
 
-/// Extracts a claim from a checker's message: its first example, or else its first line. Parenthesized references to
-/// operations are removed, because the events already show them.
-fn claim(text: &str) -> String {
+/// Extracts a claim from a checker's message: the first example in the message, or the first line if there are no
+/// examples. Parenthesized references to operations are removed, because the events already show them.
+fn extract_claim(text: &str) -> String {
     let mut lines = text.lines();
     let first = lines.next().unwrap_or_default();
     let example = lines.next().filter(|line| line.starts_with("  "));
@@ -235,10 +253,10 @@ fn claim(text: &str) -> String {
     let mut claim = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
         let is_prefix = |word: &&str| piece.starts_with(word);
-        let mut nouns = ["operation ", "op ", "process ", "client "].iter();
-        let is_reference = nouns.any(is_prefix);
+        let mut reference_prefixes = ["operation ", "op ", "process ", "client "].iter();
+        let is_reference = reference_prefixes.any(is_prefix);
         match piece.split_once(')').filter(|_| is_reference) {
-            Some((_, after)) => claim.push_str(after),
+            Some((_, rest)) => claim.push_str(rest),
             None => claim = format!("{claim} ({piece}"),
         }
     }

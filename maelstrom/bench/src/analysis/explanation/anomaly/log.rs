@@ -1,10 +1,10 @@
-//! Finds messages of a log that were lost, duplicated or reordered, and shows them in a grid by offset.
+//! Finds lost, duplicated or reordered messages in a Kafka-style log, and shows them in a grid by offset.
 
 pub(super) mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::view::{View, keys, last_is_never_polled};
+use self::view::{LogView, are_last_messages_unpolled, keys};
 use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::Contradiction;
 use crate::check::log::LogAnalysis;
@@ -24,7 +24,7 @@ const OPERATIONS_MAX: usize = 6;
 /// The checker's name for an offset that holds several messages.
 const INCONSISTENT_OFFSETS: &str = "inconsistent-offsets";
 
-/// The anomalies that a faulty poll alone can produce.
+/// The anomalies that an incorrect poll is enough to cause.
 const POLL_ANOMALIES: [&str; 7] = [
     "lost-write",
     "unreached",
@@ -44,43 +44,61 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         contradictions.find(|contradiction| contradiction.anomaly == INCONSISTENT_OFFSETS);
     let keys = inconsistency.iter().flat_map(|_| keys(records));
     let duplicates = keys.flat_map(|key| {
-        let mut latest = BTreeMap::new();
-        let sends = View::of_key(records, key)
+        let mut last_send_by_offset = BTreeMap::new();
+        let sends = LogView::all_for_key(records, key)
             .into_iter()
             .filter(|view| view.is_send);
-        sends
-            .filter_map(move |view| Some((key, [latest.insert(view.range(), view.clone())?, view])))
+        sends.filter_map(move |view| {
+            Some((
+                key,
+                [
+                    last_send_by_offset.insert(view.offset_range(), view.clone())?,
+                    view,
+                ],
+            ))
+        })
     });
     let duplicates = duplicates.take(DUPLICATE_OFFSETS_MAX);
-    let same_offsets =
+    let collision_examples =
         duplicates.map(|(key, pair)| describe_same_offset(records, key, pair.each_ref()));
-    // Put the example with the grid first. The first example is shown if no cause is found, and a grid is more
-    // informative.
-    find_all(records).take(1).chain(same_offsets).collect()
+    // Put the example with the grid first. The first example is the one that is shown if no cause is found, and in that
+    // case a grid is more informative.
+    find_all(records)
+        .take(1)
+        .chain(collision_examples)
+        .collect()
 }
 
-/// Describes two sends that were assigned the same offset. Other anomalies are consequences of this one.
+/// Describes two sends that were assigned the same offset. The log's other anomalies follow from this collision.
 fn describe_same_offset<'a>(
     records: &'a Records<'a>,
     key: &'a Value,
-    pair: [&View<'a>; 2],
+    pair: [&LogView<'a>; 2],
 ) -> Anomaly<'a> {
     let (mut draft, sends) = (Draft::new(records), pair.map(|send| send.operation));
-    let (offset, new) = pair[0].messages[0];
+    let (offset, message) = pair[0].messages[0];
     let missed_write = MissedWrite {
         first: sends[0],
         second: sends[1],
         key,
         old: None,
-        new,
+        new: message,
     };
     let [a, b] = pair.map(|send| {
         let label = format!("{} at offset {offset}", send.messages[0].1.words());
-        let words = [label, send.sent(records, &key.words())];
-        draft.operation(send.operation, send.operation.time, Tone::Wrong, words)
+        let label_and_text = [label, send.describe_send(records, &key.words())];
+        draft.add_labeled_operation(
+            send.operation,
+            send.operation.time,
+            Tone::Wrong,
+            label_and_text,
+        )
     });
-    draft.clash(a, b);
-    let (assignment_phrase, key) = (records.who(&sends, ["assigned", "got"]), key.words());
+    draft.set_contradiction(a, b);
+    let (assignment_phrase, key) = (
+        records.subject_and_verb(&sends, ["assigned", "got"]),
+        key.words(),
+    );
     let claim = format!("{assignment_phrase} offset {offset} of key {key} twice");
     Anomaly {
         symptoms: vec![Symptom::MissedWrite(missed_write)],
@@ -100,29 +118,34 @@ fn describe_in_grid<'a>(
     contradiction: &'a Contradiction,
 ) -> Option<Anomaly<'a>> {
     let key = contradiction.key.as_ref()?;
-    let views: Vec<View<'_>> = View::of_key(records, key);
+    let views: Vec<LogView<'_>> = LogView::all_for_key(records, key);
     let messages = views.iter().flat_map(|view| &view.messages);
-    let affected = messages.filter(|(_, message)| contradiction.values.contains(message));
-    let offsets: BTreeSet<i64> = affected.map(|(offset, _)| *offset).collect();
+    let affected_messages = messages.filter(|(_, message)| contradiction.values.contains(message));
+    let offsets: BTreeSet<i64> = affected_messages.map(|(offset, _)| *offset).collect();
     if offsets.is_empty() {
         return None;
     }
-    let subject = Subject {
+    let affected = AffectedMessages {
         records,
         contradiction,
         offsets,
     };
-    let chosen = subject.choose(&views);
+    let shown_views = affected.select_views(&views);
     // Show the affected offsets and their nearest neighbors.
-    let seen = chosen.iter().flat_map(|view| &view.messages);
-    let mut columns: Vec<i64> = seen.map(|(offset, _)| *offset).collect();
-    let offsets = &subject.offsets;
-    columns.sort_by_key(|at| (offsets.iter().map(|offset| offset.abs_diff(*at)).min(), *at));
+    let shown_messages = shown_views.iter().flat_map(|view| &view.messages);
+    let mut columns: Vec<i64> = shown_messages.map(|(offset, _)| *offset).collect();
+    let offsets = &affected.offsets;
+    columns.sort_by_key(|column| {
+        (
+            offsets.iter().map(|offset| offset.abs_diff(*column)).min(),
+            *column,
+        )
+    });
     columns.dedup();
     columns.truncate(OFFSETS_MAX);
     columns.sort();
-    let refused = subject.refused_send(key);
-    let rows = chosen.iter().zip(refused.iter().len()..);
+    let failed_send = affected.find_failed_send(key);
+    let rows = shown_views.iter().zip(failed_send.iter().len()..);
     let rows = rows.map(|(view, event)| GridRow {
         event,
         name: if view.is_send {
@@ -130,20 +153,24 @@ fn describe_in_grid<'a>(
         } else {
             records.describe_action(view.operation, "polled", " ")
         },
-        cells: columns.iter().map(|at| subject.cell(view, *at)).collect(),
+        cells: columns
+            .iter()
+            .map(|column| affected.cell(view, *column))
+            .collect(),
     });
     let picture = Picture::Grid(Grid {
         title: format!("offset in key {}", key.words()),
         columns: columns.iter().map(i64::to_string).collect(),
         rows: rows.collect(),
     });
-    let seen = chosen.iter().map(|view| subject.event(view));
+    let view_events = shown_views.iter().map(|view| affected.view_event(view));
     let mut draft = Draft::new(records);
-    let refusal = refused.map(|(send, _)| subject.refusal(send));
-    draft.events = refusal.into_iter().chain(seen).collect();
+    let failure_event = failed_send.map(|(send, _)| affected.failed_send_event(send));
+    draft.events = failure_event.into_iter().chain(view_events).collect();
     draft.picture = Some(picture);
-    let mut symptoms =
-        Vec::from_iter(refused.map(|(operation, value)| Symptom::Refused { operation, value }));
+    let mut symptoms = Vec::from_iter(
+        failed_send.map(|(operation, value)| Symptom::FailedWriteWasRead { operation, value }),
+    );
     if POLL_ANOMALIES.contains(&&*contradiction.anomaly) {
         symptoms.push(Symptom::BadPolls {
             key,
@@ -153,15 +180,16 @@ fn describe_in_grid<'a>(
         let poll = views.iter().rfind(|view| {
             !view.is_send && contradiction.operations.contains(&view.operation.index)
         });
-        let missed = poll.and_then(|poll| {
+        let missed_send = poll.and_then(|poll| {
             let mut sends = views
                 .iter()
                 .filter(|view| view.is_send && contradiction.values.contains(view.messages[0].1));
-            let began = records.pair(poll.operation).0.index;
+            let poll_invocation_index = records.pair(poll.operation).0.index;
             let send = sends.find(|send| {
-                send.operation.index < began && !poll.messages.contains(&send.messages[0])
+                send.operation.index < poll_invocation_index
+                    && !poll.messages.contains(&send.messages[0])
             })?;
-            Some(Symptom::Unpolled(MissedWrite {
+            Some(Symptom::MissingFromPoll(MissedWrite {
                 first: send.operation,
                 second: poll.operation,
                 key,
@@ -169,9 +197,9 @@ fn describe_in_grid<'a>(
                 new: send.messages[0].1,
             }))
         });
-        symptoms.extend(missed);
+        symptoms.extend(missed_send);
     }
-    let (claim, detail) = subject.claim(&chosen);
+    let (claim, detail) = affected.headline_parts(&shown_views);
     Some(Anomaly {
         detail: Some(detail),
         symptoms,
@@ -180,56 +208,64 @@ fn describe_in_grid<'a>(
 }
 
 /// The messages that the explanation is about.
-struct Subject<'a> {
+struct AffectedMessages<'a> {
     records: &'a Records<'a>,
     contradiction: &'a Contradiction,
     /// The offsets at which operations observed these messages.
     offsets: BTreeSet<i64>,
 }
 
-impl<'a> Subject<'a> {
-    /// Returns the operations that prove the anomaly, and others that observed the same offsets.
-    fn choose<'v, 'h>(&self, views: &'v [View<'h>]) -> Vec<&'v View<'h>> {
-        let is_in_proof = |view: &View<'_>| {
+impl<'a> AffectedMessages<'a> {
+    /// Selects the operations to show: those that prove the anomaly, and other operations that observed the same
+    /// offsets.
+    fn select_views<'v, 'h>(&self, views: &'v [LogView<'h>]) -> Vec<&'v LogView<'h>> {
+        let is_in_proof = |view: &LogView<'_>| {
             self.contradiction
                 .operations
                 .contains(&view.operation.index)
         };
-        let is_relevant = |view: &View<'_>| {
+        let is_relevant = |view: &LogView<'_>| {
             let mut messages = view.messages.iter();
-            let is_seen = messages.any(|(_, message)| self.contradiction.values.contains(message));
-            is_seen || self.offsets.iter().any(|offset| view.spans(*offset))
+            let has_affected_message =
+                messages.any(|(_, message)| self.contradiction.values.contains(message));
+            has_affected_message
+                || self
+                    .offsets
+                    .iter()
+                    .any(|offset| view.poll_spans_offset(*offset))
         };
         // If no poll reached the message, also include the poll with the highest offset, to show where polls stop.
         let polls = views.iter();
         let polls = polls.filter(|view| !view.is_send && self.contradiction.anomaly == "unseen");
-        let longest = polls.max_by_key(|view| view.range().1);
+        let furthest_poll = polls.max_by_key(|view| view.offset_range().1);
         let (proof, others): (Vec<_>, Vec<_>) = views.iter().partition(|view| is_in_proof(view));
         let others = others.into_iter().filter(|view| is_relevant(view));
-        let mut chosen: Vec<&View<'_>> = Vec::new();
-        for view in proof.into_iter().chain(others).chain(longest) {
-            // A poll with the same messages as an operation that is already chosen adds nothing.
-            let is_redundant = chosen.iter().any(|other| other.messages == view.messages);
-            if chosen.len() < OPERATIONS_MAX && (!is_redundant || view.is_send) {
-                chosen.push(view);
+        let mut shown_views: Vec<&LogView<'_>> = Vec::new();
+        for view in proof.into_iter().chain(others).chain(furthest_poll) {
+            // Skip a poll if an operation with the same messages has already been selected.
+            let is_redundant = shown_views
+                .iter()
+                .any(|other| other.messages == view.messages);
+            if shown_views.len() < OPERATIONS_MAX && (!is_redundant || view.is_send) {
+                shown_views.push(view);
             }
         }
-        chosen.sort_by_key(|view| view.operation.index);
-        chosen
+        shown_views.sort_by_key(|view| view.operation.index);
+        shown_views
     }
 
     /// Returns a failed send whose message was polled anyway, together with that message.
-    fn refused_send(&self, key: &Value) -> Option<(&'a Operation, &'a Value)> {
-        let mut refused = self
+    fn find_failed_send(&self, key: &Value) -> Option<(&'a Operation, &'a Value)> {
+        let mut failed_operations = self
             .records
             .history
             .clients()
             .filter(|op| op.kind == Kind::Fail);
-        refused.find_map(|op| {
-            let mut steps = op.value.as_seq().unwrap_or_default().iter();
-            steps.find_map(|step| match step.as_seq()? {
-                [_, step_key, message]
-                    if step_key == key && self.contradiction.values.contains(message) =>
+        failed_operations.find_map(|op| {
+            let mut micro_ops = op.value.as_seq().unwrap_or_default().iter();
+            micro_ops.find_map(|micro_op| match micro_op.as_seq()? {
+                [_, op_key, message]
+                    if op_key == key && self.contradiction.values.contains(message) =>
                 {
                     Some((op, message))
                 }
@@ -238,7 +274,7 @@ impl<'a> Subject<'a> {
         })
     }
 
-    fn refusal(&self, send: &Operation) -> Event {
+    fn failed_send_event(&self, send: &Operation) -> Event {
         let (at, [_, text]) = describe_operation(self.records, send, Default::default());
         Event {
             at,
@@ -248,10 +284,13 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Returns the grid cell for what an operation observed at an offset.
-    fn cell(&self, view: &View<'_>, offset: i64) -> Cell {
-        let message = view.messages.iter().find(|(at, _)| *at == offset);
-        let is_skipped = self.offsets.contains(&offset) && view.spans(offset);
+    /// Returns the grid cell that shows an operation's observation at `offset`.
+    fn cell(&self, view: &LogView<'_>, offset: i64) -> Cell {
+        let message = view
+            .messages
+            .iter()
+            .find(|(message_offset, _)| *message_offset == offset);
+        let is_skipped = self.offsets.contains(&offset) && view.poll_spans_offset(offset);
         let tone = match message {
             Some((_, message)) if !self.contradiction.values.contains(message) => Tone::Plain,
             Some(_) if view.is_send => Tone::Established,
@@ -265,9 +304,9 @@ impl<'a> Subject<'a> {
         }
     }
 
-    fn event(&self, view: &View<'_>) -> Event {
+    fn view_event(&self, view: &LogView<'_>) -> Event {
         let (records, operation) = (self.records, view.operation);
-        let seen = self.offsets.iter().filter_map(|offset| {
+        let observations = self.offsets.iter().filter_map(|offset| {
             let Cell { text, tone } = self.cell(view, *offset);
             let content = if tone == Tone::Missing {
                 "nothing"
@@ -279,14 +318,15 @@ impl<'a> Subject<'a> {
         let key = self.contradiction.key.as_ref().map(Value::words);
         let key = key.unwrap_or_default();
         let text = if view.is_send {
-            view.sent(records, &key)
+            view.describe_send(records, &key)
         } else {
             let action = records.describe_action(operation, &format!("polled key {key}"), " from ");
-            let (first, last) = view.range();
+            let (first, last) = view.offset_range();
             let range = (first != last).then(|| format!("offsets {first} to {last}"));
-            let seen = Some(list(seen)).filter(|seen| !seen.is_empty());
-            let range = range.or_else(|| seen.is_none().then(|| format!("offset {first}")));
-            let content: Vec<String> = range.into_iter().chain(seen).collect();
+            let observations =
+                Some(list(observations)).filter(|observations| !observations.is_empty());
+            let range = range.or_else(|| observations.is_none().then(|| format!("offset {first}")));
+            let content: Vec<String> = range.into_iter().chain(observations).collect();
             format!("{action}: {}.", content.join(", with "))
         };
         let record = Record::Operation(operation.index);
@@ -299,7 +339,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns the two halves of the headline: what is wrong, and the details.
-    fn claim(&self, chosen: &[&View<'_>]) -> (String, String) {
+    fn headline_parts(&self, shown_views: &[&LogView<'_>]) -> (String, String) {
         let (records, contradiction) = (self.records, self.contradiction);
         let key = contradiction
             .key
@@ -309,23 +349,25 @@ impl<'a> Subject<'a> {
         let messages = list(contradiction.values.iter().map(Value::words));
         let offsets = list(self.offsets.iter().map(i64::to_string));
         let operations_of = |is_send: bool| -> Vec<&Operation> {
-            let views = chosen.iter().filter(|view| view.is_send == is_send);
+            let views = shown_views.iter().filter(|view| view.is_send == is_send);
             views.map(|view| view.operation).collect()
         };
         let (sends, polls) = (operations_of(true), operations_of(false));
         // If no send is shown, name the nodes of the polls instead.
-        let describe_senders =
-            |action: [&str; 2]| records.who(if sends.is_empty() { &polls } else { &sends }, action);
+        let describe_senders = |action: [&str; 2]| {
+            records.subject_and_verb(if sends.is_empty() { &polls } else { &sends }, action)
+        };
         // Blame only the last operation of the proof. Other polls are shown for comparison, and may be correct.
-        let last = records.operations(contradiction.operations.last().copied().as_slice());
-        let describe_pollers = |action| records.who(&last, action);
+        let last_operation =
+            records.operations(contradiction.operations.last().copied().as_slice());
+        let describe_pollers = |action| records.subject_and_verb(&last_operation, action);
         let (noun, pronoun) = if contradiction.values.len() == 1 {
             ("message", "it")
         } else {
             ("messages", "them")
         };
         let message = format!("{noun} {messages} of key {key}");
-        let acknowledged = || {
+        let describe_acknowledgment = || {
             let acknowledgment_phrase = describe_senders([
                 &format!("had acknowledged {pronoun}"),
                 &format!("had {pronoun} acknowledged"),
@@ -336,26 +378,33 @@ impl<'a> Subject<'a> {
         match &*contradiction.anomaly {
             "lost-write" => (
                 format!("no poll returned {message}"),
-                format!("{}, and polls returned later offsets", acknowledged()),
+                format!(
+                    "{}, and polls returned later offsets",
+                    describe_acknowledgment()
+                ),
             ),
             "unreached" => {
-                let first = contradiction
+                let first_message = contradiction
                     .values
                     .first()
                     .map(Value::words)
                     .unwrap_or_default();
                 let poll_phrase = describe_pollers(["never returned", "never polled"]);
-                let cause = "it was acknowledged, and other polls returned it".to_owned();
-                (format!("{poll_phrase} message {first} of key {key}"), cause)
+                let detail = "it was acknowledged, and other polls returned it".to_owned();
+                (
+                    format!("{poll_phrase} message {first_message} of key {key}"),
+                    detail,
+                )
             }
             "unseen" => {
-                let suffix = match last_is_never_polled(records) {
-                    true => ", and no poll returned the last message of any key",
-                    false => "",
+                let suffix = if are_last_messages_unpolled(records) {
+                    ", and no poll returned the last message of any key"
+                } else {
+                    ""
                 };
                 (
                     format!("no poll returned {message}"),
-                    acknowledged() + suffix,
+                    describe_acknowledgment() + suffix,
                 )
             }
             INCONSISTENT_OFFSETS => {
@@ -371,28 +420,28 @@ impl<'a> Subject<'a> {
                 (claim, format!("the gap is next to messages {messages}"))
             }
             "nonmonotonic-poll" | "int-nonmonotonic-poll" => {
-                let cause = format!("a client polled messages {messages} in this order");
+                let detail = format!("a client polled messages {messages} in this order");
                 (
                     format!(
                         "{} messages of key {key} out of order",
                         describe_pollers(["returned", "polled"])
                     ),
-                    cause,
+                    detail,
                 )
             }
             "nonmonotonic-send" | "int-nonmonotonic-send" => {
-                let cause = format!("a client sent messages {messages} in this order");
+                let detail = format!("a client sent messages {messages} in this order");
                 let assignment_phrase = describe_senders(["assigned", "got"]);
                 (
                     format!("{assignment_phrase} decreasing offsets for key {key}"),
-                    cause,
+                    detail,
                 )
             }
             _ => {
-                let cause = "its send had failed, or had not begun".to_owned();
+                let detail = "its send had failed, or had not begun".to_owned();
                 (
                     format!("{} {message}", describe_pollers(["returned", "polled"])),
-                    cause,
+                    detail,
                 )
             }
         }
@@ -405,7 +454,7 @@ mod tests {
     use crate::workload::Kafka;
 
     #[test]
-    fn same_offset_is_explained_by_nodes_that_chose_it_alone() {
+    fn duplicate_offset_is_blamed_on_lack_of_communication() {
         let history = r#"
             0 invoke send [[:send "k" 5]]
             1 invoke send [[:send "k" 6]]
@@ -428,7 +477,7 @@ mod tests {
     }
 
     #[test]
-    fn headline_mentions_that_polls_omit_the_last_message_of_every_key() {
+    fn headline_mentions_unpolled_last_messages() {
         let history = r#"
             0 invoke send [[:send "j" 5] [:send "j" 6]]
             0 ok send [[:send "j" [0 5]] [:send "j" [1 6]]]

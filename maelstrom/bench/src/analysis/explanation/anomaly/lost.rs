@@ -2,46 +2,55 @@
 
 use std::collections::BTreeSet;
 
-use super::{Anomaly, Missing, Symptom};
+use super::{Anomaly, MissingElement, Symptom};
 use crate::check::set_full::{LostElement, SetAnalysis};
 use crate::explanation::Tone;
 use crate::explanation::draft::Draft;
 use crate::explanation::records::Records;
 use crate::history::Operation;
 
-/// The maximum number of lost values that are searched for the clearest cause.
-const CANDIDATES: usize = 8;
+/// The maximum number of lost values to examine when looking for the clearest cause.
+const LOST_VALUES_MAX: usize = 8;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let Some(analysis) = records.results.workload_as::<SetAnalysis>() else {
         return Vec::new();
     };
     let mut examples = Vec::new();
-    for lost in analysis.lost_elements.iter().take(CANDIDATES) {
-        let sightings = records.sightings(&lost.element);
-        // Make an example for each node whose last read lacks the value. All of these nodes are tried, because the
-        // intended receiver of a dropped message gives a better explanation than the nodes downstream of it.
-        let mut nodes = BTreeSet::new();
-        let last = sightings
+    for lost in analysis.lost_elements.iter().take(LOST_VALUES_MAX) {
+        let set_reads = records.recent_set_reads(&lost.element);
+        // Make an example for each node whose last read lacks the value. Try all such nodes, because the intended
+        // receiver of a dropped message yields a better explanation than the nodes downstream of that receiver.
+        let mut seen_nodes = BTreeSet::new();
+        let last_reads = set_reads
             .iter()
-            .filter(|sighting| nodes.insert(&sighting.node));
-        let misses =
-            last.filter(|last| !last.has_element && records.pair(last.read).0.index > lost.known);
-        let mut reads: Vec<&Operation> = misses.map(|last| last.read).collect();
+            .filter(|set_read| seen_nodes.insert(&set_read.node));
+        let reads_without_element = last_reads.filter(|last_read| {
+            !last_read.has_element && records.pair(last_read.read).0.index > lost.known
+        });
+        let mut reads: Vec<&Operation> = reads_without_element
+            .map(|last_read| last_read.read)
+            .collect();
         if reads.is_empty() {
             reads.extend(records.history.get(lost.last_absent));
         }
         examples.extend(reads.into_iter().filter_map(|read| {
             let node = records.node(read);
-            let hits = sightings.iter().filter(|sighting| sighting.has_element);
-            let best_hit = hits.max_by_key(|hit| (hit.node == node, hit.read.index));
-            example(records, lost, read, best_hit.map(|hit| hit.read))
+            let reads_with_element = set_reads.iter().filter(|set_read| set_read.has_element);
+            let best_read = reads_with_element
+                .max_by_key(|candidate| (candidate.node == node, candidate.read.index));
+            build_example(
+                records,
+                lost,
+                read,
+                best_read.map(|candidate| candidate.read),
+            )
         }));
     }
     examples
 }
 
-fn example<'a>(
+fn build_example<'a>(
     records: &'a Records<'a>,
     lost: &'a LostElement,
     read: &'a Operation,
@@ -58,16 +67,20 @@ fn example<'a>(
         draft.add_operation(read_with_value, Tone::Established)
     });
     let wrong_event = draft.add_operation(read, Tone::Wrong);
-    draft.clash(correct_event, wrong_event);
-    let detail = match (records.answer(add), records.known_node(add)) {
+    draft.set_contradiction(correct_event, wrong_event);
+    let detail = match (records.ok_completion(add), records.known_node(add)) {
         (None, _) => "another read had returned it".to_owned(),
         (_, Some(node)) => format!("{node} had acknowledged it"),
         (_, None) => "it had been acknowledged".to_owned(),
     };
-    let reader_phrase = records.who(&[read], ["did not return", "did not read"]);
+    let reader_phrase = records.subject_and_verb(&[read], ["did not return", "did not read"]);
     Some(Anomaly {
         detail: Some(detail),
-        symptoms: vec![Symptom::Missing(Missing { element, add, read })],
+        symptoms: vec![Symptom::MissingElement(MissingElement {
+            element,
+            add,
+            read,
+        })],
         ..Anomaly::new(
             "lost",
             format!("{reader_phrase} the value {element}"),

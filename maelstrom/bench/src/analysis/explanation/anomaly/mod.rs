@@ -1,5 +1,5 @@
 //! Finds the contradicting operations for each kind of anomaly, as the clients observed them. Finding the cause is left
-//! to `detect`.
+//! to module `detect`.
 
 mod cycle;
 mod disorder;
@@ -11,7 +11,7 @@ mod stock;
 mod sum;
 
 pub(super) use generic::first_operations;
-pub(super) use log::view::{View, keys};
+pub(super) use log::view::{LogView, keys};
 
 use super::draft::Draft;
 use super::records::Records;
@@ -23,9 +23,9 @@ use crate::history::Operation;
 pub(super) struct Anomaly<'a> {
     /// The checker's name for the anomaly, such as `lost`.
     pub name: String,
-    /// What is wrong, as a sentence without the final period.
+    /// The first half of the headline, which states what is wrong. It has no final period.
     pub claim: String,
-    /// Details of the contradiction, which complete the headline if no cause is found.
+    /// Details of the contradiction, which form the second half of the headline if no cause is found.
     pub detail: Option<String>,
     /// The contradicting operations.
     pub draft: Draft<'a>,
@@ -37,45 +37,46 @@ pub(super) struct Anomaly<'a> {
 #[derive(Clone, Copy)]
 pub(super) enum Symptom<'a> {
     /// A read lacks an element of a set.
-    Missing(Missing<'a>),
-    /// A final read of a counter is impossible.
+    MissingElement(MissingElement<'a>),
+    /// A final read of a counter returned a value that the additions cannot produce.
     WrongSum { read: &'a Operation },
     /// An operation should have seen the effect of another.
     MissedWrite(MissedWrite<'a>),
     /// A compare-and-set succeeded on a key whose history is not linearizable.
-    Swap {
+    CompareAndSet {
         operation: &'a Operation,
         key: &'a Value,
         from: &'a Value,
         to: &'a Value,
     },
     /// Two reads show two list elements in opposite orders. `reads[i]` shows `elements[i]` first.
-    Disordered {
+    ConflictingOrder {
         key: &'a Value,
         reads: [&'a Operation; 2],
         elements: [&'a Value; 2],
     },
     /// An operation failed with a definite error, but the value that it wrote was read anyway.
-    Refused {
+    FailedWriteWasRead {
         operation: &'a Operation,
         value: &'a Value,
     },
     /// Two operations returned the same ID.
-    SameId([&'a Operation; 2]),
+    DuplicateId([&'a Operation; 2]),
     /// A node lost state between its replies to these two operations.
-    Forgot([&'a Operation; 2]),
+    LostState([&'a Operation; 2]),
     /// Two orders together exceeded the stock.
     Oversold([&'a Operation; 2]),
     /// A poll lacks the message of an earlier send. Polls are allowed to lag, so a replication message that merely
     /// arrived late does not explain this symptom.
-    Unpolled(MissedWrite<'a>),
-    /// Polls of a key skipped messages or went backward.
+    MissingFromPoll(MissedWrite<'a>),
+    /// Polls of a key skipped messages or went backward. `proof` holds the history indices of the operations that show
+    /// this.
     BadPolls { key: &'a Value, proof: &'a [usize] },
 }
 
 /// An element that was added, and a read that should have returned it.
 #[derive(Clone, Copy)]
-pub(super) struct Missing<'a> {
+pub(super) struct MissingElement<'a> {
     pub element: &'a Value,
     pub add: &'a Operation,
     pub read: &'a Operation,
@@ -117,8 +118,8 @@ pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         &|| Vec::from_iter(stock::find(records)),
         &|| Vec::from_iter(generic::find(records)),
     ];
-    let mut found = finders.into_iter().map(|find| find());
-    found
+    let mut results = finders.into_iter().map(|find| find());
+    results
         .find(|examples| !examples.is_empty())
         .unwrap_or_default()
 }

@@ -5,7 +5,7 @@ use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::explanation::draft::Draft;
 use crate::explanation::phrases::{KeyAccess, excerpt};
-use crate::explanation::records::{Records, interval};
+use crate::explanation::records::{Records, format_duration};
 use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
 
@@ -13,14 +13,16 @@ use crate::history::{Kind, Operation};
 /// matches.
 const OPERATIONS_MAX: usize = 6;
 
-/// The maximum number of keys that are searched for the clearest explanation.
+/// The maximum number of keys to examine when looking for the clearest explanation.
 const KEYS_MAX: usize = 6;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
-    let found = &records.contradictions;
-    let stale = found.iter().filter(|found| found.flaw == Flaw::Stale);
-    let registers = stale.take(KEYS_MAX);
-    let registers = registers.filter_map(|found| Register::new(records, found));
+    let stale_reads = records
+        .contradictions
+        .iter()
+        .filter(|contradiction| contradiction.flaw == Flaw::Stale);
+    let registers = stale_reads.take(KEYS_MAX);
+    let registers = registers.filter_map(|contradiction| Register::new(records, contradiction));
     let mut examples: Vec<Anomaly<'a>> = registers.map(|register| register.describe()).collect();
     examples.sort_by_key(|example| example.draft.events.len());
     examples
@@ -30,127 +32,128 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
 struct Call<'a> {
     invocation: &'a Operation,
     /// The completion, if the operation succeeded.
-    answer: Option<&'a Operation>,
-    is_refused: bool,
+    ok_completion: Option<&'a Operation>,
+    has_failed: bool,
     access: KeyAccess<'a>,
 }
 
 impl<'a> Call<'a> {
     /// Returns the history index of the successful completion.
     fn completion_index(&self) -> Option<usize> {
-        self.answer.map(|answer| answer.index)
+        self.ok_completion.map(|ok_completion| ok_completion.index)
     }
 
     /// Returns the value of the register just after the operation took effect.
     fn value_after(&self) -> Option<&'a Value> {
-        self.access.set.or(self.access.found)
+        self.access.written.or(self.access.observed)
     }
 }
 
-/// The operations on one key. `offender` is the operation that cannot be linearized.
+/// The operations on one key. `invalid_call` is the operation that cannot be linearized.
 struct Register<'a> {
     records: &'a Records<'a>,
     key: &'a Value,
-    offender: Call<'a>,
-    /// The other operations that began before `offender` completed.
-    others: Vec<Call<'a>>,
+    invalid_call: Call<'a>,
+    /// The other operations that began before `invalid_call` completed.
+    other_calls: Vec<Call<'a>>,
     /// The history indices of the operations that prove the violation.
     proof: &'a [usize],
 }
 
-/// A recognized kind of violation, with the operations that the offending operation contradicts.
+/// A recognized kind of violation, with the operations that contradict the non-linearizable operation.
 #[derive(Default)]
 struct Pattern<'r, 'a> {
     claim: String,
-    /// The earlier writes that led to the value in question.
-    before: Vec<&'r Call<'a>>,
+    /// The earlier writes that led to the observed value.
+    earlier_writes: Vec<&'r Call<'a>>,
     /// The operation that shows the actual value of the register.
     witness: Option<&'r Call<'a>>,
     /// The operation whose effect the node should have seen.
-    newer: Option<&'r Call<'a>>,
+    missed_call: Option<&'r Call<'a>>,
     /// Details of the contradiction.
     detail: Option<&'static str>,
 }
 
 impl<'a> Register<'a> {
-    fn new(records: &'a Records<'_>, found: &'a Contradiction) -> Option<Register<'a>> {
-        let (key, proof) = (found.key.as_ref()?, &found.operations[..]);
+    fn new(records: &'a Records<'_>, contradiction: &'a Contradiction) -> Option<Register<'a>> {
+        let (key, proof) = (contradiction.key.as_ref()?, &contradiction.operations[..]);
         let end = *proof.last()?;
         let pairs = records.history.pairs();
         let pairs = pairs.take_while(|(invocation, _)| invocation.index < end);
         let calls = pairs.filter_map(|(invocation, completion)| {
-            let access = KeyAccess::of(records, invocation, key)?;
-            let is_refused = completion.is_some_and(|entry| entry.kind == Kind::Fail);
-            let answer = completion.filter(|entry| entry.kind == Kind::Ok);
+            let access = KeyAccess::from_operation(records, invocation, key)?;
+            let has_failed = completion.is_some_and(|entry| entry.kind == Kind::Fail);
+            let ok_completion = completion.filter(|entry| entry.kind == Kind::Ok);
             Some(Call {
                 invocation,
-                answer,
-                is_refused,
+                ok_completion,
+                has_failed,
                 access,
             })
         });
-        let mut others: Vec<Call<'_>> = calls.collect();
-        let mut calls = others.iter();
-        let offender = calls.position(|call| call.completion_index() == Some(end))?;
-        let offender = others.remove(offender);
+        let mut other_calls: Vec<Call<'_>> = calls.collect();
+        let mut calls = other_calls.iter();
+        let position = calls.position(|call| call.completion_index() == Some(end))?;
+        let invalid_call = other_calls.remove(position);
         Some(Register {
             records,
             key,
-            offender,
-            others,
+            invalid_call,
+            other_calls,
             proof,
         })
     }
 
-    /// Returns the operations that may have written `value` before the offending operation completed.
+    /// Returns the operations that may have written `value` before `invalid_call` completed.
     fn writers(&self, value: &Value) -> impl Iterator<Item = &Call<'a>> {
-        let others = self.others.iter();
-        others.filter(move |call| call.access.set == Some(value) && !call.is_refused)
+        let other_calls = self.other_calls.iter();
+        other_calls.filter(move |call| call.access.written == Some(value) && !call.has_failed)
     }
 
     fn describe(&self) -> Anomaly<'a> {
-        let (records, offender) = (self.records, &self.offender);
-        let patterns = [
-            Self::unwritten_value,
-            Self::replaced_twice,
-            Self::stale,
-            Self::two_values,
+        let (records, invalid_call) = (self.records, &self.invalid_call);
+        let matchers = [
+            Self::match_unwritten_value,
+            Self::match_double_overwrite,
+            Self::match_stale_read,
+            Self::match_conflicting_reads,
         ];
-        let pattern = patterns
+        let pattern = matchers
             .iter()
-            .find_map(|pattern| pattern(self))
-            .unwrap_or_else(|| self.unexplained());
+            .find_map(|matcher| matcher(self))
+            .unwrap_or_else(|| self.fallback_pattern());
         let mut draft = Draft::new(records);
         draft.subject.key = Some(self.key);
-        for call in &pattern.before {
+        for call in &pattern.earlier_writes {
             draft.add_operation(call.invocation, Tone::Past);
         }
-        let missed_write = pattern.newer.and_then(|newer| {
+        let missed_write = pattern.missed_call.and_then(|missed_call| {
             Some(Symptom::MissedWrite(MissedWrite {
-                first: newer.invocation,
-                second: offender.invocation,
+                first: missed_call.invocation,
+                second: invalid_call.invocation,
                 key: self.key,
-                old: offender.access.found,
-                new: newer.value_after()?,
+                old: invalid_call.access.observed,
+                new: missed_call.value_after()?,
             }))
         });
-        let calls = self.others.iter().chain([offender]).rev();
-        let changes = calls.filter(|call| call.answer.and(call.access.set).is_some());
-        let swaps = changes.take(OPERATIONS_MAX).filter_map(|call| {
-            Some(Symptom::Swap {
+        let calls = self.other_calls.iter().chain([invalid_call]).rev();
+        let successful_writes =
+            calls.filter(|call| call.ok_completion.and(call.access.written).is_some());
+        let cas_symptoms = successful_writes.take(OPERATIONS_MAX).filter_map(|call| {
+            Some(Symptom::CompareAndSet {
                 operation: call.invocation,
                 key: self.key,
-                from: call.access.found?,
-                to: call.access.set?,
+                from: call.access.observed?,
+                to: call.access.written?,
             })
         });
-        let refused = pattern
+        let failed_write = pattern
             .witness
-            .filter(|call| call.is_refused)
+            .filter(|call| call.has_failed)
             .and_then(|call| {
-                Some(Symptom::Refused {
+                Some(Symptom::FailedWriteWasRead {
                     operation: call.invocation,
-                    value: call.access.set?,
+                    value: call.access.written?,
                 })
             });
         let witness = pattern.witness.map(|witness| {
@@ -161,30 +164,34 @@ impl<'a> Register<'a> {
             draft.mark_on_lane(event, Shape::Span, Tone::Established, &label, &node);
             event
         });
-        let wrong = draft.add_operation(offender.invocation, Tone::Wrong);
+        let wrong_event = draft.add_operation(invalid_call.invocation, Tone::Wrong);
         if let Some(witness) = witness {
-            draft.clash(witness, wrong);
+            draft.set_contradiction(witness, wrong_event);
         }
         Anomaly {
             detail: pattern.detail.map(str::to_owned),
             symptoms: missed_write
                 .into_iter()
-                .chain(refused)
-                .chain(swaps)
+                .chain(failed_write)
+                .chain(cas_symptoms)
                 .collect(),
             ..Anomaly::new("not-linearizable", pattern.claim, draft)
         }
     }
 
     /// Matches a read of a value that no operation wrote.
-    fn unwritten_value(&self) -> Option<Pattern<'_, 'a>> {
-        let value = self.offender.access.found.filter(|value| !value.is_nil())?;
-        let mut others = self.others.iter();
-        let refused = others.rfind(|call| call.access.set == Some(value));
+    fn match_unwritten_value(&self) -> Option<Pattern<'_, 'a>> {
+        let value = self
+            .invalid_call
+            .access
+            .observed
+            .filter(|value| !value.is_nil())?;
+        let mut other_calls = self.other_calls.iter();
+        let failed_write = other_calls.rfind(|call| call.access.written == Some(value));
         self.writers(value).next().is_none().then(|| Pattern {
             claim: self.describe_observation("had", "found"),
-            witness: refused,
-            detail: Some(match refused {
+            witness: failed_write,
+            detail: Some(match failed_write {
                 Some(_) => "the only operation that wrote it had failed",
                 None => "no client had written it",
             }),
@@ -193,126 +200,152 @@ impl<'a> Register<'a> {
     }
 
     /// Matches two operations that both replaced a value that had been written only once.
-    fn replaced_twice(&self) -> Option<Pattern<'_, 'a>> {
-        let value = self.offender.access.found;
-        let value = value.filter(|_| self.offender.access.set.is_some())?;
-        let first = self.others.iter().find(|call| {
-            let replaces = call.access.set.is_some_and(|set| set != value);
-            replaces && call.access.found == Some(value) && call.answer.is_some()
+    fn match_double_overwrite(&self) -> Option<Pattern<'_, 'a>> {
+        let value = self.invalid_call.access.observed;
+        let value = value.filter(|_| self.invalid_call.access.written.is_some())?;
+        let first_overwrite = self.other_calls.iter().find(|call| {
+            let replaces = call.access.written.is_some_and(|written| written != value);
+            replaces && call.access.observed == Some(value) && call.ok_completion.is_some()
         });
-        let before: Vec<&Call<'_>> = self.writers(value).collect();
-        let overwriters = [first?.invocation, self.offender.invocation];
-        (before.len() == 1).then(|| Pattern {
-            claim: replaced(self.records, self.key, value, &overwriters),
-            before,
-            witness: first,
-            newer: first,
+        let earlier_writes: Vec<&Call<'_>> = self.writers(value).collect();
+        let overwriters = [first_overwrite?.invocation, self.invalid_call.invocation];
+        (earlier_writes.len() == 1).then(|| Pattern {
+            claim: double_overwrite_claim(self.records, self.key, value, &overwriters),
+            earlier_writes,
+            witness: first_overwrite,
+            missed_call: first_overwrite,
             detail: None,
         })
     }
 
     /// Matches a stale read: the value had definitely been replaced before the operation began.
-    fn stale(&self) -> Option<Pattern<'_, 'a>> {
-        let (value, offending_invocation) = (self.offender.access.found?, self.offender.invocation);
+    fn match_stale_read(&self) -> Option<Pattern<'_, 'a>> {
+        let (value, invalid_invocation) = (
+            self.invalid_call.access.observed?,
+            self.invalid_call.invocation,
+        );
         let completion_indices: Option<Vec<usize>> =
             self.writers(value).map(Call::completion_index).collect();
-        let last_set = completion_indices?.into_iter().max();
+        let last_write_index = completion_indices?.into_iter().max();
         // Only the initial value, `nil`, can be read without having been written.
-        if last_set.is_none() && !value.is_nil() {
+        if last_write_index.is_none() && !value.is_nil() {
             return None;
         }
-        let newer = self.others.iter().filter(|call| {
-            let is_after = Some(call.invocation.index) > last_set;
+        let newer_calls = self.other_calls.iter().filter(|call| {
+            let is_after = Some(call.invocation.index) > last_write_index;
             let is_before = call
                 .completion_index()
-                .is_some_and(|at| at < offending_invocation.index);
+                .is_some_and(|index| index < invalid_invocation.index);
             is_after && is_before && call.value_after().is_some_and(|other| other != value)
         });
         // The write of the newest value is more informative than a read of that value.
-        let newest = newer
+        let newest_value = newer_calls
             .clone()
             .max_by_key(|call| call.completion_index())?
             .value_after();
-        let newer =
-            newer.max_by_key(|call| (call.access.set == newest, call.completion_index()))?;
-        let after = interval(offending_invocation.time.saturating_sub(newer.answer?.time));
-        let participle = newer.access.set.map_or("read", |_| "written");
-        let (observation, new) = (
+        let missed_call = newer_calls
+            .max_by_key(|call| (call.access.written == newest_value, call.completion_index()))?;
+        let delay = format_duration(
+            invalid_invocation
+                .time
+                .saturating_sub(missed_call.ok_completion?.time),
+        );
+        let verb = missed_call.access.written.map_or("read", |_| "written");
+        let (observation, new_value) = (
             self.describe_observation("still had", "still found"),
-            newer.value_after()?.words(),
+            missed_call.value_after()?.words(),
         );
         Some(Pattern {
-            claim: format!("{observation}, {after} after value {new} had been {participle}"),
-            before: Vec::from_iter(
+            claim: format!("{observation}, {delay} after value {new_value} had been {verb}"),
+            earlier_writes: Vec::from_iter(
                 self.writers(value)
                     .max_by_key(|call| call.completion_index()),
             ),
-            witness: Some(newer),
-            newer: Some(newer),
+            witness: Some(missed_call),
+            missed_call: Some(missed_call),
             detail: None,
         })
     }
 
     /// Matches two concurrent reads that returned different values although no write intervened. The checker's proof
     /// consists of only these two reads.
-    fn two_values(&self) -> Option<Pattern<'_, 'a>> {
-        let is_proof = |call: &&Call<'_>| {
+    fn match_conflicting_reads(&self) -> Option<Pattern<'_, 'a>> {
+        let is_in_proof = |call: &&Call<'_>| {
             call.completion_index()
-                .is_some_and(|at| self.proof.contains(&at))
+                .is_some_and(|index| self.proof.contains(&index))
         };
-        let other = self.others.iter().find(is_proof)?;
-        let are_reads = self.offender.access.set.or(other.access.set).is_none();
-        // Find the last write of the other value. Prefer a write on the same node, because then a message must have
-        // restored the old value.
+        let other_read = self.other_calls.iter().find(is_in_proof)?;
+        let are_reads = self
+            .invalid_call
+            .access
+            .written
+            .or(other_read.access.written)
+            .is_none();
+        // Find the last write of the other value. Prefer a write on the node of the invalid read, because a message
+        // must then have restored the old value on that node.
         let node = |call: &Call<'_>| self.records.node(call.invocation);
-        let current = other.access.found?;
-        let writers = self.writers(current).filter(|call| call.answer.is_some());
-        let writer = writers
-            .max_by_key(|call| (node(call) == node(&self.offender), call.completion_index()));
-        let (observation, at, current) = (
+        let other_value = other_read.access.observed?;
+        let writers = self
+            .writers(other_value)
+            .filter(|call| call.ok_completion.is_some());
+        let writer = writers.max_by_key(|call| {
+            (
+                node(call) == node(&self.invalid_call),
+                call.completion_index(),
+            )
+        });
+        let (observation, other_node, other_value) = (
             self.describe_observation("had", "found"),
-            node(other),
-            current.words(),
+            node(other_read),
+            other_value.words(),
         );
         (are_reads && self.proof.len() == 2).then(|| Pattern {
-            claim: format!("{observation}, while {at} had value {current}"),
-            before: Vec::from_iter(writer),
-            witness: Some(other),
-            newer: writer,
+            claim: format!("{observation}, while {other_node} had value {other_value}"),
+            earlier_writes: Vec::from_iter(writer),
+            witness: Some(other_read),
+            missed_call: writer,
             detail: Some("no operation at that time explains both"),
         })
     }
 
-    /// Lists the last writes before the offending operation. This is the fallback if no pattern matches.
-    fn unexplained(&self) -> Pattern<'_, 'a> {
-        let others = self.others.iter();
-        let writers = others.filter(|call| call.access.set.is_some() && !call.is_refused);
-        let mut before: Vec<&Call<'_>> = writers.collect();
-        before.drain(..before.len().saturating_sub(OPERATIONS_MAX));
+    /// Lists the last writes before `invalid_call`. This is the fallback if no pattern matches.
+    fn fallback_pattern(&self) -> Pattern<'_, 'a> {
+        let other_calls = self.other_calls.iter();
+        let writers = other_calls.filter(|call| call.access.written.is_some() && !call.has_failed);
+        let mut earlier_writes: Vec<&Call<'_>> = writers.collect();
+        earlier_writes.drain(..earlier_writes.len().saturating_sub(OPERATIONS_MAX));
         Pattern {
             claim: self.describe_observation("had", "found"),
-            before,
+            earlier_writes,
             detail: Some("no order of the operations on that key explains it"),
             ..Pattern::default()
         }
     }
 
-    /// Describes what the offending operation observed, such as `n1 still had value 4 for key 0`.
+    /// Describes the value that `invalid_call` observed, such as `n1 still had value 4 for key 0`.
     fn describe_observation(&self, node_verb: &str, client_verb: &str) -> String {
-        let found = excerpt(self.offender.access.found.unwrap_or(&Value::Nil), None);
-        let offender = self.offender.invocation;
-        let observation = self.records.who(&[offender], [node_verb, client_verb]);
-        let found = if found == "nothing" {
+        let value_phrase = excerpt(
+            self.invalid_call.access.observed.unwrap_or(&Value::Nil),
+            None,
+        );
+        let invocation = self.invalid_call.invocation;
+        let subject_phrase = self
+            .records
+            .subject_and_verb(&[invocation], [node_verb, client_verb]);
+        let value_phrase = if value_phrase == "nothing" {
             "no value".to_owned()
         } else {
-            format!("value {found}")
+            format!("value {value_phrase}")
         };
-        format!("{observation} {found} for key {}", self.key.words())
+        format!(
+            "{subject_phrase} {value_phrase} for key {}",
+            self.key.words()
+        )
     }
 }
 
 /// Returns the claim that several operations replaced the same value.
-pub(super) fn replaced(
+pub(super) fn double_overwrite_claim(
     records: &Records<'_>,
     key: &Value,
     value: &Value,
@@ -322,10 +355,10 @@ pub(super) fn replaced(
     let is_same_node = overwriters
         .iter()
         .all(|op| records.node(op) == records.node(overwriters[0]));
-    let phrase = |verb: &str| records.who(overwriters, [verb; 2]);
-    let was_empty = "which was empty for each of them";
+    let phrase = |verb: &str| records.subject_and_verb(overwriters, [verb; 2]);
+    let empty_clause = "which was empty for each of them";
     match (old == "nothing", is_same_node) {
-        (true, _) => format!("{} key {key}, {was_empty}", phrase("both set")),
+        (true, _) => format!("{} key {key}, {empty_clause}", phrase("both set")),
         (false, true) => format!("{} value {old} of key {key} twice", phrase("overwrote")),
         (false, false) => format!("{} value {old} of key {key}", phrase("both overwrote")),
     }

@@ -18,10 +18,10 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let mut draft = Draft::new(records);
     let hidden_count = movements.len().saturating_sub(MOVEMENTS_MAX);
     let (mut stock, mut sales) = (0, Vec::new());
-    for (number, movement) in movements.iter().enumerate() {
+    for (index, movement) in movements.iter().enumerate() {
         stock += movement.change;
         let operation = records.history.get(movement.operation);
-        let Some(operation) = operation.filter(|_| number >= hidden_count) else {
+        let Some(operation) = operation.filter(|_| index >= hidden_count) else {
             continue;
         };
         let stock_phrase = match stock {
@@ -29,7 +29,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
             stock => format!("{stock} left"),
         };
         let (node, quantity) = (records.node(operation), movement.change.abs());
-        let words = match &movement.order {
+        let label_and_text = match &movement.order {
             Some(order) => [
                 format!("{order} takes {quantity}: {stock}"),
                 format!(
@@ -46,24 +46,26 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         } else {
             Tone::Established
         };
-        let event = draft.operation(operation, operation.time, tone, words);
+        let event = draft.add_labeled_operation(operation, operation.time, tone, label_and_text);
         sales.extend(movement.order.as_ref().map(|_| (event, operation)));
     }
-    let (&(last, second), earlier) = sales.split_last()?;
-    if let Some(&(first, _)) = earlier.last() {
-        draft.clash(first, last);
+    let (&(last_event, last_sale), earlier_sales) = sales.split_last()?;
+    if let Some(&(previous_event, _)) = earlier_sales.last() {
+        draft.set_contradiction(previous_event, last_event);
     }
-    let sellers: Vec<&Operation> = sales.iter().map(|(_, operation)| *operation).collect();
-    let seller = records.node(second);
-    let has_several_sellers = sellers.iter().any(|sale| records.node(sale) != seller);
-    let sellers_phrase =
-        has_several_sellers.then(|| records.who(&sellers, ["took orders for it"; 2]));
+    let sale_operations: Vec<&Operation> = sales.iter().map(|(_, operation)| *operation).collect();
+    let seller = records.node(last_sale);
+    let has_several_sellers = sale_operations
+        .iter()
+        .any(|sale| records.node(sale) != seller);
+    let sellers_phrase = has_several_sellers
+        .then(|| records.subject_and_verb(&sale_operations, ["took orders for it"; 2]));
     let claim = format!("{seller} oversold product {product} by {}", -stock);
     Some(Anomaly {
         detail: sellers_phrase,
-        symptoms: earlier
+        symptoms: earlier_sales
             .iter()
-            .map(|&(_, first)| Symptom::Oversold([first, second]))
+            .map(|&(_, earlier_sale)| Symptom::Oversold([earlier_sale, last_sale]))
             .collect(),
         ..Anomaly::new("oversold", claim, draft)
     })

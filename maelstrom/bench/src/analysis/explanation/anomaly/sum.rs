@@ -10,20 +10,22 @@ use crate::history::{Kind, Operation};
 /// The additions are shown only if the run has at most this many.
 const ADDS_MAX: usize = 4;
 
-/// The maximum number of wrong reads that are searched for the clearest cause.
+/// The maximum number of wrong reads to examine when looking for the clearest cause.
 const READS_MAX: usize = 5;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
     };
-    let wrong = analysis.errors.iter().take(READS_MAX);
-    wrong
-        .map(|wrong| example(records, analysis, wrong))
+    analysis
+        .errors
+        .iter()
+        .take(READS_MAX)
+        .map(|wrong_read| build_example(records, analysis, wrong_read))
         .collect()
 }
 
-fn example<'a>(
+fn build_example<'a>(
     records: &'a Records<'a>,
     analysis: &'a CounterAnalysis,
     wrong_read: &'a Operation,
@@ -38,42 +40,42 @@ fn example<'a>(
     }
     let detail = first_impossible_read(records, wrong_read).map(|(read, limit)| {
         draft.add_operation(read, Tone::Wrong);
-        let reader_phrase = records.who(&[read], ["already returned", "had already read"]);
-        let (value, at) = (&read.value, read.time.as_secs_f64());
+        let reader_phrase = records.subject_and_verb(&[read], ["already returned", "had already read"]);
+        let (value, read_secs) = (&read.value, read.time.as_secs_f64());
         format!(
-            "{reader_phrase} {value} at {at:.3} s, when the additions so far could only reach {limit}"
+            "{reader_phrase} {value} at {read_secs:.3} s, when the additions so far could only reach {limit}"
         )
     });
-    let correct = analysis.final_reads.iter().rev().find(|read| {
+    let correct_read = analysis.final_reads.iter().rev().find(|read| {
         let mut errors = analysis.errors.iter();
         errors.all(|error| error.index != read.index)
             && records.node(read) != records.node(wrong_read)
     });
-    let correct_event = correct.map(|read| draft.add_operation(read, Tone::Established));
-    let event = draft.add_operation(wrong_read, Tone::Wrong);
+    let correct_event = correct_read.map(|read| draft.add_operation(read, Tone::Established));
+    let wrong_event = draft.add_operation(wrong_read, Tone::Wrong);
     if let Some(correct_event) = correct_event {
-        draft.clash(correct_event, event);
+        draft.set_contradiction(correct_event, wrong_event);
     }
-    let certain = analysis.certain;
-    let sum = match analysis.uncertain_count {
-        0 => format!("instead of {certain}"),
+    let acknowledged_sum = analysis.certain;
+    let expected_sum_phrase = match analysis.uncertain_count {
+        0 => format!("instead of {acknowledged_sum}"),
         1 => format!(
-            "although the acknowledged additions sum to {certain} (1 more has an unknown outcome)"
+            "although the acknowledged additions sum to {acknowledged_sum} (1 more has an unknown outcome)"
         ),
         count => {
             format!(
-                "although the acknowledged additions sum to {certain} ({count} more have an unknown outcome)"
+                "although the acknowledged additions sum to {acknowledged_sum} ({count} more have an unknown outcome)"
             )
         }
     };
-    let subject_phrase = records.who(&[wrong_read], ["returned", "read"]);
+    let subject_phrase = records.subject_and_verb(&[wrong_read], ["returned", "read"]);
     Anomaly {
-        detail: detail.or_else(|| records.kill_after_an_add()),
+        detail: detail.or_else(|| records.describe_kill_after_add()),
         symptoms: vec![Symptom::WrongSum { read: wrong_read }],
         ..Anomaly::new(
             "wrong-sum",
             format!(
-                "{subject_phrase} a final value of {} {sum}",
+                "{subject_phrase} a final value of {} {expected_sum_phrase}",
                 wrong_read.value
             ),
             draft,
@@ -81,17 +83,17 @@ fn example<'a>(
     }
 }
 
-/// Returns the first read before `wrong` that lies outside the range that the additions so far allow, together with the
-/// bound that it violates.
+/// Returns the first out-of-range read before `wrong_read`, together with the bound that it violates. The valid range
+/// is determined by the additions invoked so far.
 fn first_impossible_read<'a>(
     records: &Records<'a>,
-    wrong: &Operation,
+    wrong_read: &Operation,
 ) -> Option<(&'a Operation, i128)> {
     let (mut low, mut high) = (0, 0);
     let mut operations = records
         .history
         .clients()
-        .take_while(|op| op.index < wrong.index);
+        .take_while(|op| op.index < wrong_read.index);
     operations.find_map(|op| {
         let value = amount(op);
         if (&*op.f, op.kind) == ("add", Kind::Invoke) {
@@ -123,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_sum_is_explained_by_the_first_read_beyond_all_additions() {
+    fn wrong_sum_mentions_the_first_impossible_read() {
         let history = "
             0 invoke add 5
             0 ok add 5

@@ -1,5 +1,5 @@
 //! Detects why a counter is wrong. A cause must move the sum in the direction of the error: a lost addition cannot
-//! raise the sum. Causes that concern messages between nodes must account for the wrong read exactly.
+//! raise the sum. A cause that involves messages between nodes must explain the exact value of the wrong read.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::service::{self, Overwrite};
 use crate::check::counter::CounterAnalysis;
 use crate::explanation::access::Access;
 use crate::explanation::cause::{Cause, Row};
-use crate::explanation::records::{Records, amount, time};
+use crate::explanation::records::{Records, amount, to_history_time};
 use crate::history::{Kind, Operation};
 use crate::trace::{EndpointRole, MessageRow, role, scalars};
 
@@ -33,38 +33,38 @@ pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<Caus
             && amount(add) != 0
             && completion.is_none_or(|completion| completion.kind != Kind::Fail)
     });
-    let count = WrongCount {
+    let wrong_count = WrongCount {
         records,
         read,
         node: records.node(read),
         error: amount(read) - analysis.certain,
         adds: adds.map(|(add, _)| add).collect(),
     };
-    let loss_fits_error = |add: &&&Operation| count.loss_fits_error(amount(add));
-    let any_loss_fits_error = count.adds.iter().any(|add| loss_fits_error(&add));
+    let loss_fits_error = |add: &&&Operation| wrong_count.loss_fits_error(amount(add));
+    let any_loss_fits_error = wrong_count.adds.iter().any(|add| loss_fits_error(&add));
     vec![
-        service::lost_update(records, |found| count.loses_add(found)),
-        count
+        service::detect_lost_update(records, |overwrite| wrong_count.loses_add(overwrite)),
+        wrong_count
             .adds
             .iter()
             .filter(loss_fits_error)
-            .find_map(|add| service::ignored_refusal(records, add)),
+            .find_map(|add| service::detect_ignored_refusal(records, add)),
         any_loss_fits_error
-            .then(|| service::stale_read(records, read, None))
+            .then(|| service::detect_stale_read(records, read, None))
             .flatten(),
-        count.overwrote_after_restart(),
-        count.stored_twice(),
-        count.deltas().values().find_map(|deltas| {
-            count
-                .counted_twice(deltas)
-                .or_else(|| count.dropped(deltas))
+        wrong_count.detect_overwrite_after_restart(),
+        wrong_count.detect_double_write(),
+        wrong_count.deltas_by_field().values().find_map(|deltas| {
+            wrong_count
+                .detect_double_count(deltas)
+                .or_else(|| wrong_count.detect_dropped_additions(deltas))
         }),
-        count.own_additions_only(),
+        wrong_count.detect_own_additions_only(),
     ]
 }
 
 /// Returns the number that was read or written. A key that does not exist yet counts as 0.
-fn number(access: &Access) -> Option<i128> {
+fn numeric_value(access: &Access) -> Option<i128> {
     access
         .value
         .as_i64()
@@ -72,7 +72,8 @@ fn number(access: &Access) -> Option<i128> {
         .map(i128::from)
 }
 
-/// A message to the node that served the wrong read, and the sum of the numbers in one of its fields.
+/// A message sent to the node that served the wrong read. `amount` is the sum of the numbers in one field of that
+/// message.
 #[derive(Clone, Copy)]
 struct Delta {
     row: Row,
@@ -86,34 +87,37 @@ impl WrongCount<'_> {
     }
 
     fn own_sum(&self) -> i128 {
-        let own = self
+        let own_adds = self
             .adds
             .iter()
             .filter(|add| self.records.node(add) == self.node);
-        own.map(|add| amount(add)).sum()
+        own_adds.map(|add| amount(add)).sum()
     }
 
     /// Returns whether an overwrite undid an addition. A node may legitimately overwrite its own sum, so two writes by
-    /// the same node count only if each equals the value that was read plus one addition.
-    fn loses_add(&self, found: &Overwrite<'_>) -> bool {
-        let change = |read: Option<&Access>, write: &Access| Some(number(write)? - number(read?)?);
+    /// the same node qualify only if each write equals the previously read value plus a single addition.
+    fn loses_add(&self, overwrite: &Overwrite<'_>) -> bool {
+        let change = |read: Option<&Access>, write: &Access| {
+            Some(numeric_value(write)? - numeric_value(read?)?)
+        };
         let is_add = |read: Option<&Access>, write: &Access| {
             self.adds.iter().any(|add| {
                 change(read, write) == Some(amount(add)) && write.belongs_to(self.records, add)
             })
         };
-        let can_cause = match change(found.base, found.lost) {
-            Some(lost) => self.loss_fits_error(lost),
+        let fits_error = match change(overwrite.base_read, overwrite.lost_write) {
+            Some(lost_amount) => self.loss_fits_error(lost_amount),
             None => self
                 .adds
                 .iter()
                 .any(|add| self.loss_fits_error(amount(add))),
         };
-        can_cause
-            && self.may_hold_count(found.lost)
-            && self.may_hold_count(found.write)
-            && (found.lost.node != found.write.node
-                || is_add(found.base, found.lost) && is_add(Some(found.read), found.write))
+        fits_error
+            && self.may_hold_count(overwrite.lost_write)
+            && self.may_hold_count(overwrite.write)
+            && (overwrite.lost_write.node != overwrite.write.node
+                || is_add(overwrite.base_read, overwrite.lost_write)
+                    && is_add(Some(overwrite.read), overwrite.write))
     }
 
     /// Returns whether the written value could be a count. Nodes also write random values to seq-kv to force a fresh
@@ -127,7 +131,7 @@ impl WrongCount<'_> {
         })
     }
 
-    fn overwrote_after_restart(&self) -> Option<Cause> {
+    fn detect_overwrite_after_restart(&self) -> Option<Cause> {
         let (records, table) = (self.records, self.records.table);
         let only_grows = self.adds.iter().all(|add| amount(add) > 0);
         records
@@ -138,9 +142,9 @@ impl WrongCount<'_> {
                 let writes = accesses.iter().filter(|access| !access.is_read);
                 writes.clone().zip(writes.skip(1)).find_map(|(old, new)| {
                     let [from, to] =
-                        [old, new].map(|write| time(table.rows[write.request].sent_us));
+                        [old, new].map(|write| to_history_time(table.rows[write.request].sent_us));
                     let is_lowered = old.node == new.node
-                        && number(new)? < number(old)?
+                        && numeric_value(new)? < numeric_value(old)?
                         && self.may_hold_count(old)
                         && self.may_hold_count(new);
                     let kill = records
@@ -155,64 +159,69 @@ impl WrongCount<'_> {
             })
     }
 
-    /// Detects that a node stored an amount more often than clients added it. Assumes that each write to the key is one
-    /// addition.
-    fn stored_twice(&self) -> Option<Cause> {
+    /// Detects that a node applied an amount to a service more often than clients had added that amount. Assumes that
+    /// each write to the key is one addition.
+    fn detect_double_write(&self) -> Option<Cause> {
         let (records, table) = (self.records, self.records.table);
         records.accesses().iter().find_map(|accesses| {
-            let mut applied: BTreeMap<(usize, i128), Vec<Row>> = BTreeMap::new();
-            let (mut stored, mut found) = (0, None);
+            let mut writes_by_node_and_amount: BTreeMap<(usize, i128), Vec<Row>> = BTreeMap::new();
+            let (mut stored_value, mut cause) = (0, None);
             for write in accesses.iter().filter(|access| !access.is_read) {
-                let change = number(write)? - stored;
-                stored += change;
+                let change = numeric_value(write)? - stored_value;
+                stored_value += change;
                 if change == 0 {
                     continue;
                 }
                 let matching_adds = self.adds_before(&table.rows[write.request], change);
                 let add = matching_adds.clone().last()?.index;
-                let earlier = applied.entry((write.node, change)).or_default();
-                if let Some(&first) = earlier.last().filter(|_| {
-                    earlier.len() >= matching_adds.count() && self.loss_fits_error(-change)
+                let earlier_writes = writes_by_node_and_amount
+                    .entry((write.node, change))
+                    .or_default();
+                if let Some(&first) = earlier_writes.last().filter(|_| {
+                    earlier_writes.len() >= matching_adds.count() && self.loss_fits_error(-change)
                 }) {
-                    found.get_or_insert(Cause::StoredTwice {
+                    cause.get_or_insert(Cause::StoredTwice {
                         add,
                         first,
-                        again: write.request,
+                        second: write.request,
                     });
                 }
-                earlier.push(write.request);
+                earlier_writes.push(write.request);
             }
-            found
+            cause
         })
     }
 
-    /// Returns the additions of `value` that clients had requested from the sender of `message` by the time it was
-    /// sent.
+    /// Returns the additions of `value` that the sender of `message` had been asked to perform before it sent the
+    /// message.
     fn adds_before(
         &self,
         message: &MessageRow,
         value: i128,
     ) -> impl Iterator<Item = &Operation> + Clone {
-        let ([sender, _], sent) = (self.records.table.ends(message), time(message.sent_us));
+        let ([sender, _], sent_at) = (
+            self.records.table.ends(message),
+            to_history_time(message.sent_us),
+        );
         // Message times are whole microseconds, and a node may send a message in the same microsecond as the request.
         self.adds.iter().copied().filter(move |add| {
             amount(add) == value
-                && add.time.as_micros() <= sent.as_micros()
+                && add.time.as_micros() <= sent_at.as_micros()
                 && self.records.node(add) == sender
         })
     }
 
-    /// Returns the messages that other nodes sent to this node, grouped by type and field, each with the sum of the
-    /// numbers in that field.
-    fn deltas(&self) -> BTreeMap<(usize, String), Vec<Delta>> {
-        fn collect(value: &Json, path: String, sums: &mut BTreeMap<String, i128>) {
+    /// Returns the messages that other nodes sent to the node of the wrong read, grouped by message type and field.
+    /// Each message comes with the sum of the numbers in that field.
+    fn deltas_by_field(&self) -> BTreeMap<(usize, String), Vec<Delta>> {
+        fn sum_by_path(value: &Json, path: String, sums: &mut BTreeMap<String, i128>) {
             match value {
                 Json::Object(fields) => fields
                     .iter()
-                    .for_each(|(name, field)| collect(field, format!("{path}.{name}"), sums)),
+                    .for_each(|(name, field)| sum_by_path(field, format!("{path}.{name}"), sums)),
                 Json::Array(items) => items
                     .iter()
-                    .for_each(|item| collect(item, path.clone(), sums)),
+                    .for_each(|item| sum_by_path(item, path.clone(), sums)),
                 other => *sums.entry(path).or_default() += other.as_i64().map_or(0, i128::from),
             }
         }
@@ -222,7 +231,7 @@ impl WrongCount<'_> {
             let [from, to] = table.ends(message);
             if to == self.node && role(from) == EndpointRole::Node {
                 let mut sums = BTreeMap::new();
-                collect(&Json::Object(table.data(message)), String::new(), &mut sums);
+                sum_by_path(&Json::Object(table.data(message)), String::new(), &mut sums);
                 for (path, amount) in sums.into_iter().filter(|(_, amount)| *amount != 0) {
                     deltas
                         .entry((message.kind, path))
@@ -236,100 +245,100 @@ impl WrongCount<'_> {
 
     /// Returns whether the read equals the node's own additions plus every copy of every delta that the node received.
     fn counts_every_copy(&self, deltas: &[Delta]) -> bool {
-        let received = deltas.iter().map(|delta| {
+        let received_amounts = deltas.iter().map(|delta| {
             let message = &self.records.table.rows[delta.row];
             let copies =
                 i128::from(self.has_arrived(delta)) * (1 + i128::from(message.is_duplicated));
             copies * delta.amount
         });
-        self.own_sum() + received.sum::<i128>() == amount(self.read)
+        self.own_sum() + received_amounts.sum::<i128>() == amount(self.read)
     }
 
     fn has_arrived(&self, delta: &Delta) -> bool {
         self.records.table.rows[delta.row]
             .received_us
-            .is_some_and(|at| time(at) <= self.read.time)
+            .is_some_and(|at_us| to_history_time(at_us) <= self.read.time)
     }
 
-    fn counted_twice(&self, deltas: &[Delta]) -> Option<Cause> {
+    fn detect_double_count(&self, deltas: &[Delta]) -> Option<Cause> {
         let table = self.records.table;
-        let arrived: Vec<&Delta> = deltas
+        let arrived_deltas: Vec<&Delta> = deltas
             .iter()
             .filter(|delta| self.has_arrived(delta))
             .collect();
         if !self.counts_every_copy(deltas) {
             return None;
         }
-        let mut suspects = arrived
+        let mut candidates = arrived_deltas
             .iter()
             .enumerate()
             .filter(|(_, delta)| self.loss_fits_error(-delta.amount));
-        suspects.find_map(|(position, again)| {
-            let message = &table.rows[again.row];
-            let (amount, again) = (again.amount, again.row);
+        candidates.find_map(|(position, delta)| {
+            let message = &table.rows[delta.row];
+            let (amount, second) = (delta.amount, delta.row);
             if message.is_duplicated {
                 return Some(Cause::CountedTwice {
                     amount,
-                    first: again,
-                    again,
+                    first: second,
+                    second,
                 });
             }
-            // Check that the sender delivered this amount more often than its clients added it. A batch of additions
-            // matches no single addition, so a repeated batch is blamed only if the acknowledgement of its first copy
-            // was dropped.
+            // Check that the sender delivered this amount more often than its clients added the amount. The sum of a
+            // batch matches no single addition, so a repeated batch is blamed only if the acknowledgement of its first
+            // copy was dropped.
             let add_count = self.adds_before(message, amount).count();
-            let earlier = arrived[..position]
+            let earlier_rows = arrived_deltas[..position]
                 .iter()
                 .filter(|other_delta| other_delta.amount == amount)
                 .map(|other_delta| other_delta.row);
-            let copies: Vec<Row> = earlier
+            let copies: Vec<Row> = earlier_rows
                 .filter(|&row| table.rows[row].src == message.src)
                 .collect();
-            let unacknowledged = copies.iter().rfind(|&&row| {
+            let unacknowledged_copy = copies.iter().rfind(|&&row| {
                 let first = &table.rows[row];
                 let is_dropped = first
                     .answer
                     .is_some_and(|answer| table.rows[answer].received_us.is_none());
                 is_dropped && table.data(first) == table.data(message)
             });
-            let first = *unacknowledged.or(copies.last().filter(|_| add_count > 0))?;
+            let first = *unacknowledged_copy.or(copies.last().filter(|_| add_count > 0))?;
             (copies.len() >= add_count).then_some(Cause::CountedTwice {
                 amount,
                 first,
-                again,
+                second,
             })
         })
     }
 
-    fn dropped(&self, deltas: &[Delta]) -> Option<Cause> {
-        let dropped = deltas.iter().filter(|delta| !self.has_arrived(delta));
+    fn detect_dropped_additions(&self, deltas: &[Delta]) -> Option<Cause> {
+        let dropped_deltas = deltas.iter().filter(|delta| !self.has_arrived(delta));
         let total: i128 = self.adds.iter().map(|add| amount(add)).sum();
-        let lost: i128 = dropped.clone().map(|delta| delta.amount).sum();
-        let example = dropped
+        let dropped_sum: i128 = dropped_deltas.clone().map(|delta| delta.amount).sum();
+        let example = dropped_deltas
             .clone()
             .find(|delta| self.loss_fits_error(delta.amount))?;
         // With retries, the same addition can be dropped several times, so the dropped amounts may exceed the deficit.
-        let missing = total - amount(self.read);
-        let explains_deficit =
-            lost == missing || (lost.signum() == missing.signum() && lost.abs() > missing.abs());
+        let deficit = total - amount(self.read);
+        let explains_deficit = dropped_sum == deficit
+            || (dropped_sum.signum() == deficit.signum() && dropped_sum.abs() > deficit.abs());
         (self.counts_every_copy(deltas) && explains_deficit).then(|| Cause::AdditionsDropped {
             amount: example.amount,
             message: example.row,
-            count: dropped.count(),
+            count: dropped_deltas.count(),
         })
     }
 
-    fn own_additions_only(&self) -> Option<Cause> {
+    fn detect_own_additions_only(&self) -> Option<Cause> {
         let table = self.records.table;
-        let own = self.own_sum();
-        let mut ends = table.rows.iter().map(|row| table.ends(row));
-        let has_received_messages = ends.len() == 0
-            || ends.any(|[from, to]| to == self.node && role(from) != EndpointRole::Client);
-        (self.records.knows_nodes(&[self.read]) && own != 0 && own == amount(self.read)).then(
-            || Cause::OwnAdditionsOnly {
+        let own_sum = self.own_sum();
+        let mut endpoint_pairs = table.rows.iter().map(|row| table.ends(row));
+        let has_received_messages = endpoint_pairs.len() == 0
+            || endpoint_pairs
+                .any(|[from, to]| to == self.node && role(from) != EndpointRole::Client);
+        (self.records.are_nodes_known(&[self.read]) && own_sum != 0 && own_sum == amount(self.read))
+            .then(|| Cause::OwnAdditionsOnly {
                 node: self.node.clone(),
                 has_received_messages,
-            },
-        )
+            })
     }
 }

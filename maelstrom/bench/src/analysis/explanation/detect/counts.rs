@@ -4,50 +4,51 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json};
 
-/// The location of the sender's counts within a message.
+/// Describes where a message body stores the sender's counts.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Format {
-    /// The field with the counts, followed by the field with the decrements if those are counted separately.
+    /// The name of the field that holds the counts. If decrements are counted separately, a second name follows for
+    /// their field.
     fields: Vec<String>,
     /// The position of a count in its entry, if entries are arrays such as `[version, count]`.
     column: Option<usize>,
     /// Whether there is a count per node rather than a single sum.
-    pub by_node: bool,
+    pub is_per_node: bool,
 }
 
-/// Counts, keyed by whether they are decrements and by node.
+/// Counts, keyed by `(is_decrement, node)`.
 pub(super) type Counts = BTreeMap<(bool, String), i128>;
 
 /// Returns the increments minus the decrements.
 pub(super) fn sum(counts: &Counts) -> i128 {
     let counts = counts.iter();
     counts
-        .map(|((is_negative, _), count)| if *is_negative { -count } else { *count })
+        .map(|((is_decrement, _), count)| if *is_decrement { -count } else { *count })
         .sum()
 }
 
 impl Format {
     /// Returns whether decrements are counted separately.
-    pub fn has_negative(&self) -> bool {
+    pub fn has_decrements(&self) -> bool {
         self.fields.len() > 1
     }
 
     /// Returns the counts in a message body, or `None` if the body does not match this format.
-    pub fn read(&self, data: &Map<String, Json>) -> Option<Counts> {
+    pub fn parse_counts(&self, data: &Map<String, Json>) -> Option<Counts> {
         let mut counts = Counts::new();
-        for (field, is_negative) in self.fields.iter().zip([false, true]) {
+        for (field, is_decrement) in self.fields.iter().zip([false, true]) {
             let mut insert = |node: &str, count: &Json| -> Option<()> {
-                counts.insert((is_negative, node.to_owned()), count.as_i64()?.into());
+                counts.insert((is_decrement, node.to_owned()), count.as_i64()?.into());
                 Some(())
             };
             match data.get(field)? {
-                Json::Object(entries) if self.by_node => {
+                Json::Object(entries) if self.is_per_node => {
                     for (name, count) in entries {
                         let count = self.column.map_or(Some(count), |column| count.get(column));
-                        insert(node_of(name), count?)?;
+                        insert(node_name(name), count?)?;
                     }
                 }
-                count if !self.by_node => insert("", count)?,
+                count if !self.is_per_node => insert("", count)?,
                 _ => return None,
             }
         }
@@ -55,32 +56,32 @@ impl Format {
     }
 
     /// Returns all formats that match a message body.
-    pub fn of(data: &Map<String, Json>) -> Vec<Format> {
-        let format = |fields: &[&String], column, by_node| {
+    pub fn all_matching(data: &Map<String, Json>) -> Vec<Format> {
+        let format = |fields: &[&String], column, is_per_node| {
             let fields = fields.iter().map(|field| field.to_string()).collect();
             Format {
                 fields,
                 column,
-                by_node,
+                is_per_node,
             }
         };
-        let sums = data.keys().map(|field| format(&[field], None, false));
-        let mut formats: Vec<Format> = sums.collect();
-        let maps = data.iter().filter(|(_, value)| value.is_object());
-        let maps: Vec<&String> = maps.map(|(field, _)| field).collect();
-        for field in &maps {
+        let sum_formats = data.keys().map(|field| format(&[field], None, false));
+        let mut formats: Vec<Format> = sum_formats.collect();
+        let map_fields = data.iter().filter(|(_, value)| value.is_object());
+        let map_fields: Vec<&String> = map_fields.map(|(field, _)| field).collect();
+        for field in &map_fields {
             formats.extend([None, Some(0), Some(1)].map(|column| format(&[field], column, true)));
         }
-        if let [a, b] = maps[..] {
-            formats.extend([[a, b], [b, a]].map(|both| format(&both, None, true)));
+        if let [a, b] = map_fields[..] {
+            formats.extend([[a, b], [b, a]].map(|field_pair| format(&field_pair, None, true)));
         }
-        formats.retain(|format| format.read(data).is_some());
+        formats.retain(|format| format.parse_counts(data).is_some());
         formats
     }
 }
 
-/// Returns the node name in the key of an entry, without any incarnation number: `n1 7` becomes `n1`.
-fn node_of(name: &str) -> &str {
+/// Extracts the node name from a map key by dropping any suffix, such as an incarnation number: `n1 7` becomes `n1`.
+fn node_name(name: &str) -> &str {
     let end = name.find(|c: char| !c.is_alphanumeric());
     &name[..end.unwrap_or(name.len())]
 }

@@ -3,20 +3,20 @@
 use serde_json::Value as Json;
 
 use crate::edn::Value;
-use crate::explanation::cause::{Cause, Decision, Row};
-use crate::explanation::records::{Records, time};
+use crate::explanation::cause::{Cause, Execution, Row};
+use crate::explanation::records::{Records, to_history_time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
 
 /// Detects a node that forwarded `value` and then returned a definite error for the operation that wrote it. The
 /// forwarded message must have arrived, and must not have been answered with an error.
-pub(super) fn premature_error(
+pub(super) fn detect_premature_error(
     records: &Records<'_>,
     operation: &Operation,
     value: &Value,
 ) -> Option<Cause> {
     let table = records.table;
-    let request = records.request(operation)?;
+    let request = records.request_row(operation)?;
     let error = table.rows[request].answer?;
     let value = value.to_plain_json();
     let was_rejected = |row: Row| {
@@ -24,7 +24,7 @@ pub(super) fn premature_error(
             .answer
             .is_some_and(|reply| table.kinds[table.rows[reply].kind] == "error")
     };
-    let message = sent_while_handling(table, request, error)
+    let message = rows_sent_while_handling(table, request, error)
         .filter(|&row| table.kinds[table.rows[row].kind] != "read")
         .filter(|&row| table.rows[row].received_us.is_some() && !was_rejected(row))
         .find(|&row| scalars(table, row).contains(&value))?;
@@ -35,59 +35,60 @@ pub(super) fn premature_error(
     })
 }
 
-/// Returns the node that decided an operation, or `None` if that node waited for another server.
-pub(super) fn decision(records: &Records<'_>, operation: &Operation) -> Option<Decision> {
-    let decision = last_hop(records, operation)?;
-    let request = decision
+/// Returns the execution of an operation if the executing node replied from its local state. Returns `None` if that
+/// node waited for another server.
+pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
+    let execution = last_hop(records, operation)?;
+    let request = execution
         .hops
         .last()
         .copied()
-        .or(records.request(operation))?;
+        .or(records.request_row(operation))?;
     let table = records.table;
-    let answer = table.rows[request].answer?;
-    let has_waited = sent_while_handling(table, request, answer).any(|row| {
+    let reply_row = table.rows[request].answer?;
+    let has_waited = rows_sent_while_handling(table, request, reply_row).any(|row| {
         let outgoing = &table.rows[row];
-        table.rows[row + 1..answer].iter().any(|incoming| {
-            let is_in_time = incoming
+        table.rows[row + 1..reply_row].iter().any(|incoming| {
+            let arrived_before_reply = incoming
                 .received_us
-                .is_some_and(|at| at <= table.rows[answer].sent_us);
-            [incoming.src, incoming.dest] == [outgoing.dest, outgoing.src] && is_in_time
+                .is_some_and(|at_us| at_us <= table.rows[reply_row].sent_us);
+            [incoming.src, incoming.dest] == [outgoing.dest, outgoing.src] && arrived_before_reply
         })
     });
-    (!has_waited).then_some(decision)
+    (!has_waited).then_some(execution)
 }
 
-/// Follows an operation to the last node that it was forwarded to.
-pub(super) fn last_hop(records: &Records<'_>, operation: &Operation) -> Option<Decision> {
+/// Follows an operation through any forwarded requests, and returns its execution on the last node.
+pub(super) fn last_hop(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
     let table = records.table;
-    let mut request = records.request(operation)?;
+    let mut request = records.request_row(operation)?;
     let mut hops = Vec::new();
-    while let Some(next) = forwarded(table, request) {
+    while let Some(next) = find_forwarded_request(table, request) {
         hops.push(next);
         request = next;
     }
     let message = &table.rows[request];
-    Some(Decision {
+    Some(Execution {
         operation: operation.index,
         node: table.ends(message)[1].to_owned(),
         hops,
-        arrived: time(message.received_us?),
-        answered: time(table.rows[message.answer?].sent_us),
+        arrived_at: to_history_time(message.received_us?),
+        replied_at: to_history_time(table.rows[message.answer?].sent_us),
     })
 }
 
-/// Returns the message that forwarded a request to a single other node, if the forwarder then relayed that node's
-/// reply.
-fn forwarded(table: &MessageTable, request: Row) -> Option<Row> {
-    let answer = table.rows[request].answer?;
-    let (request_values, reply_values) = (scalars(table, request), scalars(table, answer));
+/// Returns the message that forwarded `request`. A request counts as forwarded if the node sent it to exactly one other
+/// node and then relayed that node's reply.
+fn find_forwarded_request(table: &MessageTable, request: Row) -> Option<Row> {
+    let reply_row = table.rows[request].answer?;
+    let (request_values, reply_values) = (scalars(table, request), scalars(table, reply_row));
     let kind = table.rows[request].kind;
-    let copies = sent_while_handling(table, request, answer).filter(|&row| {
+    let copies = rows_sent_while_handling(table, request, reply_row).filter(|&row| {
         let (message, data) = (&table.rows[row], scalars(table, row));
         let has_type = message.kind == kind || data.contains(&table.kinds[kind].as_str().into());
         has_type
             && role(table.ends(message)[1]) == EndpointRole::Node
-            && request_values.iter().all(|part| data.contains(part))
+            && request_values.iter().all(|value| data.contains(value))
     });
     let copies: Vec<Row> = copies.collect();
     // Sending the request to several nodes is replication, not forwarding.
@@ -98,24 +99,26 @@ fn forwarded(table: &MessageTable, request: Row) -> Option<Row> {
     copies.into_iter().find(|&row| {
         table.rows[row].answer.is_some_and(|reply| {
             let data = scalars(table, reply);
-            let is_in_time = table.rows[reply]
+            let arrived_before_reply = table.rows[reply]
                 .received_us
-                .is_some_and(|at| at <= table.rows[answer].sent_us);
-            is_in_time && reply_values.iter().all(|part| data.contains(part))
+                .is_some_and(|at_us| at_us <= table.rows[reply_row].sent_us);
+            arrived_before_reply && reply_values.iter().all(|value| data.contains(value))
         })
     })
 }
 
 /// Returns the messages that a node sent to other servers between receiving a request and answering it.
-fn sent_while_handling(
+fn rows_sent_while_handling(
     table: &MessageTable,
     request: Row,
-    answer: Row,
+    reply_row: Row,
 ) -> impl Iterator<Item = Row> {
-    let (node, arrived) = (table.rows[request].dest, table.rows[request].received_us);
-    (request + 1..answer).filter(move |&row| {
+    let (node, arrived_us) = (table.rows[request].dest, table.rows[request].received_us);
+    (request + 1..reply_row).filter(move |&row| {
         let message = &table.rows[row];
-        message.src == node && Some(message.sent_us) >= arrived && table.is_between_servers(message)
+        message.src == node
+            && Some(message.sent_us) >= arrived_us
+            && table.is_between_servers(message)
     })
 }
 

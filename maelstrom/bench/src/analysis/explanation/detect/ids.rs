@@ -1,4 +1,4 @@
-//! Detects the ways of generating IDs that explain a duplicate.
+//! Detects flawed ID generation schemes that explain a duplicate ID.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -15,14 +15,16 @@ const CLOCK_PRECISION: i128 = 8;
 
 /// The years 2001 to 2100, in nanoseconds since the Unix epoch. Timestamps must lie in this range. A counter can also
 /// keep pace with a clock if requests arrive at the right rate, but its values are not plausible dates.
-const DATES: Range<i128> = 978_307_200_000_000_000..4_102_444_800_000_000_000;
+const PLAUSIBLE_TIMESTAMPS: Range<i128> = 978_307_200_000_000_000..4_102_444_800_000_000_000;
 
-/// The number of initial IDs that two nodes must have in common. A shorter prefix may match by chance.
-const SEQUENCE_MIN: usize = 3;
+/// Two nodes count as generating the same sequence if this many of their first IDs match. A shorter prefix may match by
+/// chance.
+const COMMON_PREFIX_MIN: usize = 3;
 
 /// The magnitude above which a double cannot represent every integer.
-const EXACT_MAX: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+const EXACT_INTEGER_MAX: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
 
+/// The time units in which a timestamp may be expressed, each with its length in nanoseconds.
 const UNITS: [(i128, &str); 4] = [
     (1_000_000_000, "seconds"),
     (1_000_000, "milliseconds"),
@@ -34,8 +36,8 @@ fn ok_completions<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operati
     records.history.clients().filter(|op| op.kind == Kind::Ok)
 }
 
-/// Checks whether all IDs follow the wall clock.
-pub(super) fn clock(records: &Records<'_>) -> Option<Cause> {
+/// Checks whether all IDs are wall-clock timestamps.
+pub(super) fn detect_timestamps(records: &Records<'_>) -> Option<Cause> {
     let ids = ok_completions(records).map(|op| {
         let id = op
             .value
@@ -45,20 +47,22 @@ pub(super) fn clock(records: &Records<'_>) -> Option<Cause> {
         Some((id?, op.time.as_nanos() as i128))
     });
     let ids: Vec<(i128, i128)> = ids.collect::<Option<_>>()?;
-    let length = ids.last()?.1 - ids.first()?.1;
-    let (_, unit) = UNITS.into_iter().find(|(nanos, _)| {
-        let clock_offsets = || ids.iter().map(|(id, at)| id * nanos - at);
+    let run_nanos = ids.last()?.1 - ids.first()?.1;
+    let (_, unit) = UNITS.into_iter().find(|(unit_nanos, _)| {
+        let clock_offsets = || ids.iter().map(|(id, at_nanos)| id * unit_nanos - at_nanos);
         let spread = clock_offsets().max().unwrap_or(0) - clock_offsets().min().unwrap_or(0);
-        spread * CLOCK_PRECISION < length && DATES.contains(&(ids[0].0 * nanos))
+        spread * CLOCK_PRECISION < run_nanos
+            && PLAUSIBLE_TIMESTAMPS.contains(&(ids[0].0 * unit_nanos))
     })?;
-    Some(Cause::ClockIds { unit })
+    Some(Cause::TimestampIds { unit })
 }
 
-/// Checks whether the duplicate exceeds the precision of a double, and every large ID looks like a double printed by Go
-/// or JavaScript: the shortest significant digits, followed by zeros.
-pub(super) fn rounded(records: &Records<'_>, duplicate: &Operation) -> Option<Cause> {
-    let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_MAX);
-    as_large_number(&records.answer(duplicate)?.value)?;
+/// Checks whether the duplicate was caused by rounding to a double. The duplicate ID must exceed the precision of a
+/// double, and every large ID must look like a double as printed by Go or JavaScript: the fewest significant digits
+/// that identify the double, followed by zeros.
+pub(super) fn detect_rounding(records: &Records<'_>, duplicate: &Operation) -> Option<Cause> {
+    let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_INTEGER_MAX);
+    as_large_number(&records.ok_completion(duplicate)?.value)?;
     let ids: BTreeSet<&Value> = ok_completions(records)
         .map(|op| &op.value)
         .filter(|id| as_large_number(id).is_some())
@@ -73,36 +77,40 @@ pub(super) fn rounded(records: &Records<'_>, duplicate: &Operation) -> Option<Ca
 
 /// Checks whether one node generated both IDs and was killed in between. It does not matter whether the node consulted
 /// other servers after the restart, since it evidently did not recover enough state.
-pub(super) fn restarted(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
+pub(super) fn detect_restart(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
     let [first, second] = operations.map(|operation| match last_hop(records, operation) {
-        Some(decision) => Some(decision.node),
+        Some(execution) => Some(execution.node),
         None => records.known_node(operation),
     });
     let node = first.filter(|node| second.as_ref() == Some(node))?;
     let kill = records.last_kill(
         &node,
         records.pair(operations[0]).0.time,
-        records.answer(operations[1])?.time,
+        records.ok_completion(operations[1])?.time,
     )?;
     Some(Cause::Killed { kill, node })
 }
 
 /// Checks whether the two nodes started with the same sequence of IDs.
-pub(super) fn same_sequence(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
+pub(super) fn detect_same_sequence(
+    records: &Records<'_>,
+    operations: [&Operation; 2],
+) -> Option<Cause> {
     let nodes = [
         records.known_node(operations[0])?,
         records.known_node(operations[1])?,
     ];
-    let [start, other] = nodes.each_ref().map(|node| {
-        let own = ok_completions(records).filter(|op| records.node(op) == *node);
-        own.take(SEQUENCE_MIN)
+    let [prefix, other_prefix] = nodes.each_ref().map(|node| {
+        let node_completions = ok_completions(records).filter(|op| records.node(op) == *node);
+        node_completions
+            .take(COMMON_PREFIX_MIN)
             .map(|op| op.value.clone())
             .collect::<Vec<Value>>()
     });
     let is_sequence =
-        start.len() == SEQUENCE_MIN && start.windows(2).all(|pair| pair[0] != pair[1]);
-    (nodes[0] != nodes[1] && is_sequence && start == other)
-        .then_some(Cause::SameIdSequence { start })
+        prefix.len() == COMMON_PREFIX_MIN && prefix.windows(2).all(|pair| pair[0] != pair[1]);
+    (nodes[0] != nodes[1] && is_sequence && prefix == other_prefix)
+        .then_some(Cause::SameIdSequence { prefix })
 }
 
 #[cfg(test)]
@@ -111,7 +119,7 @@ mod tests {
     use crate::workload::UniqueIds;
 
     #[test]
-    fn large_duplicates_are_blamed_on_doubles_only_if_all_large_ids_are_rounded() {
+    fn rounding_is_blamed_only_if_all_large_ids_are_rounded() {
         for (other, cause) in [
             ("7300000000000001000", Some("rounded-ids")),
             ("7300000000000001001", None),

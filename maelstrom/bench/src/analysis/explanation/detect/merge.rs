@@ -1,4 +1,4 @@
-//! Finds the message whose incorrect merge first made a counter wrong.
+//! Finds the first message that a counter node merged incorrectly.
 //!
 //! A node's merge rule is not visible in its messages. This module therefore replays the recorded messages under each
 //! common rule, and accepts a rule only if it explains the value of every read in the run.
@@ -8,18 +8,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value as Json};
 
 use super::counts::{Counts, Format, sum};
-use crate::explanation::cause::{Merge, Rule};
+use crate::explanation::cause::{Merge, MergeRule};
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 use crate::trace::{EndpointRole, MessageTable, role};
 
-/// The number of messages that are searched for fields with sums, and the maximum number of formats that are tried.
+/// The number of messages to search for count fields, and the maximum number of message formats to try.
 const SAMPLED_MESSAGES: usize = 40;
 const FORMATS_MAX: usize = 12;
 
-/// The number of a sender's recent states that are compared with a message. The message may reflect an earlier state,
-/// because it is recorded shortly after the node created it.
-const STATES_SEARCHED: usize = 4;
+/// The number of recent sender states to compare with a message. A message may reflect an earlier state, because it is
+/// recorded shortly after the sender created it.
+const SEARCHED_STATES_MAX: usize = 4;
 
 /// A field is assumed to hold the sender's sum if fewer than 1 in `MESSAGES_PER_MISMATCH` messages have a different
 /// value in that field.
@@ -27,38 +27,41 @@ const MESSAGES_PER_MISMATCH: usize = 10;
 
 /// Finds the first merge that left a node with a wrong count.
 pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
-    let run = CounterTrace::new(records);
-    let mut found: Vec<Merge> = Vec::new();
-    for format in run.formats() {
-        for rule in [Rule::Greater, Rule::Add, Rule::Replace] {
-            for keeps_own in [false, true] {
+    let trace = CounterTrace::new(records);
+    let mut merges: Vec<Merge> = Vec::new();
+    for format in trace.candidate_formats() {
+        for rule in [MergeRule::Max, MergeRule::Add, MergeRule::Replace] {
+            for keeps_own_entry in [false, true] {
                 // With a single sum, there is no per-node entry that a node could keep.
-                if !keeps_own || format.by_node {
-                    found.extend(replay(&run, &format, rule, keeps_own));
+                if !keeps_own_entry || format.is_per_node {
+                    merges.extend(replay_with_rule(&trace, &format, rule, keeps_own_entry));
                 }
             }
         }
     }
-    let mut first = found.first()?.clone();
+    let mut first_merge = merges.first()?.clone();
     let outcome = |merge: &Merge| (merge.message, merge.after);
-    if found.iter().any(|other| outcome(other) != outcome(&first)) {
+    if merges
+        .iter()
+        .any(|other| outcome(other) != outcome(&first_merge))
+    {
         return None;
     }
-    if found
+    if merges
         .iter()
-        .any(|other| (other.rule, other.by_node) != (first.rule, first.by_node))
+        .any(|other| (other.rule, other.is_per_node) != (first_merge.rule, first_merge.is_per_node))
     {
-        first.rule = None;
+        first_merge.rule = None;
     }
-    Some(first)
+    Some(first_merge)
 }
 
-impl Rule {
+impl MergeRule {
     fn merge(self, own: i128, received: i128) -> i128 {
         match self {
-            Rule::Greater => own.max(received),
-            Rule::Add => own + received,
-            Rule::Replace => received,
+            MergeRule::Max => own.max(received),
+            MergeRule::Add => own + received,
+            MergeRule::Replace => received,
         }
     }
 }
@@ -75,11 +78,11 @@ enum CountEvent {
 struct Read {
     node: usize,
     arrived_us: i64,
-    answered_us: i64,
+    replied_us: i64,
     value: i128,
 }
 
-/// The events of a run that reveal how its nodes count.
+/// The events of a run that affect or reveal the nodes' counts.
 struct CounterTrace<'a> {
     table: &'a MessageTable,
     /// The time, the message row and the kind of each event, sorted by time and row.
@@ -93,7 +96,7 @@ struct CounterTrace<'a> {
 impl<'a> CounterTrace<'a> {
     fn new(records: &'a Records<'_>) -> CounterTrace<'a> {
         let table = records.table;
-        let mut run = CounterTrace {
+        let mut trace = CounterTrace {
             table,
             events: Vec::new(),
             reads: Vec::new(),
@@ -102,66 +105,75 @@ impl<'a> CounterTrace<'a> {
         };
         let mut adds = Vec::new();
         for (invocation, completion) in records.history.pairs() {
-            let Some(request) = records.request(invocation) else {
+            let Some(request) = records.request_row(invocation) else {
                 continue;
             };
             let row = &table.rows[request];
             let kind = completion.map(|entry| entry.kind);
             let value = completion.and_then(|entry| entry.value.as_int());
             match (&*invocation.f, row.received_us, value.zip(row.answer)) {
-                ("add", Some(at), _) if kind != Some(Kind::Fail) => {
+                ("add", Some(at_us), _) if kind != Some(Kind::Fail) => {
                     let delta = invocation.value.as_int().unwrap_or_default().into();
-                    adds.push((at, request, invocation, delta));
+                    adds.push((at_us, request, invocation, delta));
                 }
                 ("read", Some(arrived_us), Some((value, answer))) if kind == Some(Kind::Ok) => {
-                    let (node, answered_us) = (row.dest, table.rows[answer].sent_us);
-                    run.reads.push(Read {
+                    let (node, replied_us) = (row.dest, table.rows[answer].sent_us);
+                    trace.reads.push(Read {
                         node,
                         arrived_us,
-                        answered_us,
+                        replied_us,
                         value: value.into(),
                     });
                 }
                 _ => {}
             }
         }
-        adds.sort_by_key(|&(at, request, ..)| (at, request));
-        for (at, request, add, delta) in adds {
-            run.events.push((at, request, CountEvent::Added(delta)));
+        adds.sort_by_key(|&(at_us, request, ..)| (at_us, request));
+        for (at_us, request, add, delta) in adds {
+            trace
+                .events
+                .push((at_us, request, CountEvent::Added(delta)));
             let node = table.rows[request].dest;
-            run.adds.entry(node).or_default().push((add, delta));
+            trace.adds.entry(node).or_default().push((add, delta));
         }
-        for (number, row) in table.rows.iter().enumerate() {
+        for (row_index, row) in table.rows.iter().enumerate() {
             if table.ends(row).map(role) == [EndpointRole::Node; 2] {
-                run.bodies.insert(number, table.data(row));
-                run.events.push((row.sent_us, number, CountEvent::Sent));
-                let received = row.received_us.map(|at| (at, number, CountEvent::Received));
-                run.events.extend(received);
+                trace.bodies.insert(row_index, table.data(row));
+                trace
+                    .events
+                    .push((row.sent_us, row_index, CountEvent::Sent));
+                let receive_event = row
+                    .received_us
+                    .map(|at_us| (at_us, row_index, CountEvent::Received));
+                trace.events.extend(receive_event);
             }
         }
-        run.events.sort_by_key(|(at, row, _)| (*at, *row));
-        run
+        trace.events.sort_by_key(|(at_us, row, _)| (*at_us, *row));
+        trace
     }
 
-    fn formats(&self) -> Vec<Format> {
+    fn candidate_formats(&self) -> Vec<Format> {
         let sample = self.bodies.values().take(SAMPLED_MESSAGES);
-        let formats: BTreeSet<Format> = sample.flat_map(Format::of).collect();
+        let formats: BTreeSet<Format> = sample.flat_map(Format::all_matching).collect();
         formats.into_iter().take(FORMATS_MAX).collect()
     }
 
     /// Returns the sum of the additions in `included`.
     fn correct_sum(&self, included: &IncludedAdds) -> i128 {
-        self.included(included).map(|(_, delta)| delta).sum()
+        self.included_adds(included).map(|(_, delta)| delta).sum()
     }
 
-    fn included(&self, included: &IncludedAdds) -> impl Iterator<Item = (&'a Operation, i128)> {
+    fn included_adds(
+        &self,
+        included: &IncludedAdds,
+    ) -> impl Iterator<Item = (&'a Operation, i128)> {
         let included = included.iter();
         included.flat_map(|(node, count)| self.adds[node][..*count].iter().copied())
     }
 }
 
-/// How many of each node's additions a count includes. Nodes send their entire count, so the included additions are
-/// always a prefix of that node's additions.
+/// For each node, the number of its additions that are included in a count. Nodes send their entire count, so the
+/// included additions are always a prefix of the node's additions.
 type IncludedAdds = BTreeMap<usize, usize>;
 
 /// A node's counts from time `since_us` until its next state.
@@ -172,25 +184,30 @@ struct State {
     included: IncludedAdds,
 }
 
-/// Replays a run under the assumption that nodes merge by `rule`. With `keeps_own`, a node ignores received values for
-/// its own entry. Returns the first wrong merge, provided that the rule explains every read.
-fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) -> Option<Merge> {
-    let table = run.table;
-    // `states` has each node's states in chronological order. `sent` maps the row of each message in flight to the
-    // additions that its count includes.
+/// Replays a run under the assumption that nodes merge by `rule`. With `keeps_own_entry`, a node ignores received
+/// values for its own entry. Returns the first wrong merge, provided that the rule explains every read.
+fn replay_with_rule(
+    trace: &CounterTrace<'_>,
+    format: &Format,
+    rule: MergeRule,
+    keeps_own_entry: bool,
+) -> Option<Merge> {
+    let table = trace.table;
+    // `states` holds each node's states in chronological order. `in_flight` maps the row of each undelivered message to
+    // the additions that are included in the message's count.
     let mut states: BTreeMap<usize, Vec<State>> = BTreeMap::new();
-    let mut sent: BTreeMap<usize, IncludedAdds> = BTreeMap::new();
+    let mut in_flight: BTreeMap<usize, IncludedAdds> = BTreeMap::new();
     // The number of messages, and the number of messages whose value is not the sender's count.
     let (mut message_count, mut mismatch_count, mut wrong_merge) = (0, 0, None);
-    for &(at, row, event) in &run.events {
+    for &(at_us, row, event) in &trace.events {
         let message = &table.rows[row];
-        let counts = run.bodies.get(&row).map(|body| format.read(body));
-        let last = states.get(&message.dest).and_then(|states| states.last());
-        let mut state = last.cloned().unwrap_or_default();
+        let counts = trace.bodies.get(&row).map(|body| format.parse_counts(body));
+        let last_state = states.get(&message.dest).and_then(|states| states.last());
+        let mut state = last_state.cloned().unwrap_or_default();
         match (event, counts) {
             (CountEvent::Added(delta), _) => {
-                let name = Some(&table.endpoints[message.dest]).filter(|_| format.by_node);
-                let is_decrement = delta < 0 && format.has_negative();
+                let name = Some(&table.endpoints[message.dest]).filter(|_| format.is_per_node);
+                let is_decrement = delta < 0 && format.has_decrements();
                 let key = (is_decrement, name.cloned().unwrap_or_default());
                 let count = state.counts.entry(key).or_default();
                 *count += if is_decrement { -delta } else { delta };
@@ -198,9 +215,9 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
             }
             (CountEvent::Sent, Some(Some(counts))) => {
                 let states = states.get(&message.src).map_or(&[][..], Vec::as_slice);
-                let mut latest = states.iter().rev().take(STATES_SEARCHED);
-                match latest.find(|state| sum(&state.counts) == sum(&counts)) {
-                    Some(state) => drop(sent.insert(row, state.included.clone())),
+                let mut recent_states = states.iter().rev().take(SEARCHED_STATES_MAX);
+                match recent_states.find(|state| sum(&state.counts) == sum(&counts)) {
+                    Some(state) => drop(in_flight.insert(row, state.included.clone())),
                     None => mismatch_count += 1,
                 }
                 message_count += 1;
@@ -208,23 +225,25 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
             }
             (CountEvent::Received, Some(Some(counts))) => {
                 let (before, received) = (sum(&state.counts), sum(&counts));
-                let own = &table.endpoints[message.dest];
+                let receiver_name = &table.endpoints[message.dest];
                 let counts = counts.into_iter();
-                for (key, count) in counts.filter(|(key, _)| !keeps_own || key.1 != *own) {
+                for (key, count) in
+                    counts.filter(|(key, _)| !keeps_own_entry || key.1 != *receiver_name)
+                {
                     let own_count = state.counts.entry(key).or_default();
                     *own_count = rule.merge(*own_count, count);
                 }
-                let sent = sent.remove(&row).unwrap_or_default();
-                let was_correct = run.correct_sum(&state.included) == before
-                    && run.correct_sum(&sent) == received;
-                for (node, count) in sent {
+                let sender_adds = in_flight.remove(&row).unwrap_or_default();
+                let was_correct = trace.correct_sum(&state.included) == before
+                    && trace.correct_sum(&sender_adds) == received;
+                for (node, count) in sender_adds {
                     let included = state.included.entry(node).or_default();
                     *included = count.max(*included);
                 }
-                let (after, correct) = (sum(&state.counts), run.correct_sum(&state.included));
+                let (after, correct) = (sum(&state.counts), trace.correct_sum(&state.included));
                 if wrong_merge.is_none() && was_correct && after != correct {
-                    let adds = run
-                        .included(&state.included)
+                    let adds = trace
+                        .included_adds(&state.included)
                         .map(|(add, _)| add.index)
                         .collect();
                     wrong_merge = Some(Merge {
@@ -235,26 +254,26 @@ fn replay(run: &CounterTrace<'_>, format: &Format, rule: Rule, keeps_own: bool) 
                         correct,
                         adds,
                         rule: Some(rule),
-                        by_node: format.by_node,
+                        is_per_node: format.is_per_node,
                     });
                 }
             }
             _ => continue,
         }
-        state.since_us = at;
+        state.since_us = at_us;
         states.entry(message.dest).or_default().push(state);
     }
     let is_explained = |read: &Read| {
         let states = states.get(&read.node).map_or(&[][..], Vec::as_slice);
         // A message that arrived at the same time as the read may have been handled after it.
         let first = states.partition_point(|state| state.since_us < read.arrived_us);
-        let end = states.partition_point(|state| state.since_us <= read.answered_us);
+        let end = states.partition_point(|state| state.since_us <= read.replied_us);
         let mut values = states[first.saturating_sub(1)..end].iter();
         values.any(|state| sum(&state.counts) == read.value) || first == 0 && read.value == 0
     };
-    // Reject messages that carry deltas. The first few deltas look like sums, but later ones do not.
+    // Reject messages that carry deltas. The first few deltas look like sums, but later deltas do not.
     let are_sums = mismatch_count * MESSAGES_PER_MISMATCH < message_count;
-    wrong_merge.filter(|_| are_sums && run.reads.iter().all(is_explained))
+    wrong_merge.filter(|_| are_sums && trace.reads.iter().all(is_explained))
 }
 
 #[cfg(test)]
@@ -289,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_sum_is_explained_by_the_message_that_was_merged_wrongly() {
+    fn wrong_sum_is_blamed_on_an_incorrect_merge() {
         assert_eq!(
             headline(r#""sum":3"#, 4),
             "n1 returned a final value of 4 instead of 7: n1 had 4, received 3 from n0, and then counted 4 instead of 7, \

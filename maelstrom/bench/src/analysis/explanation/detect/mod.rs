@@ -1,4 +1,5 @@
-//! Detectors of causes. Each examines the records of a run, and returns a [`Cause`] that can produce a symptom.
+//! Detects the causes of anomalies. Each detector examines the records of a run, and returns a [`Cause`] that could
+//! have produced the observed symptom.
 
 mod counter;
 mod counts;
@@ -16,27 +17,28 @@ use super::records::Records;
 use crate::net::Fate;
 use crate::values::{ValueFields, ValueKind, element};
 
-/// If a run has at most this many dropped messages or faults, as a shrunk run does, each is tested by a replay.
-const SUSPECTS_MAX: usize = 2;
+/// The maximum number of dropped messages, and of faults, that are tested one by one in replays. Shrunk runs typically
+/// stay within this limit.
+const REPLAY_CANDIDATES_MAX: usize = 2;
 
 /// Returns the possible causes, most specific first, each with the index of the example that it explains.
 pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Cause, usize)> {
     let symptoms = examples.iter().flat_map(|example| &example.symptoms);
-    let missing = symptoms.filter_map(|symptom| match symptom {
-        Symptom::Missing(missing) => element(missing.element),
+    let missing_elements = symptoms.filter_map(|symptom| match symptom {
+        Symptom::MissingElement(missing) => element(missing.element),
         _ => None,
     });
-    let missing: Vec<String> = missing.collect();
-    // `fields` and `merge` each take a pass over all messages, so they are computed once for all examples.
+    let missing_elements: Vec<String> = missing_elements.collect();
+    // Computing `fields` or `merge` requires a pass over all messages, so do it once for all examples.
     let find_fields = || {
         ValueFields::learn(
             records.history,
             records.table,
             ValueKind::Elements,
-            &missing,
+            &missing_elements,
         )
     };
-    let fields = (!missing.is_empty())
+    let fields = (!missing_elements.is_empty())
         .then(find_fields)
         .flatten()
         .filter(|fields| set::explains_reads(records, fields));
@@ -49,90 +51,109 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
     let merge = is_counter.then(|| merge::find(records)).flatten();
 
     let mut causes = Vec::from_iter(merge.map(|merge| (Cause::WrongMerge(merge), 0)));
-    for (position, example) in examples.iter().enumerate() {
+    for (example_index, example) in examples.iter().enumerate() {
         for symptom in &example.symptoms {
-            let found = explain(records, symptom, fields.as_ref());
-            causes.extend(found.into_iter().flatten().map(|cause| (cause, position)));
+            let symptom_causes = run_detectors(records, symptom, fields.as_ref());
+            causes.extend(
+                symptom_causes
+                    .into_iter()
+                    .flatten()
+                    .map(|cause| (cause, example_index)),
+            );
         }
     }
-    causes.extend(suspects(records, &examples[0]).map(|cause| (cause, 0)));
+    causes.extend(replay_candidates(records, &examples[0]).map(|cause| (cause, 0)));
     causes.sort();
     causes
 }
 
 /// Runs the detectors for one symptom.
-fn explain(
+fn run_detectors(
     records: &Records<'_>,
     symptom: &Symptom<'_>,
     fields: Option<&ValueFields<'_>>,
 ) -> Vec<Option<Cause>> {
     match *symptom {
-        Symptom::Missing(missing) => vec![
-            service::lost_update(records, |found| {
-                found.drops(records, missing.add, missing.element)
+        Symptom::MissingElement(missing) => vec![
+            service::detect_lost_update(records, |overwrite| {
+                overwrite.removes_element(records, missing.add, missing.element)
             }),
-            service::ignored_refusal(records, missing.add),
-            service::stale_read(records, missing.read, Some(missing.element)),
-            fields.and_then(|fields| set::fate(records, fields, missing)),
+            service::detect_ignored_refusal(records, missing.add),
+            service::detect_stale_read(records, missing.read, Some(missing.element)),
+            fields.and_then(|fields| set::find_cause(records, fields, missing)),
         ],
         Symptom::WrongSum { read } => counter::causes(records, read),
         Symptom::MissedWrite(missed_write) => {
             let operations = [missed_write.first, missed_write.second];
             let mut causes = replication::causes(records, missed_write);
             causes.extend([
-                service::stale_read(records, missed_write.second, None),
-                service::lost_update(records, |found| {
-                    found.is_between(records, operations)
-                        || found.drops(records, missed_write.first, missed_write.new)
+                service::detect_stale_read(records, missed_write.second, None),
+                service::detect_lost_update(records, |overwrite| {
+                    overwrite.involves_both(records, operations)
+                        || overwrite.removes_element(records, missed_write.first, missed_write.new)
                 }),
             ]);
-            causes.extend(operations.map(|operation| service::ignored_refusal(records, operation)));
+            causes.extend(
+                operations.map(|operation| service::detect_ignored_refusal(records, operation)),
+            );
             causes
         }
-        Symptom::Swap {
+        Symptom::CompareAndSet {
             operation,
             key,
             from,
             to,
-        } => vec![service::unchecked_write(
+        } => vec![service::detect_unchecked_write(
             records,
             operation,
             [key, from, to],
         )],
-        Symptom::Disordered {
+        Symptom::ConflictingOrder {
             key,
             reads,
             elements,
-        } => vec![replication::crossed_updates(records, key, reads, elements)],
-        Symptom::Refused { operation, value } => {
-            vec![handling::premature_error(records, operation, value)]
+        } => vec![replication::detect_crossed_updates(
+            records, key, reads, elements,
+        )],
+        Symptom::FailedWriteWasRead { operation, value } => {
+            vec![handling::detect_premature_error(records, operation, value)]
         }
-        Symptom::SameId(operations) => {
+        Symptom::DuplicateId(operations) => {
             let mut causes = vec![
-                service::lost_update(records, |found| found.is_between(records, operations)),
-                ids::restarted(records, operations),
-                ids::clock(records),
-                ids::rounded(records, operations[0]),
-                ids::same_sequence(records, operations),
+                service::detect_lost_update(records, |overwrite| {
+                    overwrite.involves_both(records, operations)
+                }),
+                ids::detect_restart(records, operations),
+                ids::detect_timestamps(records),
+                ids::detect_rounding(records, operations[0]),
+                ids::detect_same_sequence(records, operations),
             ];
-            causes.extend(operations.map(|operation| service::ignored_refusal(records, operation)));
+            causes.extend(
+                operations.map(|operation| service::detect_ignored_refusal(records, operation)),
+            );
             causes
         }
-        Symptom::Forgot(operations) => vec![replication::killed(records, operations)],
-        Symptom::Oversold(operations) => vec![replication::split_brain(records, operations)],
-        Symptom::Unpolled(missed_write) => replication::unpolled(records, missed_write),
+        Symptom::LostState(operations) => vec![replication::detect_kill(records, operations)],
+        Symptom::Oversold(operations) => vec![replication::detect_split_brain(records, operations)],
+        Symptom::MissingFromPoll(missed_write) => {
+            replication::unpolled_message_causes(records, missed_write)
+        }
         Symptom::BadPolls { key, proof } => polls::causes(records, key, proof),
     }
 }
 
-/// Returns the dropped messages and faults that are worth testing by replay. If the run has many faults, only those
-/// during the anomaly are considered.
-fn suspects(records: &Records<'_>, anomaly: &Anomaly<'_>) -> impl Iterator<Item = Cause> + use<> {
+/// Returns the dropped messages and faults that are worth testing by replay. If the run has many faults, only the
+/// faults that were active during the anomaly are considered.
+fn replay_candidates(
+    records: &Records<'_>,
+    anomaly: &Anomaly<'_>,
+) -> impl Iterator<Item = Cause> + use<> {
     let rows = records.table.rows.iter().enumerate();
-    let dropped = rows.filter(|(_, row)| matches!(row.fate, Some(Fate::Partitioned | Fate::Lost)));
-    let drops: Vec<Cause> = dropped
-        .map(|(message, _)| Cause::NeededDrop { message })
-        .take(SUSPECTS_MAX + 1)
+    let dropped_rows =
+        rows.filter(|(_, row)| matches!(row.fate, Some(Fate::Partitioned | Fate::Lost)));
+    let drops: Vec<Cause> = dropped_rows
+        .map(|(message, _)| Cause::RequiresDrop { message })
+        .take(REPLAY_CANDIDATES_MAX + 1)
         .collect();
     let times = || anomaly.draft.events.iter().map(|event| event.at);
     let (from, to) = (
@@ -141,12 +162,13 @@ fn suspects(records: &Records<'_>, anomaly: &Anomaly<'_>) -> impl Iterator<Item 
     );
     let faults: Vec<Cause> = (0..records.faults.len())
         .filter(|&fault| {
-            records.faults.len() <= SUSPECTS_MAX || records.faults[fault].is_between(from, to)
+            records.faults.len() <= REPLAY_CANDIDATES_MAX
+                || records.faults[fault].is_between(from, to)
         })
-        .map(|fault| Cause::NeededFault { fault })
+        .map(|fault| Cause::RequiresFault { fault })
         .collect();
     [drops, faults]
         .into_iter()
-        .filter(|suspects| suspects.len() <= SUSPECTS_MAX)
+        .filter(|candidates| candidates.len() <= REPLAY_CANDIDATES_MAX)
         .flatten()
 }

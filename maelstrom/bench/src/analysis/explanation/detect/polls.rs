@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::edn::Value;
-use crate::explanation::anomaly::{View, keys};
+use crate::explanation::anomaly::{LogView, keys};
 use crate::explanation::cause::{Cause, PollOrder, PollStart};
 use crate::explanation::records::Records;
 
@@ -12,15 +12,16 @@ use crate::explanation::records::Records;
 /// message may simply have been lost.
 const SKIPPED_MIN: usize = 2;
 
-/// The maximum number of keys whose polls are compared. Each key takes a pass over the history.
+/// The maximum number of keys whose polls are compared. Each key requires a pass over the history.
 const KEYS_MAX: usize = 10;
 
-/// Runs the detectors on the polls of `key`. `proof` has the indices of the operations that prove the anomaly.
+/// Runs the detectors on the polls of `key`. `proof` holds the history indices of the operations that prove the
+/// anomaly.
 pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec<Option<Cause>> {
-    let views = View::of_key(records, key);
-    let (sends, polls): (Vec<&View<'_>>, Vec<&View<'_>>) =
+    let views = LogView::all_for_key(records, key);
+    let (sends, polls): (Vec<&LogView<'_>>, Vec<&LogView<'_>>) =
         views.iter().partition(|view| view.is_send);
-    let starts = starts(records, key, &views);
+    let starts = poll_starts(records, key, &views);
     let wrong_polls = starts.iter().filter(|poll| proof.contains(&poll.operation));
     let single_poll_cause = wrong_polls.rev().find_map(|start| {
         let poll = start.clone();
@@ -29,10 +30,11 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
         }
         let send = sends
             .iter()
-            .find(|send| (poll.requested..poll.first).contains(&send.range().0))?;
+            .find(|send| (poll.requested..poll.first).contains(&send.offset_range().0))?;
         let operation = records.history.get(poll.operation)?;
-        let (began, node) = (records.pair(operation).0.index, records.node(operation));
-        if send.operation.index > began && records.node(send.operation) == node {
+        let (poll_invocation_index, node) =
+            (records.pair(operation).0.index, records.node(operation));
+        if send.operation.index > poll_invocation_index && records.node(send.operation) == node {
             return Some(Cause::PollOvertookSend {
                 poll,
                 send: send.operation.index,
@@ -40,7 +42,7 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
         }
         // An earlier poll shows that the node had the message, unless the node has been killed since.
         let earlier_poll = polls.iter().rfind(|other| {
-            other.operation.index < began
+            other.operation.index < poll_invocation_index
                 && records.node(other.operation) == node
                 && other.messages.contains(&send.messages[0])
         })?;
@@ -50,24 +52,24 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
         (!was_killed).then_some(Cause::PollFromWrongOffset { poll })
     });
     vec![
-        skips_requested_offset(records, key),
+        detect_skipped_requested_offset(records, key),
         single_poll_cause,
-        out_of_order_poll(&polls, proof),
-        skipped_in_flight_send(records, &sends, &polls, proof),
+        detect_out_of_order_poll(&polls, proof),
+        detect_skipped_in_flight_send(records, &sends, &polls, proof),
     ]
 }
 
 /// Returns the requested offset and the first returned offset of each poll of `key`.
-fn starts(records: &Records<'_>, key: &Value, views: &[View<'_>]) -> Vec<PollStart> {
-    let start = |poll: &View<'_>| {
+fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec<PollStart> {
+    let start = |poll: &LogView<'_>| {
         let request = records
             .table
-            .data(&records.table.rows[records.request(poll.operation)?]);
+            .data(&records.table.rows[records.request_row(poll.operation)?]);
         Some(PollStart {
             operation: poll.operation.index,
             key: key.clone(),
             requested: request.get("offsets")?.get(key.as_str()?)?.as_i64()?,
-            first: poll.range().0,
+            first: poll.offset_range().0,
         })
     };
     views
@@ -78,46 +80,46 @@ fn starts(records: &Records<'_>, key: &Value, views: &[View<'_>]) -> Vec<PollSta
 }
 
 /// Checks whether all polls, of this key and of others, skip the message at the requested offset.
-fn skips_requested_offset(records: &Records<'_>, key: &Value) -> Option<Cause> {
-    let others = keys(records).into_iter().filter(|other| *other != key);
+fn detect_skipped_requested_offset(records: &Records<'_>, key: &Value) -> Option<Cause> {
+    let other_keys = keys(records).into_iter().filter(|other| *other != key);
     let starts_at_existing_offsets = |key: &Value| {
-        let views = View::of_key(records, key);
-        let mut starts = starts(records, key, &views);
+        let views = LogView::all_for_key(records, key);
+        let mut starts = poll_starts(records, key, &views);
         starts.retain(|poll| {
             views
                 .iter()
-                .any(|send| send.is_send && send.range().0 == poll.requested)
+                .any(|send| send.is_send && send.offset_range().0 == poll.requested)
         });
         starts
     };
     let polls: Vec<PollStart> = [key]
         .into_iter()
-        .chain(others)
+        .chain(other_keys)
         .take(KEYS_MAX)
         .flat_map(starts_at_existing_offsets)
         .collect();
-    let skipped: BTreeSet<(&Value, i64)> = polls
+    let skipped_offsets: BTreeSet<(&Value, i64)> = polls
         .iter()
         .map(|poll| (&poll.key, poll.requested))
         .collect();
-    let always_skips =
-        skipped.len() >= SKIPPED_MIN && polls.iter().all(|poll| poll.first > poll.requested);
+    let always_skips = skipped_offsets.len() >= SKIPPED_MIN
+        && polls.iter().all(|poll| poll.first > poll.requested);
     let poll = polls
         .first()
         .filter(|poll| always_skips && poll.key == *key)?;
     Some(Cause::PollsSkipRequestedOffset { poll: poll.clone() })
 }
 
-fn offsets<'a>(poll: &'a View<'_>) -> impl Iterator<Item = i64> + 'a {
+fn offsets<'a>(poll: &'a LogView<'_>) -> impl Iterator<Item = i64> + 'a {
     poll.messages.iter().map(|(offset, _)| *offset)
 }
 
-/// Finds a poll whose offsets do not ascend, and the order that all polls follow instead.
-fn out_of_order_poll(polls: &[&View<'_>], proof: &[usize]) -> Option<Cause> {
+/// Finds a poll whose offsets are not in ascending order, and determines the order that the polls use instead.
+fn detect_out_of_order_poll(polls: &[&LogView<'_>], proof: &[usize]) -> Option<Cause> {
     let poll = polls
         .iter()
         .find(|poll| proof.contains(&poll.operation.index) && !offsets(poll).is_sorted())?;
-    let all_polls = |has_order: fn(&View<'_>) -> bool| polls.iter().all(|poll| has_order(poll));
+    let all_polls = |has_order: fn(&LogView<'_>) -> bool| polls.iter().all(|poll| has_order(poll));
     let order = if all_polls(|poll| offsets(poll).is_sorted_by(|a, b| a > b)) {
         PollOrder::Descending
     } else if all_polls(|poll| offsets(poll).map(|offset| offset.to_string()).is_sorted()) {
@@ -133,26 +135,27 @@ fn out_of_order_poll(polls: &[&View<'_>], proof: &[usize]) -> Option<Cause> {
 
 /// Finds a gap in a poll at an offset whose send was still in progress. Reports the gap only if every gap in the key's
 /// polls is at an in-flight send. Otherwise another bug may have skipped that offset by chance.
-fn skipped_in_flight_send(
+fn detect_skipped_in_flight_send(
     records: &Records<'_>,
-    sends: &[&View<'_>],
-    polls: &[&View<'_>],
+    sends: &[&LogView<'_>],
+    polls: &[&LogView<'_>],
     proof: &[usize],
 ) -> Option<Cause> {
     let mut cause = None;
     for poll in polls {
-        let began = records.pair(poll.operation).0.index;
-        let skipped = sends.iter().filter(|send| {
-            poll.spans(send.range().0) && !poll.messages.contains(&send.messages[0])
+        let poll_invocation_index = records.pair(poll.operation).0.index;
+        let skipped_sends = sends.iter().filter(|send| {
+            poll.poll_spans_offset(send.offset_range().0)
+                && !poll.messages.contains(&send.messages[0])
         });
-        for send in skipped {
-            if send.operation.index < began {
+        for send in skipped_sends {
+            if send.operation.index < poll_invocation_index {
                 return None;
             }
             if proof.contains(&poll.operation.index) {
                 cause.get_or_insert(Cause::PollSkippedInFlightSend {
                     send: send.operation.index,
-                    offset: send.range().0,
+                    offset: send.offset_range().0,
                 });
             }
         }

@@ -1,4 +1,4 @@
-//! Detects why an element of a set is missing from a node, by following the messages that carried the element.
+//! Detects why an element of a set is missing from a node, by tracing the messages that carried the element.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -6,26 +6,27 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use crate::edn::Value;
-use crate::explanation::anomaly::Missing;
+use crate::explanation::anomaly::MissingElement;
 use crate::explanation::cause::{Cause, DeliveryPath, Row};
-use crate::explanation::records::{Records, Sighting, time};
+use crate::explanation::records::{Records, SetRead, to_history_time};
 use crate::explanation::spread::Spread;
 use crate::history::Kind;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 use crate::values::{ValueFields, element};
 
-/// Returns whether `fields` accounts for every tracked element in each node's last read. If not, elements also travel
-/// in a form that Eddy cannot parse, such as ranges, and the absence of a message proves nothing.
+/// Returns whether `fields` accounts for every traced element in each node's last read. If not, elements also travel in
+/// a form that Eddy cannot parse, such as ranges, and the absence of a message proves nothing.
 pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) -> bool {
-    let mut nodes = BTreeSet::new();
+    let mut seen_nodes = BTreeSet::new();
     let reads = records
         .history
         .clients()
         .rev()
         .filter(|op| op.kind == Kind::Ok && op.f == "read");
-    let last_reads = reads.filter_map(|read| Some((records.endpoint(&records.node(read))?, read)));
+    let last_reads =
+        reads.filter_map(|read| Some((records.endpoint_index(&records.node(read))?, read)));
     let read_elements: Vec<(usize, BTreeSet<String>)> = last_reads
-        .filter(|(node, _)| nodes.insert(*node))
+        .filter(|(node, _)| seen_nodes.insert(*node))
         .map(|(node, read)| {
             (
                 node,
@@ -39,7 +40,7 @@ pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) ->
         })
         .collect();
     fields.are_known()
-        && fields.followed().all(|value| {
+        && fields.traced_values().all(|value| {
             fields.spread(value).is_none_or(|spread| {
                 read_elements
                     .iter()
@@ -48,22 +49,22 @@ pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) ->
         })
 }
 
-/// Follows the messages that carry the missing element, and returns why the node lacks it.
-pub(super) fn fate(
+/// Traces the messages that carry the missing element, and returns the reason why the node lacks the element.
+pub(super) fn find_cause(
     records: &Records<'_>,
     fields: &ValueFields<'_>,
-    missing: Missing<'_>,
+    missing: MissingElement<'_>,
 ) -> Option<Cause> {
     let spread = fields.spread(&element(missing.element)?)?;
-    let node = records.endpoint(&records.node(missing.read))?;
-    let sightings = records.sightings(missing.element);
+    let node = records.endpoint_index(&records.node(missing.read))?;
+    let set_reads = records.recent_set_reads(missing.element);
     if let Some(receipt) = spread.received.get(&node) {
-        return Some(after_arrival(
+        return Some(find_cause_after_arrival(
             records,
             missing,
-            &sightings,
+            &set_reads,
             spread.way_to(node)?.into(),
-            time(receipt.at_us),
+            to_history_time(receipt.at_us),
         ));
     }
     let attempts = spread.missing_to(node);
@@ -75,62 +76,64 @@ pub(super) fn fate(
                 .into();
             Some(Cause::NeverResent { path, attempts })
         }
-        None => not_forwarded(records.table, &spread, &sightings, node).or(Some(Cause::NeverSent)),
+        None => find_non_forwarding_neighbor(records.table, &spread, &set_reads, node)
+            .or(Some(Cause::NeverSent)),
     }
 }
 
-fn after_arrival(
+/// Returns the reason why a read lacks an element that did reach the node.
+fn find_cause_after_arrival(
     records: &Records<'_>,
-    missing: Missing<'_>,
-    sightings: &[Sighting<'_>],
+    missing: MissingElement<'_>,
+    set_reads: &[SetRead<'_>],
     path: DeliveryPath,
-    received: Duration,
+    received_at: Duration,
 ) -> Cause {
     let (node, read_at) = (records.node(missing.read), missing.read.time);
-    if received >= read_at {
-        return Cause::ArrivedLate { path, received };
+    if received_at >= read_at {
+        return Cause::ArrivedLate { path, received_at };
     }
-    let own: Vec<&Sighting<'_>> = sightings
+    let node_reads: Vec<&SetRead<'_>> = set_reads
         .iter()
-        .filter(|sighting| sighting.node == node)
+        .filter(|set_read| set_read.node == node)
         .collect();
-    let last_seen_at = own
+    let last_seen_at = node_reads
         .iter()
-        .find(|own| own.has_element && own.read.time < read_at)
-        .map(|own| own.read.time);
-    // The element vanished between the last read that shows it and the next one, so only a kill between those reads can
-    // be the cause.
-    let held_at = last_seen_at.unwrap_or(received).max(received);
-    let next_read = own
+        .find(|set_read| set_read.has_element && set_read.read.time < read_at)
+        .map(|set_read| set_read.read.time);
+    // The element vanished between the last read that contains it and the following read, so only a kill between those
+    // reads can be the cause.
+    let last_held_at = last_seen_at.unwrap_or(received_at).max(received_at);
+    let next_read = node_reads
         .iter()
-        .rfind(|own| records.pair(own.read).0.time > held_at);
+        .rfind(|set_read| records.pair(set_read.read).0.time > last_held_at);
     if let Some(kill) = records.last_kill(
         &node,
-        held_at,
-        next_read.map_or(read_at, |own| own.read.time),
+        last_held_at,
+        next_read.map_or(read_at, |set_read| set_read.read.time),
     ) {
         return Cause::KilledWithElement {
             path,
             kill,
-            received,
+            received_at,
         };
     }
-    match replacement(records, missing.element, &node, &own) {
+    match find_replacing_message(records, missing.element, &node, &node_reads) {
         Some(message) => Cause::SetReplaced { path, message },
         None => Cause::Discarded {
             path,
-            received,
-            was_shown: last_seen_at.is_some(),
+            received_at,
+            was_read: last_seen_at.is_some(),
         },
     }
 }
 
 /// Finds a neighbor of `node` whose reads contain the element. Prefers a node that exchanged messages with `node`.
 /// Adjacency in the topology is only a fallback, because nodes may ignore the topology.
-fn not_forwarded(
+fn find_non_forwarding_neighbor(
     table: &MessageTable,
     spread: &Spread<'_>,
-    sightings: &[Sighting<'_>],
+    set_reads: &[SetRead<'_>],
     node: usize,
 ) -> Option<Cause> {
     let topology = table
@@ -140,18 +143,21 @@ fn not_forwarded(
     let topology = topology
         .map(|row| Json::Object(table.data(row)))
         .unwrap_or_default();
-    let adjacent = topology["topology"][&table.endpoints[node]].as_array();
-    let mut nodes = BTreeSet::new();
-    let holders = sightings
+    let topology_neighbors = topology["topology"][&table.endpoints[node]].as_array();
+    let mut seen_nodes = BTreeSet::new();
+    let holders = set_reads
         .iter()
-        .filter(|sighting| sighting.has_element && nodes.insert(&sighting.node));
+        .filter(|set_read| set_read.has_element && seen_nodes.insert(&set_read.node));
     let causes = holders.filter_map(|holder| {
-        let neighbor = table.endpoints.iter().position(|end| *end == holder.node)?;
+        let neighbor = table
+            .endpoints
+            .iter()
+            .position(|endpoint| *endpoint == holder.node)?;
         let mut links = table.rows.iter().map(|row| [row.src, row.dest]);
         let has_exchanged_messages =
             links.any(|link| link == [node, neighbor] || link == [neighbor, node]);
-        let is_adjacent =
-            adjacent.is_some_and(|adjacent| adjacent.contains(&(&*holder.node).into()));
+        let is_adjacent = topology_neighbors
+            .is_some_and(|topology_neighbors| topology_neighbors.contains(&(&*holder.node).into()));
         Some(Cause::NotForwarded {
             is_only_in_topology: !has_exchanged_messages,
             path: spread
@@ -159,77 +165,81 @@ fn not_forwarded(
                 .filter(|_| has_exchanged_messages || is_adjacent)?
                 .into(),
             neighbor: holder.node.clone(),
-            shown_by: holder.read.index,
+            neighbor_read: holder.read.index,
         })
     });
     causes.min()
 }
 
-/// Returns the message with which a node replaced its set. Before that message, the node had returned or sent the
-/// element. Afterward, the node has only the message's elements and later client additions. If it had taken the union
-/// instead, it would also have its older elements.
-fn replacement(
+/// Finds a message that overwrote the node's set. Before that message, the node had returned or sent the element.
+/// Afterward, the node has only the message's elements and later client additions. A node that computed the union would
+/// still have its older elements too.
+fn find_replacing_message(
     records: &Records<'_>,
     element: &Value,
     node: &str,
-    reads: &[&Sighting<'_>],
+    reads: &[&SetRead<'_>],
 ) -> Option<Row> {
     let table = records.table;
-    let text = |value: &Value| value.to_plain_json().to_string();
-    let element = text(element);
-    let last_sent = || {
-        let mut sent = table
+    let to_text = |value: &Value| value.to_plain_json().to_string();
+    let element = to_text(element);
+    let last_sent_at = || {
+        let mut sent_rows = table
             .rows
             .iter()
             .rev()
             .filter(|row| table.ends(row)[0] == node);
-        let last = sent.find(|row| sets(table, row).iter().any(|set| set.contains(&element)));
-        last.map(|row| time(row.sent_us))
+        let last_row = sent_rows.find(|row| {
+            array_fields_as_sets(table, row)
+                .iter()
+                .any(|set| set.contains(&element))
+        });
+        last_row.map(|row| to_history_time(row.sent_us))
     };
-    let held_at = reads
+    let last_held_at = reads
         .iter()
-        .find(|sighting| sighting.has_element)
-        .map(|seen| seen.read.time)
-        .or_else(last_sent)?;
+        .find(|set_read| set_read.has_element)
+        .map(|set_read| set_read.read.time)
+        .or_else(last_sent_at)?;
     let next_read = reads
         .iter()
-        .rfind(|sighting| sighting.read.time > held_at)?
+        .rfind(|set_read| set_read.read.time > last_held_at)?
         .read;
     let read_elements: BTreeSet<String> = next_read
         .value
         .as_seq()
         .unwrap_or_default()
         .iter()
-        .map(text)
+        .map(to_text)
         .collect();
     table.rows.iter().rposition(|row| {
         let [from, to] = table.ends(row);
         let is_from_peer = to == node && role(from) == EndpointRole::Node;
-        let Some(since) = row
+        let Some(received_at) = row
             .received_us
-            .map(time)
-            .filter(|at| is_from_peer && (held_at..=next_read.time).contains(at))
+            .map(to_history_time)
+            .filter(|at| is_from_peer && (last_held_at..=next_read.time).contains(at))
         else {
             return false;
         };
         let adds = records.history.pairs().filter(|(add, completion)| {
             add.f != "read"
-                && completion.is_none_or(|completion| completion.time >= since)
+                && completion.is_none_or(|completion| completion.time >= received_at)
                 && records.node(add) == node
         });
-        let added: BTreeSet<String> = adds.map(|(add, _)| text(&add.value)).collect();
-        sets(table, row).iter().any(|set| {
+        let added_elements: BTreeSet<String> = adds.map(|(add, _)| to_text(&add.value)).collect();
+        array_fields_as_sets(table, row).iter().any(|set| {
             !set.is_empty()
                 && set.is_subset(&read_elements)
                 && read_elements
                     .difference(set)
-                    .all(|value| added.contains(value))
+                    .all(|value| added_elements.contains(value))
         })
     })
 }
 
 /// Returns each array field of a message as a set.
-fn sets(table: &MessageTable, row: &MessageRow) -> Vec<BTreeSet<String>> {
+fn array_fields_as_sets(table: &MessageTable, row: &MessageRow) -> Vec<BTreeSet<String>> {
     let data = table.data(row);
     let arrays = data.values().filter_map(Json::as_array);
     arrays

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use crate::explanation::Tone;
-use crate::explanation::cause::{Merge, Row, Rule};
+use crate::explanation::cause::{Merge, MergeRule, Row};
 use crate::explanation::draft::Draft;
-use crate::explanation::records::time;
+use crate::explanation::records::to_history_time;
 
 /// The additions before a merge are shown only if there are at most this many.
 const ADDS_MAX: usize = 4;
 
-pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
+pub(super) fn render_wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
     let Merge {
         before,
         received,
@@ -27,62 +27,72 @@ pub(super) fn wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {
     let [from, to] = draft.records.table.ends(message);
     let kill = draft
         .records
-        .last_kill(from, Duration::ZERO, time(message.sent_us));
+        .last_kill(from, Duration::ZERO, to_history_time(message.sent_us));
     let sender_prefix = if kill.is_some() { "the restarted " } else { "" };
     let text = format!(
         "{to} had {before}, received {received} from {sender_prefix}{from}, and then counted {after} instead of {correct}"
     );
-    draft.message(
+    draft.add_message(
         message,
         Tone::Wrong,
         &format!("{received}: now {after}, not {correct}"),
         format!("{text}."),
     );
-    let assumption = match (merge.rule, merge.by_node) {
+    let assumption = match (merge.rule, merge.is_per_node) {
         (None, _) => return text,
-        (Some(Rule::Greater), false) => "the larger sum included the smaller one",
-        (Some(Rule::Greater), true) => "the count of a node could only grow",
-        (Some(Rule::Add), _) => "it had counted none of that before",
-        (Some(Rule::Replace), _) => {
+        (Some(MergeRule::Max), false) => "the larger sum included the smaller one",
+        (Some(MergeRule::Max), true) => "the count of a node could only grow",
+        (Some(MergeRule::Add), _) => "it had counted none of that before",
+        (Some(MergeRule::Replace), _) => {
             "the last message to arrive were always the newest and complete"
         }
     };
     format!("{text}, as if {assumption}")
 }
 
-pub(super) fn counted_twice(draft: &mut Draft<'_>, amount: i128, first: Row, again: Row) -> String {
+pub(super) fn render_counted_twice(
+    draft: &mut Draft<'_>,
+    amount: i128,
+    first: Row,
+    second: Row,
+) -> String {
     let table = draft.records.table;
     let ([from, to], value) = (table.ends(&table.rows[first]), amount.to_string());
-    if first == again {
-        let event = draft.delivery(
+    if first == second {
+        let event = draft.add_delivery(
             &table.rows[first],
             Tone::Wrong,
             &format!("{value} twice"),
             &value,
         );
-        draft.add_to(event, ", and the network duplicated the message");
+        draft.append_to_event(event, ", and the network duplicated the message");
         return format!(
             "the network duplicated an addition of {amount} from {from}, and {to} counted both copies"
         );
     }
-    draft.delivery(&table.rows[first], Tone::Established, &value, &value);
+    draft.add_delivery(&table.rows[first], Tone::Established, &value, &value);
     let retry_label = format!("{value} again");
-    draft.delivery(&table.rows[again], Tone::Wrong, &retry_label, &retry_label);
+    draft.add_delivery(&table.rows[second], Tone::Wrong, &retry_label, &retry_label);
     let reply = table.rows[first].answer.map(|row| &table.rows[row]);
-    let Some(dropped) = reply.filter(|reply| reply.received_us.is_none()) else {
+    let Some(dropped_reply) = reply.filter(|reply| reply.received_us.is_none()) else {
         return format!("{from} sent an addition of {amount} twice, and {to} counted both copies");
     };
-    draft.delivery(dropped, Tone::Wrong, "ack", "its acknowledgement");
-    draft.add_fault_that_dropped(dropped);
+    draft.add_delivery(dropped_reply, Tone::Wrong, "ack", "its acknowledgement");
+    draft.add_fault_that_dropped(dropped_reply);
     format!(
         "the acknowledgement of an addition of {amount} was dropped, {from} retried, and {to} counted both copies"
     )
 }
 
-pub(super) fn dropped(draft: &mut Draft<'_>, amount: i128, message: Row, count: usize) -> String {
+pub(super) fn render_dropped_additions(
+    draft: &mut Draft<'_>,
+    amount: i128,
+    message: Row,
+    count: usize,
+) -> String {
     let table = draft.records.table;
     let (message, value) = (&table.rows[message], amount.to_string());
-    draft.delivery(message, Tone::Wrong, &value, &value);
+    draft.add_delivery(message, Tone::Wrong, &value, &value);
     draft.add_fault_that_dropped(message);
     let [from, to] = table.ends(message);
     let text = format!(
@@ -95,7 +105,7 @@ pub(super) fn dropped(draft: &mut Draft<'_>, amount: i128, message: Row, count: 
     }
 }
 
-pub(super) fn own_additions_only(node: &str, has_received_messages: bool) -> String {
+pub(super) fn render_own_additions_only(node: &str, has_received_messages: bool) -> String {
     let suffix = if has_received_messages {
         "without what they added on other nodes"
     } else {

@@ -8,30 +8,30 @@ mod set;
 use serde_json::Value as Json;
 
 use super::anomaly::{Anomaly, Symptom};
-use super::cause::{Cause, Decision, Row};
+use super::cause::{Cause, Execution, Row};
 use super::draft::Draft;
 use super::phrases::list;
-use super::records::{interval, time};
+use super::records::{format_duration, to_history_time};
 use super::{Evidence, Explanation, Tone};
 use crate::edn::Value;
 
-/// Builds the explanation of an anomaly. Without a cause, it contains only the contradicting operations.
+/// Builds the explanation of an anomaly. Without a cause, the explanation contains only the contradicting operations.
 pub(super) fn explanation(
     mut anomaly: Anomaly<'_>,
     cause: Option<&Cause>,
     evidence: Option<Evidence>,
 ) -> Explanation {
-    // These two causes mean that a node lacks additions. Mention any kill, because it may explain why no node resent
-    // them.
-    let kill = matches!(
+    // With these two causes, a node is missing additions. Mention any kill, because the kill may explain why the
+    // additions were never resent.
+    let kill_clause = matches!(
         cause,
         Some(Cause::AdditionsDropped { .. } | Cause::OwnAdditionsOnly { .. })
     )
-    .then(|| anomaly.draft.records.kill_after_an_add())
+    .then(|| anomaly.draft.records.describe_kill_after_add())
     .flatten()
     .map_or_else(String::new, |kill| format!("; {kill}"));
     let text = cause
-        .map(|cause| render_cause(&mut anomaly, cause) + &kill)
+        .map(|cause| render_cause(&mut anomaly, cause) + &kill_clause)
         .or(anomaly.detail);
     Explanation {
         cause_name: cause.map(Cause::name),
@@ -42,7 +42,7 @@ pub(super) fn explanation(
 
 /// Adds the events that show a cause, and returns the second half of the headline.
 fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
-    if let Some(&Symptom::Missing(missing)) = anomaly.symptoms.first()
+    if let Some(&Symptom::MissingElement(missing)) = anomaly.symptoms.first()
         && let Some(text) = set::render(anomaly, missing, cause)
     {
         return text;
@@ -53,97 +53,104 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
         &Cause::LostUpdate {
             same_read,
             read,
-            lost,
+            lost_write,
             write,
-        } => service::lost_update(draft, same_read, [read, lost, write]),
+        } => service::render_lost_update(draft, same_read, [read, lost_write, write]),
         Cause::UncheckedWrite {
-            held,
+            previous_write,
             write,
             expected,
-        } => service::unchecked_write(draft, *held, *write, expected),
+        } => service::render_unchecked_write(draft, *previous_write, *write, expected),
         &Cause::IgnoredRefusal { operation, refusal } => {
-            service::ignored_refusal(draft, operation, refusal)
+            service::render_ignored_refusal(draft, operation, refusal)
         }
         &Cause::OverwroteAfterRestart { old, new, kill } => {
-            service::overwrote_after_restart(draft, old, new, kill)
+            service::render_overwrote_after_restart(draft, old, new, kill)
         }
-        &Cause::StoredTwice { add, first, again } => {
-            service::stored_twice(draft, add, first, again)
+        &Cause::StoredTwice { add, first, second } => {
+            service::render_stored_twice(draft, add, first, second)
         }
-        &Cause::StaleServiceRead { newer, read } => service::stale_read(draft, newer, read),
-        Cause::WrongMerge(merge) => counter::wrong_merge(draft, merge),
+        &Cause::StaleServiceRead { newer, read } => service::render_stale_read(draft, newer, read),
+        Cause::WrongMerge(merge) => counter::render_wrong_merge(draft, merge),
         &Cause::CountedTwice {
             amount,
             first,
-            again,
-        } => counter::counted_twice(draft, amount, first, again),
+            second,
+        } => counter::render_counted_twice(draft, amount, first, second),
         &Cause::AdditionsDropped {
             amount,
             message,
             count,
-        } => counter::dropped(draft, amount, message, count),
+        } => counter::render_dropped_additions(draft, amount, message, count),
         Cause::OwnAdditionsOnly {
             node,
             has_received_messages,
-        } => counter::own_additions_only(node, *has_received_messages),
+        } => counter::render_own_additions_only(node, *has_received_messages),
         Cause::SplitBrain {
             partition,
-            decisions,
+            executions,
         } => {
-            let [a, b] = decisions.each_ref().map(|decision| {
-                add_last_hop(draft, decision);
-                &*decision.node
+            let [a, b] = executions.each_ref().map(|execution| {
+                add_last_hop(draft, execution);
+                &*execution.node
             });
-            draft.fault(&records.faults[*partition], Some([a, b]));
+            draft.add_fault(&records.faults[*partition], Some([a, b]));
             format!("a partition separated {a} from {b}, and each of them decided alone")
         }
         Cause::IsolatedAnswer {
             partition,
-            decision,
+            execution,
             writer,
         } => {
-            draft.fault(&records.faults[*partition], Some([writer, &decision.node]));
+            draft.add_fault(&records.faults[*partition], Some([writer, &execution.node]));
             format!(
                 "{}, while a partition separated it from {writer}",
-                local_answer(draft, decision)
+                render_local_reply(draft, execution)
             )
         }
-        Cause::LocalAnswer { decision } => format!(
+        Cause::LocalAnswer { execution } => format!(
             "{}, without asking another node",
-            local_answer(draft, decision)
+            render_local_reply(draft, execution)
         ),
         Cause::MissedUpdate {
             message,
             key,
             value,
-            decision,
+            execution,
         } => {
             let message = &table.rows[*message];
             let tone = message
                 .received_us
                 .map_or(Tone::Wrong, |_| Tone::Established);
-            draft.delivery(message, tone, &value.words(), &entry(key, value));
-            let (answer, [from, _]) = (local_answer(draft, decision), table.ends(message));
+            draft.add_delivery(message, tone, &value.words(), &describe_entry(key, value));
+            let (reply_clause, [from, _]) =
+                (render_local_reply(draft, execution), table.ends(message));
             if let Some(at) = message.received_us {
-                let delay = interval(time(at).saturating_sub(decision.answered));
+                let delay =
+                    format_duration(to_history_time(at).saturating_sub(execution.replied_at));
                 format!(
-                    "{answer}, and the message with value {value} from {from} arrived {delay} later"
+                    "{reply_clause}, and the message with value {value} from {from} arrived {delay} later"
                 )
             } else {
                 draft.add_fault_that_dropped(message);
                 format!(
-                    "{answer}; {from} had sent it value {value}, but {}",
+                    "{reply_clause}; {from} had sent it value {value}, but {}",
                     table.fate(message)
                 )
             }
         }
-        Cause::OldValueReturned {
+        Cause::OldValueRestored {
             message,
             key,
             value,
         } => {
             let message = &table.rows[*message];
-            draft.delivery(message, Tone::Past, &value.words(), &entry(key, value));
+            draft.add_delivery(
+                message,
+                Tone::Past,
+                &value.words(),
+                &describe_entry(key, value),
+            );
             let [from, to] = table.ends(message);
             format!("a message from {from} had restored value {value} on {to}")
         }
@@ -154,11 +161,11 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             messages,
         } => {
             for (row, element) in messages {
-                draft.delivery(
+                draft.add_delivery(
                     &table.rows[*row],
                     Tone::Past,
                     &element.words(),
-                    &entry(key, element),
+                    &describe_entry(key, element),
                 );
             }
             format!(
@@ -166,56 +173,56 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             )
         }
         Cause::Killed { kill, node } => {
-            draft.fault(&records.faults[*kill], Some([node, node]));
+            draft.add_fault(&records.faults[*kill], Some([node, node]));
             format!("{node} was killed in between")
         }
         Cause::PollsSkipRequestedOffset { poll } => {
             format!(
                 "{}, and no poll returned the offset that it asked for",
-                polls::start(draft, poll)
+                polls::render_poll_start(draft, poll)
             )
         }
-        Cause::PollFromWrongOffset { poll } => polls::start(draft, poll),
+        Cause::PollFromWrongOffset { poll } => polls::render_poll_start(draft, poll),
         Cause::PollOvertookSend { poll, send } => {
             draft.add_operation_by_index(*send, Tone::Established);
             format!(
                 "{}, while the send of an earlier offset was still in progress",
-                polls::start(draft, poll)
+                polls::render_poll_start(draft, poll)
             )
         }
         &Cause::PollSkippedInFlightSend { send, offset } => {
-            polls::skipped_in_flight_send(draft, send, offset)
+            polls::render_skipped_in_flight_send(draft, send, offset)
         }
-        &Cause::PollOutOfOrder { poll, order } => polls::out_of_order(draft, poll, order),
+        &Cause::PollOutOfOrder { poll, order } => polls::render_out_of_order(draft, poll, order),
         &Cause::PrematureError {
             operation,
             message,
             error,
-        } => premature_error(draft, operation, message, error),
+        } => render_premature_error(draft, operation, message, error),
         Cause::NoMessages => "the nodes sent each other no messages".to_owned(),
         Cause::Interleaved { node } => format!("{node} handled both requests at the same time"),
-        Cause::ClockIds { unit } => format!("the ids are timestamps in {unit}"),
+        Cause::TimestampIds { unit } => format!("the ids are timestamps in {unit}"),
         Cause::RoundedIds => {
             "IDs above 2^53 are rounded to doubles on their way, as in the Reply of Maelstrom's Go \
              library and in JavaScript, so send them as strings"
                 .to_owned()
         }
-        Cause::SameIdSequence { start } => {
+        Cause::SameIdSequence { prefix } => {
             format!(
                 "both nodes hand out the same sequence, which starts with {}",
-                list(start.iter().map(Value::words))
+                list(prefix.iter().map(Value::words))
             )
         }
-        Cause::NeededDrop { message } => {
+        Cause::RequiresDrop { message } => {
             let message = &table.rows[*message];
             let (kind, [from, to]) = (&table.kinds[message.kind], table.ends(message));
-            draft.delivery(message, Tone::Wrong, kind, kind);
+            draft.add_delivery(message, Tone::Wrong, kind, kind);
             draft.add_fault_that_dropped(message);
             format!("{from} sent {kind} to {to}, and {}", table.fate(message))
         }
-        Cause::NeededFault { fault } => {
+        Cause::RequiresFault { fault } => {
             let fault = &records.faults[*fault];
-            draft.fault(fault, None);
+            draft.add_fault(fault, None);
             let place = if fault.place.is_empty() {
                 String::new()
             } else {
@@ -237,19 +244,19 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
     }
 }
 
-fn entry(key: &Value, value: &Value) -> String {
+fn describe_entry(key: &Value, value: &Value) -> String {
     format!("value {value} for key {}", key.words())
 }
 
-/// Adds the last message that forwarded an operation to the node that decided it.
-fn add_last_hop(draft: &mut Draft<'_>, decision: &Decision) {
+/// Adds the last message that forwarded an operation to the node that executed it.
+fn add_last_hop(draft: &mut Draft<'_>, execution: &Execution) {
     let table = draft.records.table;
-    if let Some(&hop) = decision.hops.last() {
+    if let Some(&hop) = execution.hops.last() {
         let ([from, to], f) = (
             table.ends(&table.rows[hop]),
-            &draft.records.operation(decision.operation).f,
+            &draft.records.operation(execution.operation).f,
         );
-        draft.message(
+        draft.add_message(
             &table.rows[hop],
             Tone::Plain,
             f,
@@ -258,26 +265,31 @@ fn add_last_hop(draft: &mut Draft<'_>, decision: &Decision) {
     }
 }
 
-fn local_answer(draft: &mut Draft<'_>, decision: &Decision) -> String {
-    add_last_hop(draft, decision);
-    let qualifier = if decision.hops.is_empty() {
+fn render_local_reply(draft: &mut Draft<'_>, execution: &Execution) -> String {
+    add_last_hop(draft, execution);
+    let qualifier = if execution.hops.is_empty() {
         ""
     } else {
         "forwarded "
     };
-    let f = &draft.records.operation(decision.operation).f;
+    let f = &draft.records.operation(execution.operation).f;
     format!(
         "{} answered the {qualifier}{f} from its own state",
-        decision.node
+        execution.node
     )
 }
 
-fn premature_error(draft: &mut Draft<'_>, operation: usize, message: Row, error: Row) -> String {
+fn render_premature_error(
+    draft: &mut Draft<'_>,
+    operation: usize,
+    message: Row,
+    error: Row,
+) -> String {
     let (records, table) = (draft.records, draft.records.table);
     let (message, error) = (&table.rows[message], &table.rows[error]);
     let ([from, to], f) = (table.ends(message), &records.operation(operation).f);
     let text = format!("{to} received the {f} from {from}.");
-    draft.message(message, Tone::Established, f, text);
+    draft.add_message(message, Tone::Established, f, text);
     let code = table.body(error).parse::<Json>().unwrap_or_default()["code"].take();
     format!(
         "{from} had already passed the {f} on to {to} when it returned the definite error {code}"

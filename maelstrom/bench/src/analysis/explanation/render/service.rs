@@ -14,7 +14,7 @@ const VALUE_CHARS_MAX: usize = 16;
 struct AccessSummary<'a> {
     node: &'a str,
     service: &'a str,
-    /// The value that was read or written, unless it is too long.
+    /// The value that was read or written, or `None` if it is too long to quote.
     value: Option<String>,
 }
 
@@ -24,7 +24,7 @@ impl AccessSummary<'_> {
     }
 }
 
-/// Adds a node's read or write of a service, given the row of its request.
+/// Adds an event for a read or write that a node sent to a service. `request` is the row of the request.
 fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSummary<'a> {
     let (records, table) = (draft.records, draft.records.table);
     let mut accesses = records.accesses().iter().flatten();
@@ -45,15 +45,15 @@ fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSumm
     let value = summary.value_or("its state");
     let (row, text) = if access.is_read {
         (
-            access.answer,
+            access.reply,
             format!("{service} answered {node} with {value}."),
         )
     } else {
         (request, format!("{node} wrote {value} to {service}."))
     };
     // Put the first node's lane above the service's lane, so that the arrows of two nodes do not cross.
-    draft.lane(node);
-    draft.message(
+    draft.ensure_lane(node);
+    draft.add_message(
         &table.rows[row],
         tone,
         summary.value_or(&table.kinds[table.rows[request].kind]),
@@ -62,23 +62,23 @@ fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSumm
     summary
 }
 
-pub(super) fn lost_update(
+pub(super) fn render_lost_update(
     draft: &mut Draft<'_>,
     same_read: Option<Row>,
-    [read, lost, write]: [Row; 3],
+    [read, lost_write, write]: [Row; 3],
 ) -> String {
     let rows = &draft.records.table.rows;
-    let was_stale = rows[lost].received_us < rows[read].received_us;
+    let was_stale = rows[lost_write].received_us < rows[read].received_us;
     let have_read_same_value = same_read
         .map(|row| add_access(draft, row, Tone::Past))
         .is_some();
     let read = add_access(draft, read, Tone::Past);
-    let (lost, write) = (
-        add_access(draft, lost, Tone::Established),
+    let (lost_write, write) = (
+        add_access(draft, lost_write, Tone::Established),
         add_access(draft, write, Tone::Wrong),
     );
     let (a, b, service, old) = (
-        lost.node,
+        lost_write.node,
         write.node,
         write.service,
         read.value_or("the same state"),
@@ -89,7 +89,7 @@ pub(super) fn lost_update(
         (_, true) => format!("{a} and {b} both read {old} from {service}"),
         _ => format!("{b} had read an older value from {service}"),
     };
-    match (&lost.value, &write.value) {
+    match (&lost_write.value, &write.value) {
         _ if a == b => format!("{first_clause}, and its second write overwrote its first"),
         (Some(first), Some(second)) => {
             format!("{first_clause}, {a} wrote {first}, and {b} overwrote that with {second}")
@@ -98,42 +98,46 @@ pub(super) fn lost_update(
     }
 }
 
-pub(super) fn unchecked_write(
+pub(super) fn render_unchecked_write(
     draft: &mut Draft<'_>,
-    held: Row,
+    previous_write: Row,
     write: Row,
     expected: &Value,
 ) -> String {
-    let (held, write) = (
-        add_access(draft, held, Tone::Established),
+    let (previous_write, write) = (
+        add_access(draft, previous_write, Tone::Established),
         add_access(draft, write, Tone::Wrong),
     );
-    let held_value = match &held.value {
+    let previous_value = match &previous_write.value {
         Some(value) => format!("value {value}"),
         None => "another value".to_owned(),
     };
     format!(
-        "{} changed {expected} to {} with a plain write, when {} already held {held_value} from {}",
+        "{} changed {expected} to {} with a plain write, when {} already held {previous_value} from {}",
         write.node,
         write.value_or("a new value"),
         write.service,
-        held.node
+        previous_write.node
     )
 }
 
-pub(super) fn ignored_refusal(draft: &mut Draft<'_>, operation: usize, refusal: Row) -> String {
+pub(super) fn render_ignored_refusal(
+    draft: &mut Draft<'_>,
+    operation: usize,
+    refusal: Row,
+) -> String {
     let (records, refusal) = (draft.records, &draft.records.table.rows[refusal]);
     let [service, node] = records.table.ends(refusal);
     let text = format!("{service} refused a compare-and-set of {node}");
     draft.add_operation_by_index(operation, Tone::Plain);
-    draft.message(refusal, Tone::Wrong, "cas refused", format!("{text}."));
+    draft.add_message(refusal, Tone::Wrong, "cas refused", format!("{text}."));
     format!(
         "{text}, which still acknowledged the {}",
         records.operation(operation).f
     )
 }
 
-pub(super) fn overwrote_after_restart(
+pub(super) fn render_overwrote_after_restart(
     draft: &mut Draft<'_>,
     old: Row,
     new: Row,
@@ -143,7 +147,7 @@ pub(super) fn overwrote_after_restart(
         add_access(draft, old, Tone::Established),
         add_access(draft, new, Tone::Wrong),
     );
-    draft.fault(&draft.records.faults[kill], Some([new.node; 2]));
+    draft.add_fault(&draft.records.faults[kill], Some([new.node; 2]));
     let (before, after) = (old.value_or("count"), new.value_or("a lower count"));
     format!(
         "after a restart, {} overwrote its own count of {before} with {after} in {}",
@@ -151,15 +155,20 @@ pub(super) fn overwrote_after_restart(
     )
 }
 
-pub(super) fn stored_twice(draft: &mut Draft<'_>, add: usize, first: Row, again: Row) -> String {
+pub(super) fn render_stored_twice(
+    draft: &mut Draft<'_>,
+    add: usize,
+    first: Row,
+    second: Row,
+) -> String {
     draft.add_operation_by_index(add, Tone::Plain);
     add_access(draft, first, Tone::Established);
-    let AccessSummary { node, service, .. } = add_access(draft, again, Tone::Wrong);
+    let AccessSummary { node, service, .. } = add_access(draft, second, Tone::Wrong);
     let amount = &draft.records.operation(add).value;
     format!("{node} added {amount} to {service} again, although its first write had succeeded")
 }
 
-pub(super) fn stale_read(draft: &mut Draft<'_>, newer: Row, read: Row) -> String {
+pub(super) fn render_stale_read(draft: &mut Draft<'_>, newer: Row, read: Row) -> String {
     let (newer, read) = (
         add_access(draft, newer, Tone::Established),
         add_access(draft, read, Tone::Wrong),

@@ -1,19 +1,20 @@
-//! Renders the path of a set element toward the node that lacks it.
+//! Renders the causes of a missing set element, including the element's path through the cluster.
 
-use crate::explanation::anomaly::{Anomaly, Missing};
+use crate::explanation::anomaly::{Anomaly, MissingElement};
 use crate::explanation::cause::{Cause, Row};
 use crate::explanation::draft::Draft;
-use crate::explanation::records::{interval, time};
+use crate::explanation::records::{format_duration, to_history_time};
 use crate::explanation::spread::failed_attempts;
 use crate::explanation::{Record, Shape, Tone};
 
 /// The maximum number of messages that are shown from an element's path. The last ones are kept.
 const PATH_MESSAGES_MAX: usize = 3;
 
-/// Renders a cause of a missing element, and makes the claim more specific. Returns `None` for any other cause.
+/// Renders a cause of a missing element, and replaces the anomaly's claim with a more specific one. Returns `None` for
+/// any other kind of cause.
 pub(super) fn render(
     anomaly: &mut Anomaly<'_>,
-    missing: Missing<'_>,
+    missing: MissingElement<'_>,
     cause: &Cause,
 ) -> Option<String> {
     let draft = &mut anomaly.draft;
@@ -25,7 +26,7 @@ pub(super) fn render(
     );
     let add_path = |draft: &mut Draft<'_>, rows: &[Row]| {
         let add_event = draft.add_operation(missing.add, Tone::Plain);
-        mark(
+        mark_membership(
             draft,
             add_event,
             &records.node(missing.add),
@@ -35,38 +36,41 @@ pub(super) fn render(
         add_messages(draft, rows, &value).unwrap_or(add_event)
     };
     let (verb, text) = match cause {
-        Cause::ArrivedLate { path, received } => {
+        Cause::ArrivedLate { path, received_at } => {
             add_path(draft, &path.rows);
             (
                 "did not have",
                 format!(
                     "it received it {} after its last read",
-                    interval(*received - read_at)
+                    format_duration(*received_at - read_at)
                 ),
             )
         }
         Cause::KilledWithElement {
             path,
             kill,
-            received,
+            received_at,
         } => {
             add_path(draft, &path.rows);
             let kill = &records.faults[*kill];
-            draft.fault(kill, Some([&node, &node]));
+            draft.add_fault(kill, Some([&node, &node]));
             draft.close_spans(&node, kill.from);
             (
                 "lost",
                 format!(
                     "it was killed {} after it had received the value",
-                    interval(kill.from - *received)
+                    format_duration(kill.from - *received_at)
                 ),
             )
         }
         Cause::SetReplaced { path, message } => {
             add_path(draft, &path.rows);
             let (message, set) = (&table.rows[*message], format!("a set without {value}"));
-            draft.close_spans(&node, time(message.received_us.unwrap_or_default()));
-            draft.delivery(message, Tone::Wrong, &format!("no {value}"), &set);
+            draft.close_spans(
+                &node,
+                to_history_time(message.received_us.unwrap_or_default()),
+            );
+            draft.add_delivery(message, Tone::Wrong, &format!("no {value}"), &set);
             let [from, _] = table.ends(message);
             (
                 "lost",
@@ -75,8 +79,8 @@ pub(super) fn render(
         }
         Cause::Discarded {
             path,
-            received,
-            was_shown,
+            received_at,
+            was_read,
         } => {
             add_path(draft, &path.rows);
             draft.close_spans(&node, read_at);
@@ -86,20 +90,20 @@ pub(super) fn render(
                     let [from, _] = table.ends(&table.rows[row]);
                     format!(
                         "it had received the value from {from} at {:.3} s",
-                        received.as_secs_f64()
+                        received_at.as_secs_f64()
                     )
                 }
             };
-            (if *was_shown { "lost" } else { "never returned" }, text)
+            (if *was_read { "lost" } else { "never returned" }, text)
         }
         Cause::NotForwarded {
             path,
             neighbor,
-            shown_by,
+            neighbor_read,
             ..
         } => {
             let event = add_path(draft, &path.rows);
-            draft.add_to(event, &format!(", but {neighbor} never sent it to {node}"));
+            draft.append_to_event(event, &format!(", but {neighbor} never sent it to {node}"));
             draft.mark_on_lane(
                 event,
                 Shape::Note,
@@ -107,8 +111,8 @@ pub(super) fn render(
                 &format!("does not send {value} to {node}"),
                 neighbor,
             );
-            mark(draft, event, &node, Tone::Missing, &value);
-            draft.add_operation_by_index(*shown_by, Tone::Established);
+            mark_membership(draft, event, &node, Tone::Missing, &value);
+            draft.add_operation_by_index(*neighbor_read, Tone::Established);
             (
                 "never got",
                 format!("{neighbor} had it, and did not pass it on to {node}"),
@@ -118,13 +122,13 @@ pub(super) fn render(
             add_path(draft, &path.rows);
             add_messages(draft, &attempts[..1], &value);
             add_messages(draft, &attempts[1.max(attempts.len() - 1)..], &value);
-            let last = &table.rows[*attempts.last()?];
-            let [sender, _] = table.ends(last);
-            if let Some(fault) = draft.add_fault_that_dropped(last)
+            let last_attempt = &table.rows[*attempts.last()?];
+            let [sender, _] = table.ends(last_attempt);
+            if let Some(fault) = draft.add_fault_that_dropped(last_attempt)
                 && let Some(repair) = fault.repair.filter(|_| fault.to < read_at)
             {
                 let text = format!("the fault ended, and no node sent {value} to {node} again.");
-                let event = draft.event(fault.to, sender, text, Record::Fault(repair));
+                let event = draft.add_event(fault.to, sender, text, Record::Fault(repair));
                 draft.mark_on_lane(
                     event,
                     Shape::Note,
@@ -145,8 +149,8 @@ pub(super) fn render(
     Some(text)
 }
 
-/// Marks that a node has the value, or should have it, starting at `event`.
-fn mark(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str) {
+/// Draws a bar on the lane of `node`, starting at `event`, to show that the node has or should have the value.
+fn mark_membership(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str) {
     let verb = if tone == Tone::Established {
         "has"
     } else {
@@ -155,19 +159,19 @@ fn mark(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, value: &str
     draft.mark_on_lane(event, Shape::Span, tone, &format!("{verb} {value}"), node);
 }
 
-/// Adds the last few of these messages, which carry the value, and marks their receivers. Returns the last event.
+/// Adds the last few messages in `rows`, which all carry `value`, and marks their receivers. Returns the last event.
 fn add_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usize> {
     let table = draft.records.table;
-    let mut last = None;
+    let mut last_event = None;
     for &row in &rows[rows.len().saturating_sub(PATH_MESSAGES_MAX)..] {
         let message = &table.rows[row];
-        let [tone, state] = match message.received_us {
+        let [tone, receiver_tone] = match message.received_us {
             Some(_) => [Tone::Established; 2],
             None => [Tone::Wrong, Tone::Missing],
         };
-        let event = draft.delivery(message, tone, value, value);
-        mark(draft, event, table.ends(message)[1], state, value);
-        last = Some(event);
+        let event = draft.add_delivery(message, tone, value, value);
+        mark_membership(draft, event, table.ends(message)[1], receiver_tone, value);
+        last_event = Some(event);
     }
-    last
+    last_event
 }

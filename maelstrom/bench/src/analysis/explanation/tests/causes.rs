@@ -17,8 +17,8 @@ pub(super) fn explain_with_messages(
 ) -> Explanation {
     let (mut log, mut open_requests) = (Vec::new(), Vec::new());
     for (id, line) in messages.trim().lines().enumerate() {
-        let dropped = line.trim().strip_prefix("x ");
-        let words: Vec<&str> = dropped.unwrap_or(line).split_whitespace().collect();
+        let dropped_line = line.trim().strip_prefix("x ");
+        let words: Vec<&str> = dropped_line.unwrap_or(line).split_whitespace().collect();
         let [ms, from, to, kind] = *words.first_chunk().expect(line);
         let ms: u64 = ms.parse().expect(line);
         let mut body: Json = format!("{{{}}}", words[4..].concat()).parse().expect(line);
@@ -26,7 +26,7 @@ pub(super) fn explain_with_messages(
         if kind == "error" || kind.ends_with("_ok") {
             let request = open_requests
                 .iter()
-                .position(|(ends, _)| *ends == [to, from]);
+                .position(|(endpoints, _)| *endpoints == [to, from]);
             body["in_reply_to"] = json!(open_requests.remove(request.expect(line)).1);
         } else {
             body["msg_id"] = id.into();
@@ -34,17 +34,17 @@ pub(super) fn explain_with_messages(
         }
         let operation = from.starts_with('c').then_some(ms / 10);
         log.push(json!([ms * 1000, id, from, to, operation, body]).to_string());
-        let fate = dropped.map_or(json!([ms * 1000, id]), |_| {
+        let outcome_record = dropped_line.map_or(json!([ms * 1000, id]), |_| {
             json!([ms * 1000, id, "partitioned"])
         });
-        log.push(fate.to_string());
+        log.push(outcome_record.to_string());
     }
     let log: Vec<&str> = log.iter().map(String::as_str).collect();
     explain_run(workload, history, &log)
 }
 
 /// Returns a history with two concurrent additions and a final read on `n2`.
-fn adds([first, second]: [i64; 2], read: &str) -> String {
+fn two_adds_history([first, second]: [i64; 2], read: &str) -> String {
     format!(
         "0 invoke add {first}\n1 invoke add {second}\n0 ok add {first}\n1 ok add {second}\n\
          2 invoke read nil :final? true\n2 ok read {read} :final? true"
@@ -52,45 +52,56 @@ fn adds([first, second]: [i64; 2], read: &str) -> String {
 }
 
 #[test]
-fn random_values_that_force_a_fresh_read_are_not_a_lost_update() {
+fn random_freshness_writes_are_not_lost_updates() {
     let cause = |values| {
-        explain_with_messages(&GCounter, &adds([3, 4], "4"), &race("n1", values)).cause_name
+        explain_with_messages(
+            &GCounter,
+            &two_adds_history([3, 4], "4"),
+            &race_messages("n1", values),
+        )
+        .cause_name
     };
     assert_eq!(cause(["0", "3", "4"]), Some("lost-update"));
     assert_eq!(cause(["0", "918273645", "546372819"]), None);
     assert_eq!(cause(["null", "\"n0-a\"", "\"n1-b\""]), None);
 }
 
-/// Returns the messages of a race in which `n0` and `other` read the same value from `lin-kv` and then each write.
-fn race(other: &str, [old, first, second]: [&str; 3]) -> String {
+/// Returns the messages of a race in which `n0` and `other_node` read the same value from `lin-kv` and then each write
+/// a new value.
+fn race_messages(other_node: &str, [old, first, second]: [&str; 3]) -> String {
     format!(
         r#"0 c0 n0 request
         1 n0 lin-kv read "key": 0
         2 lin-kv n0 read_ok "value": {old}
-        10 c1 {other} request
-        11 {other} lin-kv read "key": 0
+        10 c1 {other_node} request
+        11 {other_node} lin-kv read "key": 0
         12 n0 lin-kv write "key": 0, "value": {first}
-        13 lin-kv {other} read_ok "value": {old}
-        14 {other} lin-kv write "key": 0, "value": {second}
+        13 lin-kv {other_node} read_ok "value": {old}
+        14 {other_node} lin-kv write "key": 0, "value": {second}
         15 lin-kv n0 write_ok
-        16 lin-kv {other} write_ok"#
+        16 lin-kv {other_node} write_ok"#
     )
 }
 
 #[test]
-fn overwritten_addition_of_zero_is_not_a_cause() {
+fn overwritten_zero_addition_is_not_blamed() {
     let explanation = explain_with_messages(
         &GCounter,
-        &adds([0, 4], "1"),
-        &race("n1", ["null", "0", "4"]),
+        &two_adds_history([0, 4], "1"),
+        &race_messages("n1", ["null", "0", "4"]),
     );
     assert_eq!(explanation.cause, None);
 }
 
 #[test]
-fn concurrent_handlers_lose_an_update_unless_the_second_write_includes_both_additions() {
+fn lost_update_within_one_node_is_detected() {
     let cause = |last| {
-        explain_with_messages(&GCounter, &adds([3, 4], "1"), &race("n0", ["0", "3", last])).cause
+        explain_with_messages(
+            &GCounter,
+            &two_adds_history([3, 4], "1"),
+            &race_messages("n0", ["0", "3", last]),
+        )
+        .cause
     };
     assert_eq!(
         cause("4").unwrap(),
@@ -100,12 +111,12 @@ fn concurrent_handlers_lose_an_update_unless_the_second_write_includes_both_addi
 }
 
 #[test]
-fn lost_element_is_explained_by_the_write_that_omits_it() {
+fn lost_element_is_blamed_on_an_overwrite() {
     let cause = |last| {
         explain_with_messages(
             &GSet,
-            &adds([3, 4], "[4]"),
-            &race("n1", ["[]", "[3]", last]),
+            &two_adds_history([3, 4], "[4]"),
+            &race_messages("n1", ["[]", "[3]", last]),
         )
         .cause
     };
@@ -117,13 +128,14 @@ fn lost_element_is_explained_by_the_write_that_omits_it() {
 }
 
 #[test]
-fn same_offset_shows_the_reads_and_writes_of_the_log() {
+fn duplicate_offset_shows_the_service_accesses() {
     let history = r#"
         0 invoke send [[:send "k" 5]]
         1 invoke send [[:send "k" 6]]
         0 ok send [[:send "k" [0 5]]]
         1 ok send [[:send "k" [0 6]]]"#;
-    let explanation = explain_with_messages(&Kafka, history, &race("n1", ["[]", "[5]", "[6]"]));
+    let explanation =
+        explain_with_messages(&Kafka, history, &race_messages("n1", ["[]", "[5]", "[6]"]));
     assert_eq!(
         explanation.claim,
         "n0 and n1 assigned offset 0 of key k twice"
@@ -137,11 +149,11 @@ fn same_offset_shows_the_reads_and_writes_of_the_log() {
 }
 
 #[test]
-fn refused_compare_and_set_is_a_cause_unless_it_was_retried() {
+fn rejected_cas_is_blamed_unless_retried() {
     let cause = |follow_up: &str| {
-        let refused = "0 c0 n0 add\n1 n0 lin-kv cas\n2 lin-kv n0 error \"code\": 22";
-        let messages = format!("{refused}{follow_up}\n9 n0 c0 add_ok");
-        explain_with_messages(&GCounter, &adds([3, 4], "1"), &messages).cause
+        let rejected_cas = "0 c0 n0 add\n1 n0 lin-kv cas\n2 lin-kv n0 error \"code\": 22";
+        let messages = format!("{rejected_cas}{follow_up}\n9 n0 c0 add_ok");
+        explain_with_messages(&GCounter, &two_adds_history([3, 4], "1"), &messages).cause
     };
     assert_eq!(
         cause("").unwrap(),
@@ -151,13 +163,14 @@ fn refused_compare_and_set_is_a_cause_unless_it_was_retried() {
 }
 
 #[test]
-fn duplicate_addition_is_a_cause_if_it_accounts_for_the_sum() {
+fn duplicate_addition_is_blamed_only_if_the_sum_matches() {
     let messages = r#"
         1 n0 n2 plus "by": 3
         11 n1 n2 plus "by": 4
         25 n0 n2 plus "by": 3
         40 c2 n2 read"#;
-    let cause = |read| explain_with_messages(&GCounter, &adds([3, 4], read), messages).cause;
+    let cause =
+        |read| explain_with_messages(&GCounter, &two_adds_history([3, 4], read), messages).cause;
     assert_eq!(
         cause("10").unwrap(),
         "n0 sent an addition of 3 twice, and n2 counted both copies"
@@ -166,7 +179,7 @@ fn duplicate_addition_is_a_cause_if_it_accounts_for_the_sum() {
 }
 
 #[test]
-fn actual_peer_is_blamed_rather_than_a_neighbor_in_an_unused_topology() {
+fn actual_peer_is_blamed_if_the_topology_is_unused() {
     let history = "
         1 invoke broadcast 7
         1 ok broadcast 7
@@ -186,7 +199,7 @@ fn actual_peer_is_blamed_rather_than_a_neighbor_in_an_unused_topology() {
 }
 
 #[test]
-fn lists_in_different_orders_are_explained_by_crossed_updates() {
+fn conflicting_list_orders_are_blamed_on_arrival_order() {
     let history = "
         0 invoke txn [[:append 9 1]]
         1 invoke txn [[:append 9 2]]
@@ -216,7 +229,7 @@ fn lists_in_different_orders_are_explained_by_crossed_updates() {
 }
 
 #[test]
-fn non_atomic_compare_and_set_is_explained_by_the_unexpected_value() {
+fn non_atomic_cas_reports_the_overwritten_value() {
     let history = "
         0 invoke write [0 1]
         0 ok write [0 1]
@@ -238,8 +251,8 @@ fn non_atomic_compare_and_set_is_explained_by_the_unexpected_value() {
 }
 
 #[test]
-fn lost_value_is_explained_by_a_received_set_that_replaced_the_local_set() {
-    let explanation = |first_read: &str, sent: &str| {
+fn lost_value_is_blamed_on_set_replacement() {
+    let headline = |first_read: &str, sent_set: &str| {
         let history = format!(
             "0 invoke add 7\n0 ok add 7\n1 invoke add 8\n1 ok add 8\n0 invoke read nil\n0 {first_read}\n\
              0 invoke read nil :final? true\n0 ok read [8] :final? true"
@@ -247,24 +260,24 @@ fn lost_value_is_explained_by_a_received_set_that_replaced_the_local_set() {
         let messages = format!(
             r#"0 c0 n0 add "element": 7
             20 c1 n1 add "element": 8
-            30 n0 n1 state "set": {sent}
+            30 n0 n1 state "set": {sent_set}
             55 n1 n0 state "set": [8]"#
         );
         explain_with_messages(&GSet, &history, &messages).headline()
     };
-    let replaced = "n0 lost the value 7: it received a set without 7 from n1, and replaced its own set with it.";
-    assert_eq!(explanation("ok read [7]", "[]"), replaced);
-    assert_eq!(explanation("fail read nil", "[7]"), replaced);
-    // Without a read or a message that contains 7, there is no evidence that the node ever stored it.
-    assert!(!explanation("fail read nil", "[]").contains("a set without"));
+    let expected = "n0 lost the value 7: it received a set without 7 from n1, and replaced its own set with it.";
+    assert_eq!(headline("ok read [7]", "[]"), expected);
+    assert_eq!(headline("fail read nil", "[7]"), expected);
+    // Without a read or a message that contains 7, there is no evidence that the node ever stored 7.
+    assert!(!headline("fail read nil", "[]").contains("a set without"));
 }
 
 #[test]
-fn first_update_is_lost_by_a_node_that_found_no_key() {
-    let messages = race("n1", ["null", "3", "4"]);
+fn lost_update_on_a_missing_key_is_detected() {
+    let messages = race_messages("n1", ["null", "3", "4"]);
     let messages = messages.replace(r#"read_ok "value": null"#, r#"error "code": 20"#);
     assert_eq!(
-        explain_with_messages(&GCounter, &adds([3, 4], "4"), &messages)
+        explain_with_messages(&GCounter, &two_adds_history([3, 4], "4"), &messages)
             .cause
             .unwrap(),
         "n0 and n1 both read nothing from lin-kv, n0 wrote 3, and n1 overwrote that with 4"
@@ -280,7 +293,7 @@ fn stale_service_read_explains_a_low_sum_but_not_a_high_sum() {
         41 n2 seq-kv read "key": 0
         42 seq-kv n2 error "code": 20"#;
     let cause = |read| {
-        explain_with_messages(&GCounter, &adds([3, 4], read), messages)
+        explain_with_messages(&GCounter, &two_adds_history([3, 4], read), messages)
             .cause
             .unwrap_or_default()
     };
@@ -298,13 +311,15 @@ fn dropped_addition_explains_a_low_sum_but_not_a_high_sum() {
         x 1 n0 n2 plus "by": 3
         11 n1 n2 plus "by": 4
         40 c2 n2 read"#;
-    let cause = |read| explain_with_messages(&GCounter, &adds([3, 4], read), messages).cause_name;
+    let cause = |read| {
+        explain_with_messages(&GCounter, &two_adds_history([3, 4], read), messages).cause_name
+    };
     assert_eq!(cause("4"), Some("additions-dropped"));
     assert_eq!(cause("10"), None);
 }
 
 #[test]
-fn retry_after_a_dropped_acknowledgement_explains_a_high_sum() {
+fn retry_after_lost_ack_explains_a_high_sum() {
     let messages = r#"
         1 n0 n2 plus "by": 3
         x 2 n2 n0 plus_ok
@@ -313,7 +328,7 @@ fn retry_after_a_dropped_acknowledgement_explains_a_high_sum() {
         31 n1 n2 plus "by": 4
         40 c2 n2 read"#;
     assert_eq!(
-        explain_with_messages(&GCounter, &adds([3, 4], "10"), messages)
+        explain_with_messages(&GCounter, &two_adds_history([3, 4], "10"), messages)
             .cause
             .unwrap(),
         "the acknowledgement of an addition of 3 was dropped, n0 retried, and n2 counted both copies"
@@ -321,7 +336,7 @@ fn retry_after_a_dropped_acknowledgement_explains_a_high_sum() {
 }
 
 #[test]
-fn stale_read_is_blamed_on_the_node_that_served_it() {
+fn stale_read_is_blamed_on_the_serving_node() {
     let history = "
         0 invoke write [3 7]
         0 ok write [3 7]
@@ -352,7 +367,7 @@ fn stale_read_is_blamed_on_the_node_that_served_it() {
 }
 
 #[test]
-fn polls_that_always_skip_the_requested_offset_are_a_cause() {
+fn consistently_skipped_requested_offset_is_detected() {
     let history = r#"
         0 invoke send [[:send "k" 5]]
         0 ok send [[:send "k" [0 5]]]

@@ -5,7 +5,7 @@ use super::causes::explain_with_messages;
 use crate::workload::{Kafka, LinKv, TxnListAppend};
 
 #[test]
-fn definite_error_for_a_forwarded_write_is_a_cause_unless_the_write_was_rejected() {
+fn premature_error_is_detected_unless_the_write_was_rejected() {
     let history = "
         1 invoke write [3 7]
         1 fail write [3 7]
@@ -32,7 +32,7 @@ fn definite_error_for_a_forwarded_write_is_a_cause_unless_the_write_was_rejected
 }
 
 #[test]
-fn stale_transaction_is_blamed_on_a_node_that_answered_locally() {
+fn stale_transaction_is_blamed_on_a_local_reply() {
     let history = "
         0 invoke txn [[:append 8 3]]
         0 ok txn [[:append 8 3]]
@@ -51,7 +51,7 @@ fn stale_transaction_is_blamed_on_a_node_that_answered_locally() {
 }
 
 #[test]
-fn gap_in_a_poll_is_blamed_on_a_send_only_if_that_send_is_in_flight() {
+fn poll_gap_is_blamed_only_on_an_in_flight_send() {
     let cause = |before: &str, after: &str| {
         let history = format!(
             r#"0 invoke send [[:send "k" 5]]
@@ -72,7 +72,7 @@ fn gap_in_a_poll_is_blamed_on_a_send_only_if_that_send_is_in_flight() {
 }
 
 #[test]
-fn skipped_first_offsets_of_two_keys_are_a_cause() {
+fn skipped_requested_offsets_are_detected_across_keys() {
     let history = r#"
         0 invoke send [[:send "j" 5] [:send "j" 6] [:send "k" 7] [:send "k" 8]]
         0 ok send [[:send "j" [0 5]] [:send "j" [1 6]] [:send "k" [0 7]] [:send "k" [1 8]]]
@@ -87,7 +87,7 @@ fn skipped_first_offsets_of_two_keys_are_a_cause() {
 }
 
 #[test]
-fn out_of_order_poll_is_explained_by_its_actual_sort_order() {
+fn out_of_order_poll_reports_the_actual_sort_order() {
     let cause = |polled: &str| {
         let history = format!(
             r#"0 invoke send [[:send "k" 5] [:send "k" 6] [:send "k" 7]]

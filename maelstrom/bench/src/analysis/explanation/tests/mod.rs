@@ -1,4 +1,4 @@
-//! Tests the headline and the events of the explanation for a small run with each kind of anomaly.
+//! Checks the headline and events of explanations, using a small run for each kind of anomaly.
 
 mod causes;
 mod experiments;
@@ -58,7 +58,7 @@ fn explain_with_settings(
     explanation
 }
 
-pub(super) const LOST: &str = "
+pub(super) const LOST_VALUE_HISTORY: &str = "
     0 invoke broadcast 7
     0 info broadcast 7
     nemesis info start-partition :one
@@ -80,14 +80,18 @@ const REQUESTS: [&str; 4] = [
 ];
 
 #[test]
-fn lost_value_is_explained_by_the_message_that_was_dropped() {
+fn lost_value_is_blamed_on_the_dropped_message() {
     let log = [
         r#"[40100,3,"n1","n0",null,{"type":"share","value":8}]"#,
         "[41000,3]",
         r#"[40200,4,"n1","n2",null,{"type":"share","value":8}]"#,
         r#"[41200,4,"partitioned"]"#,
     ];
-    let explanation = explain_run(&Broadcast, LOST, &[&REQUESTS[..], &log].concat());
+    let explanation = explain_run(
+        &Broadcast,
+        LOST_VALUE_HISTORY,
+        &[&REQUESTS[..], &log].concat(),
+    );
     assert_eq!(
         explanation.headline(),
         "n2 never got the value 8: n1 sent it once, a partition dropped the message, and no node sent it again."
@@ -95,7 +99,7 @@ fn lost_value_is_explained_by_the_message_that_was_dropped() {
     let lines = [&REQUESTS[..], &log].concat().join("\n") + "\n";
     let table = MessageTable::read(lines.as_bytes()).unwrap();
     assert_eq!(
-        paths(&notation::history(LOST), &table, &[8.into()]),
+        paths(&notation::history(LOST_VALUE_HISTORY), &table, &[8.into()]),
         [
             "The path of value 8: a client to n1 at 0.040 s, n1 to n0 at 0.041 s. n2 never got it: n1 sent it once, a \
              partition dropped the message, and no node sent it again."
@@ -122,7 +126,7 @@ fn lost_value_is_explained_by_the_message_that_was_dropped() {
 }
 
 #[test]
-fn same_number_in_an_unrelated_field_is_not_mistaken_for_the_value() {
+fn unrelated_field_is_not_mistaken_for_the_value() {
     // The field `waited` is 8 both before and after the value 8 is broadcast.
     let log = [
         REQUESTS[0],
@@ -134,7 +138,7 @@ fn same_number_in_an_unrelated_field_is_not_mistaken_for_the_value() {
         r#"[50000,4,"n0","n2",null,{"type":"share","value":7,"waited":8}]"#,
         "[51000,4]",
     ];
-    let explanation = explain_run(&Broadcast, LOST, &log);
+    let explanation = explain_run(&Broadcast, LOST_VALUE_HISTORY, &log);
     assert_eq!(
         explanation.headline(),
         "n2 never got the value 8: no node sent it there."
@@ -142,9 +146,9 @@ fn same_number_in_an_unrelated_field_is_not_mistaken_for_the_value() {
 }
 
 #[test]
-fn messages_are_not_blamed_if_values_also_travel_in_an_unknown_form() {
+fn no_cause_is_reported_if_values_are_untraceable() {
     // n2 returns 7, although no message appears to have carried 7 to n2.
-    let history = LOST
+    let history = LOST_VALUE_HISTORY
         .replace("2 ok read []", "2 ok read [7]")
         .replace("1 ok read [8]", "1 ok read [7 8]");
     let log = [
@@ -158,7 +162,7 @@ fn messages_are_not_blamed_if_values_also_travel_in_an_unknown_form() {
 }
 
 #[test]
-fn name_of_a_node_is_never_capitalized() {
+fn node_name_is_never_capitalized() {
     let settings = Settings::new(&Echo, vec!["alpha".to_owned()]);
     let explanation = explain_with_settings(
         &settings,
@@ -171,7 +175,7 @@ fn name_of_a_node_is_never_capitalized() {
 
 #[test]
 fn explanation_without_messages_uses_only_the_history() {
-    let explanation = explain_run(&Broadcast, LOST, &[]);
+    let explanation = explain_run(&Broadcast, LOST_VALUE_HISTORY, &[]);
     assert_eq!(
         explanation.headline(),
         "n2 did not return the value 8: n1 had acknowledged it."
@@ -191,25 +195,25 @@ fn explanation_names_only_clients_if_nodes_are_unknown() {
         [explanation.headline(), events.join(" ")]
     };
     assert_eq!(
-        texts(&Broadcast, LOST),
+        texts(&Broadcast, LOST_VALUE_HISTORY),
         [
             "Client 2 did not read the value 8: it had been acknowledged.",
             "Client 1 sent 8, and it was acknowledged. Client 1 read: 8 is there. Client 2 read: 8 is missing."
         ]
     );
-    let log = "
+    let kafka_history = "
         0 invoke send [[:send \"k\" 5]]
         0 ok send [[:send \"k\" [0 5]]]
         1 invoke poll [[:poll]]
         1 ok poll [[:poll {\"k\" [[0 5] [1 5]]}]]";
     assert_eq!(
-        texts(&Kafka, log),
+        texts(&Kafka, kafka_history),
         [
             "Message 5 of key k has several offsets: 0 and 1.",
             "Client 0 sent 5 to key k, at offset 0. Client 1 polled key k: offsets 0 to 1, with 5 at offset 0 and 5 at offset 1."
         ]
     );
-    let register = "
+    let register_history = "
         0 invoke write [3 7]
         0 ok write [3 7]
         1 invoke write [3 8]
@@ -217,7 +221,7 @@ fn explanation_names_only_clients_if_nodes_are_unknown() {
         2 invoke read [3 nil]
         2 ok read [3 7]";
     assert_eq!(
-        texts(&LinKv, register),
+        texts(&LinKv, register_history),
         [
             "Client 2 still found value 7 for key 3, 10 ms after value 8 had been written.",
             "Client 0 wrote value 7 to key 3. Client 1 wrote value 8 to key 3. Client 2 read value 7 from key 3."
@@ -273,7 +277,7 @@ fn read_of_an_unwritten_value_is_not_a_stale_read() {
 }
 
 #[test]
-fn duplicate_id_is_explained_by_both_nodes() {
+fn duplicate_id_headline_names_the_issuing_nodes() {
     let history = "0 invoke generate nil\n0 ok generate 5\n1 invoke generate nil\n1 ok generate 5";
     let explanation = explain_run(&UniqueIds, history, &[]);
     assert_eq!(
@@ -307,7 +311,7 @@ fn wrong_echo_is_explained_with_one_event() {
 }
 
 #[test]
-fn addition_is_not_blamed_just_because_it_equals_the_missing_amount() {
+fn matching_amount_alone_is_not_a_cause() {
     let history = "
         0 invoke add 5
         0 ok add 5
@@ -325,7 +329,7 @@ fn addition_is_not_blamed_just_because_it_equals_the_missing_amount() {
 }
 
 #[test]
-fn cycle_names_the_read_that_proves_the_order() {
+fn write_skew_cycle_shows_the_missed_writes() {
     let history = "
         0 invoke txn [[:append 1 1] [:r 2 nil]]
         1 invoke txn [[:append 2 1] [:r 1 nil]]
@@ -353,7 +357,7 @@ fn cycle_names_the_read_that_proves_the_order() {
 }
 
 #[test]
-fn lost_message_of_a_log_is_a_gap_between_offsets() {
+fn lost_log_message_is_shown_as_an_offset_gap() {
     let history = "
         0 invoke send [[:send \"k\" 5]]
         0 ok send [[:send \"k\" [0 5]]]
@@ -376,7 +380,7 @@ fn lost_message_of_a_log_is_a_gap_between_offsets() {
 }
 
 #[test]
-fn split_brain_is_explained_by_overlapping_leaderships() {
+fn split_brain_reports_the_leadership_overlap() {
     let reply = |process: usize, leader: &str, term: usize| {
         format!(
             "{process} invoke leader \"n{process}\"\n\
@@ -395,7 +399,7 @@ fn split_brain_is_explained_by_overlapping_leaderships() {
 }
 
 #[test]
-fn oversold_product_is_explained_by_its_stock() {
+fn oversold_product_shows_stock_changes() {
     let history = "
         0 invoke restock {:restock \"r1\" :product \"p\" :quantity 3}
         0 ok restock {:restock \"r1\" :product \"p\" :quantity 3 :node \"n0\"}
@@ -417,12 +421,16 @@ fn oversold_product_is_explained_by_its_stock() {
 }
 
 #[test]
-fn value_that_arrives_after_the_read_is_late_and_not_lost() {
+fn late_value_is_not_reported_as_lost() {
     let log = [
         r#"[40100,3,"n1","n2",null,{"type":"share","value":8}]"#,
         "[140000,3]",
     ];
-    let explanation = explain_run(&Broadcast, LOST, &[&REQUESTS[..], &log].concat());
+    let explanation = explain_run(
+        &Broadcast,
+        LOST_VALUE_HISTORY,
+        &[&REQUESTS[..], &log].concat(),
+    );
     assert_eq!(
         explanation.headline(),
         "n2 did not have the value 8: it received it 30 ms after its last read."
@@ -430,7 +438,7 @@ fn value_that_arrives_after_the_read_is_late_and_not_lost() {
 }
 
 #[test]
-fn anomaly_without_a_dedicated_module_is_explained_by_its_operations() {
+fn generic_explanation_lists_the_operations() {
     let history = "
         0 invoke restock {:restock \"r1\" :product \"p\" :quantity 9}
         0 ok restock {:restock \"r1\" :product \"p\" :quantity 9 :node \"n0\"}
@@ -469,7 +477,7 @@ fn unforwarded_value_is_blamed_on_the_neighbor() {
 }
 
 #[test]
-fn local_read_in_a_partition_is_explained_by_the_partition() {
+fn isolated_local_read_is_blamed_on_the_partition() {
     let history = "
         1 invoke write [3 7]
         1 ok write [3 7]
@@ -499,7 +507,7 @@ fn local_read_in_a_partition_is_explained_by_the_partition() {
 }
 
 #[test]
-fn lost_update_is_explained_by_the_two_reads_of_the_same_value() {
+fn lost_update_shows_both_reads() {
     let history = "
         0 invoke add 3
         1 invoke add 1
@@ -507,14 +515,17 @@ fn lost_update_is_explained_by_the_two_reads_of_the_same_value() {
         1 ok add 1
         2 invoke read nil :final? true
         2 ok read 1 :final? true";
-    let service_request = |at: u64, id: u64, node: &str, body: &str| {
-        let request =
-            format!(r#"[{at},{id},"{node}","seq-kv",null,{{{body},"key":"sum","msg_id":{id}}}]"#);
-        [request, format!("[{at},{id}]")]
+    let service_request = |at_us: u64, id: u64, node: &str, body: &str| {
+        let request = format!(
+            r#"[{at_us},{id},"{node}","seq-kv",null,{{{body},"key":"sum","msg_id":{id}}}]"#
+        );
+        [request, format!("[{at_us},{id}]")]
     };
-    let service_reply = |at: u64, id: u64, node: &str, to: u64, body: &str| {
-        let reply = format!(r#"[{at},{id},"seq-kv","{node}",null,{{{body},"in_reply_to":{to}}}]"#);
-        [reply, format!("[{at},{id}]")]
+    let service_reply = |at_us: u64, id: u64, node: &str, request_id: u64, body: &str| {
+        let reply = format!(
+            r#"[{at_us},{id},"seq-kv","{node}",null,{{{body},"in_reply_to":{request_id}}}]"#
+        );
+        [reply, format!("[{at_us},{id}]")]
     };
     let log = [
         service_request(1000, 1, "n0", r#""type":"read""#),
@@ -535,7 +546,7 @@ fn lost_update_is_explained_by_the_two_reads_of_the_same_value() {
 }
 
 #[test]
-fn lists_in_different_orders_are_not_a_cycle() {
+fn conflicting_list_orders_are_not_shown_as_a_cycle() {
     let history = "
         0 invoke txn [[:append 1 1]]
         1 invoke txn [[:append 1 2]]

@@ -14,7 +14,7 @@ pub(super) struct Request<'a> {
     pub sent_us: i64,
 }
 
-/// The relation between a journal and a history.
+/// The mapping from a journal's clock and requests to those of a history.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Alignment {
     /// The time at which the history began, on the journal's clock.
@@ -23,7 +23,7 @@ pub(super) struct Alignment {
     pub operations: BTreeMap<u64, usize>,
 }
 
-/// An operation, on the history's clock.
+/// The interval during which an operation was in progress, on the history's clock.
 struct Span {
     index: usize,
     invoked_us: i64,
@@ -32,37 +32,40 @@ struct Span {
 
 impl Alignment {
     /// Matches requests to the operations of a history. The requests must be in send order.
-    pub fn of(requests: &[Request<'_>], history: &History) -> Alignment {
-        let processes = spans_by_process(history);
-        let Some(origin_us) = origin(requests, &processes) else {
+    pub fn new(requests: &[Request<'_>], history: &History) -> Alignment {
+        let process_spans = spans_by_process(history);
+        let Some(origin_us) = estimate_origin_us(requests, &process_spans) else {
             return Alignment::default();
         };
-        let mut clients: BTreeMap<&str, Vec<&Request<'_>>> = BTreeMap::new();
+        let mut requests_by_client: BTreeMap<&str, Vec<&Request<'_>>> = BTreeMap::new();
         for request in requests {
-            clients.entry(request.client).or_default().push(request);
+            requests_by_client
+                .entry(request.client)
+                .or_default()
+                .push(request);
         }
         let mut operations = BTreeMap::new();
-        for requests in clients.values() {
-            // Match each client to the process that fits best. The right process has an open operation whenever the
-            // client sends a request, and has usually just invoked that operation.
-            let mismatch = |spans: &&Vec<Span>| {
-                let (mut misses, mut delay_us) = (0, 0);
+        for requests in requests_by_client.values() {
+            // Match each client to the process that fits best. The correct process has an operation in progress
+            // whenever the client sends a request, and has usually just invoked that operation.
+            let match_cost = |spans: &&Vec<Span>| {
+                let (mut unmatched_count, mut delay_us) = (0, 0);
                 for request in requests {
                     let at_us = request.sent_us - origin_us;
-                    match open_at(spans, at_us) {
+                    match span_at(spans, at_us) {
                         Some(span) => delay_us += at_us - span.invoked_us,
-                        None => misses += 1,
+                        None => unmatched_count += 1,
                     }
                 }
-                (misses, delay_us)
+                (unmatched_count, delay_us)
             };
-            let Some(spans) = processes.values().min_by_key(mismatch) else {
+            let Some(spans) = process_spans.values().min_by_key(match_cost) else {
                 continue;
             };
             operations.extend(requests.iter().filter_map(|request| {
                 Some((
                     request.id,
-                    open_at(spans, request.sent_us - origin_us)?.index,
+                    span_at(spans, request.sent_us - origin_us)?.index,
                 ))
             }));
         }
@@ -89,10 +92,13 @@ fn spans_by_process(history: &History) -> BTreeMap<u64, Vec<Span>> {
 
 /// Returns the time on the journal's clock at which the history began.
 ///
-/// A request follows its invocation after a short delay. If each operation has exactly one request, the smallest
-/// difference between their timestamps is therefore the best estimate. Otherwise, only the first request can be matched
-/// to an invocation.
-fn origin(requests: &[Request<'_>], processes: &BTreeMap<u64, Vec<Span>>) -> Option<i64> {
+/// A request follows its invocation after a short delay. If each operation has exactly one request, the best estimate
+/// is therefore the smallest difference between a request's time and its invocation's time. Otherwise, only the first
+/// request can be matched to an invocation.
+fn estimate_origin_us(
+    requests: &[Request<'_>],
+    processes: &BTreeMap<u64, Vec<Span>>,
+) -> Option<i64> {
     let mut invocations: Vec<i64> = processes
         .values()
         .flatten()
@@ -109,8 +115,8 @@ fn origin(requests: &[Request<'_>], processes: &BTreeMap<u64, Vec<Span>>) -> Opt
         .min()
 }
 
-/// Returns the operation in `spans` that is open at `at_us`.
-fn open_at(spans: &[Span], at_us: i64) -> Option<&Span> {
+/// Returns the operation in `spans` that is in progress at `at_us`.
+fn span_at(spans: &[Span], at_us: i64) -> Option<&Span> {
     let invoked_count = spans.partition_point(|span| span.invoked_us <= at_us);
     spans[..invoked_count]
         .last()
@@ -123,7 +129,7 @@ mod tests {
     use crate::history::read_edn;
 
     #[test]
-    fn request_belongs_to_the_process_of_its_client_even_while_others_are_open() {
+    fn requests_are_matched_despite_concurrent_operations() {
         let history = read_edn(
             "{:index 0, :time 1000000, :type :invoke, :process 0, :f :read}
              {:index 1, :time 2000000, :type :invoke, :process 1, :f :read}
@@ -147,9 +153,9 @@ mod tests {
             origin_us: Some(500_000),
             operations: [(10, 0), (11, 1), (12, 3)].into(),
         };
-        assert_eq!(Alignment::of(&requests, &history), expected);
+        assert_eq!(Alignment::new(&requests, &history), expected);
         assert_eq!(
-            Alignment::of(&requests, &History::default()),
+            Alignment::new(&requests, &History::default()),
             Alignment::default()
         );
     }

@@ -26,8 +26,8 @@ pub struct Reader<'a> {
     input: &'a [u8],
     /// The cached values, which later values may refer to by index.
     cache: Vec<Json>,
-    /// The field count of each struct type seen so far.
-    structs: Vec<usize>,
+    /// The number of fields in each struct type that has been read so far.
+    struct_field_counts: Vec<usize>,
     depth: usize,
 }
 
@@ -37,7 +37,7 @@ impl<'a> Reader<'a> {
         Reader {
             input,
             cache: Vec::new(),
-            structs: Vec::new(),
+            struct_field_counts: Vec::new(),
             depth: 0,
         }
     }
@@ -48,108 +48,108 @@ impl<'a> Reader<'a> {
     ///
     /// Returns [`Truncated`] if the input ends before the value does. Returns another error if the input is not
     /// Fressian or holds data that JSON cannot represent.
-    pub fn value(&mut self) -> Result<Json> {
+    pub fn read_value(&mut self) -> Result<Json> {
         if self.depth == DEPTH_MAX {
             bail!("values are nested more than {DEPTH_MAX} deep");
         }
-        let code = self.bytes(1)?[0];
+        let code = self.read_bytes(1)?[0];
         self.depth += 1;
-        let value = self.value_of(code);
+        let value = self.read_value_with_code(code);
         self.depth -= 1;
         value
     }
 
-    fn value_of(&mut self, code: u8) -> Result<Json> {
+    fn read_value_with_code(&mut self, code: u8) -> Result<Json> {
         Ok(match code {
             0x00..=0x3f => code.into(),
-            0x40..=0x5f => self.packed_integer(code, 0x50, 1)?,
-            0x60..=0x6f => self.packed_integer(code, 0x68, 2)?,
-            0x70..=0x73 => self.packed_integer(code, 0x72, 3)?,
-            0x74..=0x77 => self.packed_integer(code, 0x76, 4)?,
-            0x78..=0x7b => self.packed_integer(code, 0x7a, 5)?,
-            0x7c..=0x7f => self.packed_integer(code, 0x7e, 6)?,
-            0xf8 => self.packed_integer(0, 0, 8)?,
+            0x40..=0x5f => self.read_packed_integer(code, 0x50, 1)?,
+            0x60..=0x6f => self.read_packed_integer(code, 0x68, 2)?,
+            0x70..=0x73 => self.read_packed_integer(code, 0x72, 3)?,
+            0x74..=0x77 => self.read_packed_integer(code, 0x76, 4)?,
+            0x78..=0x7b => self.read_packed_integer(code, 0x7a, 5)?,
+            0x7c..=0x7f => self.read_packed_integer(code, 0x7e, 6)?,
+            0xf8 => self.read_packed_integer(0, 0, 8)?,
             0xff => (-1).into(),
-            0xfa => f64::from_be_bytes(self.bytes(8)?.try_into()?).into(),
+            0xfa => f64::from_be_bytes(self.read_bytes(8)?.try_into()?).into(),
             0xfb => 0.0.into(),
             0xfc => 1.0.into(),
             0xf5 => true.into(),
             0xf6 => false.into(),
             0xf7 => Json::Null,
-            0xc6 => self.big_integer()?,
-            0xda..=0xe1 => self.text(usize::from(code - 0xda))?.into(),
-            0xe2 | 0xe3 => self.long_text(code == 0xe2)?.into(),
+            0xc6 => self.read_big_integer()?,
+            0xda..=0xe1 => self.read_string(usize::from(code - 0xda))?.into(),
+            0xe2 | 0xe3 => self.read_long_string(code == 0xe2)?.into(),
             // A keyword is encoded as its namespace followed by its name.
-            0xca => match [self.value()?, self.value()?] {
+            0xca => match [self.read_value()?, self.read_value()?] {
                 [Json::String(namespace), Json::String(name)] => {
                     format!("{namespace}/{name}").into()
                 }
                 [_, name] => name,
             },
-            0xe4..=0xeb => self.list(usize::from(code - 0xe4))?,
+            0xe4..=0xeb => self.read_list(usize::from(code - 0xe4))?,
             0xec => {
-                let length = self.size()?;
-                self.list(length)?
+                let length = self.read_size()?;
+                self.read_list(length)?
             }
-            0xed => self.closed_list()?,
-            0xc0 => self.map()?,
-            0xc1 => self.value()?,
-            0x80..=0x9f => self.cached(usize::from(code - 0x80))?,
+            0xed => self.read_closed_list()?,
+            0xc0 => self.read_map()?,
+            0xc1 => self.read_value()?,
+            0x80..=0x9f => self.cached_value(usize::from(code - 0x80))?,
             0xcc => {
-                let index = self.size()?;
-                self.cached(index)?
+                let index = self.read_size()?;
+                self.cached_value(index)?
             }
             0xcd => {
-                // Reserve the cache slot first, because a value is indexed before the values nested in it.
+                // Reserve the cache slot first, because an outer value gets a lower cache index than its nested values.
                 let index = self.cache.len();
                 self.cache.push(Json::Null);
-                self.cache[index] = self.value()?;
-                self.cached(index)?
+                self.cache[index] = self.read_value()?;
+                self.cached_value(index)?
             }
             0xef => {
-                let (_tag, fields) = (self.value()?, self.size()?);
-                self.structs.push(fields);
-                self.fields(self.structs.len() - 1)?
+                let (_tag, field_count) = (self.read_value()?, self.read_size()?);
+                self.struct_field_counts.push(field_count);
+                self.read_struct(self.struct_field_counts.len() - 1)?
             }
-            0xa0..=0xaf => self.fields(usize::from(code - 0xa0))?,
+            0xa0..=0xaf => self.read_struct(usize::from(code - 0xa0))?,
             0xf0 => {
-                let index = self.size()?;
-                self.fields(index)?
+                let index = self.read_size()?;
+                self.read_struct(index)?
             }
             _ => bail!("unexpected Fressian code {code:#04x}"),
         })
     }
 
-    fn bytes(&mut self, count: usize) -> Result<&'a [u8]> {
+    fn read_bytes(&mut self, count: usize) -> Result<&'a [u8]> {
         let (bytes, rest) = self.input.split_at_checked(count).ok_or(Truncated)?;
         self.input = rest;
         Ok(bytes)
     }
 
-    fn size(&mut self) -> Result<usize> {
+    fn read_size(&mut self) -> Result<usize> {
         let size = self
-            .value()?
+            .read_value()?
             .as_u64()
             .context("expected a length or an index")?;
         Ok(size.try_into()?)
     }
 
-    /// Reads a packed integer. Its high bits are `code - zero`, and its low bits are the next `length` bytes.
-    fn packed_integer(&mut self, code: u8, zero: u8, length: usize) -> Result<Json> {
-        let high = i64::from(code) - i64::from(zero);
-        let low = self.bytes(length)?.iter();
-        Ok(low
-            .fold(high, |value, &byte| value << 8 | i64::from(byte))
+    /// Reads a packed integer. Its high bits are `code - zero_code`, and its low bits are the next `length` bytes.
+    fn read_packed_integer(&mut self, code: u8, zero_code: u8, length: usize) -> Result<Json> {
+        let high_bits = i64::from(code) - i64::from(zero_code);
+        let low_bytes = self.read_bytes(length)?.iter();
+        Ok(low_bytes
+            .fold(high_bits, |value, &byte| value << 8 | i64::from(byte))
             .into())
     }
 
     /// Reads a big integer, approximated as a float.
-    fn big_integer(&mut self) -> Result<Json> {
-        let length = match self.bytes(1)?[0] {
+    fn read_big_integer(&mut self) -> Result<Json> {
+        let length = match self.read_bytes(1)?[0] {
             code @ 0xd0..=0xd7 => usize::from(code - 0xd0),
-            _ => self.size()?,
+            _ => self.read_size()?,
         };
-        let digits = self.bytes(length)?;
+        let digits = self.read_bytes(length)?;
         let sign = if digits.first().is_some_and(|&first| first >= 0x80) {
             -1.0
         } else {
@@ -161,37 +161,38 @@ impl<'a> Reader<'a> {
             .into())
     }
 
-    fn text(&mut self, length: usize) -> Result<String> {
-        Ok(String::from_utf8_lossy(self.bytes(length)?).into_owned())
+    fn read_string(&mut self, length: usize) -> Result<String> {
+        Ok(String::from_utf8_lossy(self.read_bytes(length)?).into_owned())
     }
 
-    fn long_text(&mut self, is_continued: bool) -> Result<String> {
-        let length = self.size()?;
-        let mut text = self.text(length)?;
+    fn read_long_string(&mut self, is_continued: bool) -> Result<String> {
+        let length = self.read_size()?;
+        let mut text = self.read_string(length)?;
         if is_continued {
             text += self
-                .value()?
+                .read_value()?
                 .as_str()
                 .context("expected the rest of a string")?;
         }
         Ok(text)
     }
 
-    fn list(&mut self, length: usize) -> Result<Json> {
-        (0..length).map(|_| self.value()).collect()
+    fn read_list(&mut self, length: usize) -> Result<Json> {
+        (0..length).map(|_| self.read_value()).collect()
     }
 
-    fn closed_list(&mut self) -> Result<Json> {
+    /// Reads a list of unknown length, which is terminated by `END_OF_LIST`.
+    fn read_closed_list(&mut self) -> Result<Json> {
         let mut items = Vec::new();
         while self.input.first() != Some(&END_OF_LIST) {
-            items.push(self.value()?);
+            items.push(self.read_value()?);
         }
-        self.bytes(1)?;
+        self.read_bytes(1)?;
         Ok(items.into())
     }
 
-    fn map(&mut self) -> Result<Json> {
-        let Json::Array(items) = self.value()? else {
+    fn read_map(&mut self) -> Result<Json> {
+        let Json::Array(items) = self.read_value()? else {
             bail!("expected the entries of a map");
         };
         let mut items = items.into_iter();
@@ -202,7 +203,7 @@ impl<'a> Reader<'a> {
         Ok(entries.collect())
     }
 
-    fn cached(&self, index: usize) -> Result<Json> {
+    fn cached_value(&self, index: usize) -> Result<Json> {
         self.cache
             .get(index)
             .cloned()
@@ -210,14 +211,14 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the fields of a struct. A struct with a single field, such as a vector, is unwrapped.
-    fn fields(&mut self, kind: usize) -> Result<Json> {
+    fn read_struct(&mut self, struct_type: usize) -> Result<Json> {
         match *self
-            .structs
-            .get(kind)
+            .struct_field_counts
+            .get(struct_type)
             .context("a struct has an unknown type")?
         {
-            1 => self.value(),
-            fields => self.list(fields),
+            1 => self.read_value(),
+            field_count => self.read_list(field_count),
         }
     }
 }

@@ -23,9 +23,9 @@ use fressian::{Reader, Truncated};
 /// The name of the journal's directory within a run's directory.
 pub const NET_JOURNAL: &str = "net-journal";
 
-/// The age, in microseconds, up to which a message that is undelivered at the end of a run counts as in flight. In a
-/// run with partitions, older messages count as dropped. This estimate is needed because Maelstrom does not record
-/// drops.
+/// A message that is still undelivered at the end of a run counts as in flight if it is at most this many microseconds
+/// old. In a run with partitions, older messages count as dropped. This estimate is needed because Maelstrom does not
+/// record drops.
 const IN_FLIGHT_MAX_US: i64 = 2_000_000;
 
 /// The types of the requests that set up the nodes before the history begins.
@@ -54,15 +54,14 @@ struct Message {
     body: Json,
 }
 
-/// Reads the journal in a directory. If the last event of a file is incomplete, for example because the run was killed,
-/// it is ignored.
+/// Reads the journal in `directory`. An incomplete last event in a file, such as one left by a killed run, is ignored.
 ///
 /// Times are made relative to the start of the history, and requests are linked to their operations. Both are
 /// estimates, because Maelstrom records neither.
 ///
 /// # Errors
 ///
-/// Returns an error that names the file if a file cannot be read or has the wrong format.
+/// Returns an error if a file cannot be read or has the wrong format. The error names the file.
 pub fn read_net_journal(
     directory: &Path,
     history: &History,
@@ -83,14 +82,14 @@ pub fn read_net_journal(
             );
         }
     }
-    table_of(events, history, has_partitions)
+    build_table(events, history, has_partitions)
 }
 
 fn read_events(bytes: &[u8]) -> Result<Vec<Event>> {
     let mut reader = Reader::new(bytes);
     let mut events = Vec::new();
     loop {
-        match reader.value() {
+        match reader.read_value() {
             Ok(event) => events.push(serde_json::from_value(event).context("expected an event")?),
             Err(error) if error.is::<Truncated>() => return Ok(events),
             Err(error) => return Err(error),
@@ -98,20 +97,20 @@ fn read_events(bytes: &[u8]) -> Result<Vec<Event>> {
     }
 }
 
-/// Translates events into the lines of Eddy's message log, in which messages are numbered in the order of sending.
-fn table_of(
+/// Translates events into the lines of Eddy's message log, in which messages are numbered in send order.
+fn build_table(
     mut events: Vec<Event>,
     history: &History,
     has_partitions: bool,
 ) -> Result<MessageTable> {
     events.sort_by_key(|event| event.id);
-    let alignment = Alignment::of(&requests(&events), history);
+    let alignment = Alignment::new(&client_requests(&events), history);
     let origin_us = alignment
         .origin_us
         .or(events.first().map(|event| event.time_ns / 1000))
         .unwrap_or_default();
     let mut table = MessageTable::default();
-    let mut numbers = foldhash::HashMap::default();
+    let mut rows_by_message_id = foldhash::HashMap::default();
     let mut end_us = 0;
     for Event {
         time_ns,
@@ -121,20 +120,20 @@ fn table_of(
     } in events
     {
         end_us = time_ns / 1000 - origin_us;
-        let line = match (kind, numbers.get(&message.id)) {
+        let line = match (kind, rows_by_message_id.get(&message.id)) {
             (Kind::Send, _) => {
-                let number = table.rows.len();
-                numbers.insert(message.id, number);
+                let row_index = table.rows.len();
+                rows_by_message_id.insert(message.id, row_index);
                 json!([
                     end_us,
-                    number,
+                    row_index,
                     message.src,
                     message.dest,
                     alignment.operations.get(&message.id),
                     message.body
                 ])
             }
-            (Kind::Recv, Some(number)) => json!([end_us, number]),
+            (Kind::Recv, Some(row_index)) => json!([end_us, row_index]),
             // The send event is missing because the sender's file was truncated.
             (Kind::Recv, None) => continue,
         };
@@ -149,7 +148,7 @@ fn table_of(
 }
 
 /// Returns the requests that clients sent for their operations.
-fn requests(events: &[Event]) -> Vec<Request<'_>> {
+fn client_requests(events: &[Event]) -> Vec<Request<'_>> {
     events
         .iter()
         .filter(|event| matches!(event.kind, Kind::Send))
@@ -175,8 +174,8 @@ mod tests {
     const JOURNAL: &[u8] = include_bytes!("example.fressian");
 
     #[test]
-    fn journal_becomes_a_table_with_bodies_replies_and_drops() {
-        let table = table_of(read_events(JOURNAL).unwrap(), &History::default(), true).unwrap();
+    fn table_preserves_bodies_replies_and_drops() {
+        let table = build_table(read_events(JOURNAL).unwrap(), &History::default(), true).unwrap();
         let [request, dropped, reply] = &table.rows[..] else {
             panic!("{:?}", table.rows);
         };
@@ -196,12 +195,12 @@ mod tests {
 
     #[test]
     fn run_without_partitions_drops_nothing() {
-        let table = table_of(read_events(JOURNAL).unwrap(), &History::default(), false).unwrap();
+        let table = build_table(read_events(JOURNAL).unwrap(), &History::default(), false).unwrap();
         assert_eq!(table.rows[1].fate, None);
     }
 
     #[test]
-    fn truncated_journal_keeps_its_complete_events_and_garbage_is_an_error() {
+    fn truncation_is_tolerated_but_garbage_is_rejected() {
         assert_eq!(read_events(&JOURNAL[..JOURNAL.len() - 1]).unwrap().len(), 4);
         for garbage in [&b"hello"[..], &[0xe5; 1000], &[0x85], &[0xa3]] {
             assert!(read_events(garbage).is_err(), "{garbage:?}");

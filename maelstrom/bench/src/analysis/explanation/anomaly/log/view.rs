@@ -9,31 +9,33 @@ use crate::history::{Kind, Operation};
 
 /// The messages of one key that an operation sent or polled, with their offsets.
 #[derive(Clone)]
-pub(in crate::analysis::explanation) struct View<'a> {
+pub(in crate::analysis::explanation) struct LogView<'a> {
     pub operation: &'a Operation,
     pub is_send: bool,
     pub messages: Vec<(i64, &'a Value)>,
 }
 
-impl<'a> View<'a> {
-    /// Returns the views of `key` of all acknowledged operations, in order of completion.
-    pub fn of_key(records: &Records<'a>, key: &Value) -> Vec<View<'a>> {
+impl<'a> LogView<'a> {
+    /// Returns each successful operation's view of `key`, in completion order.
+    pub fn all_for_key(records: &Records<'a>, key: &Value) -> Vec<LogView<'a>> {
         let mut views = Vec::new();
         for operation in records.history.clients().filter(|op| op.kind == Kind::Ok) {
-            let (mut sent, mut polled) = (Vec::new(), Vec::new());
-            for part in operation.value.as_seq().unwrap_or_default() {
-                match part.as_seq() {
-                    Some([_, part_key, record]) if part_key == key => sent.extend(entry(record)),
+            let (mut sent_messages, mut polled_messages) = (Vec::new(), Vec::new());
+            for micro_op in operation.value.as_seq().unwrap_or_default() {
+                match micro_op.as_seq() {
+                    Some([_, op_key, record]) if op_key == key => {
+                        sent_messages.extend(parse_entry(record))
+                    }
                     Some([_, logs]) => {
                         let log = logs.as_map().and_then(|logs| logs.get(key)?.as_seq());
-                        polled.extend(log.into_iter().flatten().filter_map(entry));
+                        polled_messages.extend(log.into_iter().flatten().filter_map(parse_entry));
                     }
                     _ => {}
                 }
             }
-            let groups = [(true, sent), (false, polled)].into_iter();
+            let groups = [(true, sent_messages), (false, polled_messages)].into_iter();
             let groups = groups.filter(|(_, messages)| !messages.is_empty());
-            views.extend(groups.map(|(is_send, messages)| View {
+            views.extend(groups.map(|(is_send, messages)| LogView {
                 operation,
                 is_send,
                 messages,
@@ -42,24 +44,27 @@ impl<'a> View<'a> {
         views
     }
 
-    /// Returns the offsets of the first and the last message.
-    pub fn range(&self) -> (i64, i64) {
+    /// Returns the lowest and highest offsets.
+    pub fn offset_range(&self) -> (i64, i64) {
         let offsets = || self.messages.iter().map(|(offset, _)| *offset);
         (offsets().min().unwrap_or(0), offsets().max().unwrap_or(0))
     }
 
     /// Describes a send in one sentence.
-    pub fn sent(&self, records: &Records<'_>, key: &str) -> String {
-        let sent = list(self.messages.iter().map(|(_, message)| message.words()));
+    pub fn describe_send(&self, records: &Records<'_>, key: &str) -> String {
+        let message_list = list(self.messages.iter().map(|(_, message)| message.words()));
         let offsets = list(self.messages.iter().map(|(offset, _)| offset.to_string()));
-        let action =
-            records.describe_action(self.operation, &format!("sent {sent} to key {key}"), " on ");
+        let action = records.describe_action(
+            self.operation,
+            &format!("sent {message_list} to key {key}"),
+            " on ",
+        );
         format!("{action}, at offset {offsets}.")
     }
 
     /// Returns whether this is a poll and `offset` lies strictly between its first and last offsets.
-    pub fn spans(&self, offset: i64) -> bool {
-        let (first, last) = self.range();
+    pub fn poll_spans_offset(&self, offset: i64) -> bool {
+        let (first, last) = self.offset_range();
         !self.is_send && first < offset && offset < last
     }
 }
@@ -67,31 +72,31 @@ impl<'a> View<'a> {
 /// Returns the keys to which messages were sent.
 pub(in crate::analysis::explanation) fn keys<'a>(records: &Records<'a>) -> BTreeSet<&'a Value> {
     let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
-    let parts = completions.flat_map(|op| op.value.as_seq().unwrap_or_default());
-    let keys = parts.filter_map(|part| match part.as_seq()? {
+    let micro_ops = completions.flat_map(|op| op.value.as_seq().unwrap_or_default());
+    let keys = micro_ops.filter_map(|micro_op| match micro_op.as_seq()? {
         [_, key, _] => Some(key),
         _ => None,
     });
     keys.collect()
 }
 
-/// Returns whether there are several keys and no poll ever returned the last message of any key.
-pub(super) fn last_is_never_polled(records: &Records<'_>) -> bool {
+/// Returns whether the run has several keys, and the last message of every key was never polled.
+pub(super) fn are_last_messages_unpolled(records: &Records<'_>) -> bool {
     let keys = keys(records);
     let is_unpolled = |key: &&Value| {
         // The highest offset that was polled, and the highest offset that was assigned to a send.
-        let mut last = [None; 2];
-        for view in View::of_key(records, key) {
-            let last = &mut last[usize::from(view.is_send)];
-            *last = (*last).max(Some(view.range().1));
+        let mut max_offsets = [None; 2];
+        for view in LogView::all_for_key(records, key) {
+            let max_offset = &mut max_offsets[usize::from(view.is_send)];
+            *max_offset = (*max_offset).max(Some(view.offset_range().1));
         }
-        last[0] < last[1]
+        max_offsets[0] < max_offsets[1]
     };
     keys.len() > 1 && keys.iter().all(is_unpolled)
 }
 
 /// Parses an `[offset message]` pair.
-fn entry(record: &Value) -> Option<(i64, &Value)> {
+fn parse_entry(record: &Value) -> Option<(i64, &Value)> {
     match record.as_seq()? {
         [offset, message] => Some((offset.as_int()?, message)),
         _ => None,
